@@ -42,7 +42,8 @@ if [ ! -d old ]; then
 fi
 pivot_root . old
 exec unshare --cgroup bash -c 'mount -t cgroup2 cgroup2 /sys/fs/cgroup
-  echo "$2" > "/old$1/pid"
+  echo "$2" > "/old$1/pid.new"
+  mv "/old$1/pid.new" "/old$1/pid"
   umount -l /old
   exec env -i container=e2d-test PATH=/usr/sbin:/usr/bin:/sbin:/bin \
     /lib/systemd/systemd --unit=basic.target --log-target=journal --show-status=no' -- "$folder" "$pid"

@@ -45,7 +45,9 @@ export class BootedMachine {
     const args = [`--target=${this.#pid()}`, ...into, 'bash', '-euc', lines];
     return new Promise((done, fail) => {
       const options = { timeout: 120_000, env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' } };
-      const child = execFile('nsenter', args, options, (problem, stdout, stderr) => {
+      // A process group reaches through namespaces: without one of their own, lines that signal
+      // process 0 would stop or end all tests.
+      const child = execFile('setsid', ['nsenter', ...args], options, (problem, stdout, stderr) => {
         if (problem === null) done(stdout.trim());
         else fail(new Error(`${lines}: ${problem.message}\n${stdout}${stderr}`));
       });

@@ -24,11 +24,17 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
   const property = (name: string) => machine.run(`systemctl show --value --property ${name} e2d`);
   const etcdPid = () => machine.run('pgrep --exact etcd');
 
-  /** Resolves once another e2d is ready. */
+  /**
+   * Returns the id of another e2d, once that is ready. One question asks for both: between two the
+   * old one may end, and then there is an active service whose process is 0.
+   */
   const isFollowed = (pid: string) =>
     waitUntil(
-      async () =>
-        (await property('ActiveState')) === 'active' && (await property('MainPID')) !== pid,
+      async () => {
+        const shown = await machine.run('systemctl show --property ActiveState,MainPID e2d');
+        const next = /^MainPID=([1-9]\d*)$/m.exec(shown)?.[1];
+        return /^ActiveState=active$/m.test(shown) && next !== pid && next;
+      },
       { what: 'systemd has started e2d again', withinMs: 60_000 },
     );
 
@@ -39,6 +45,19 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
   afterAll(async () => {
     await machine.end();
     rmSync(folder, { recursive: true });
+  });
+
+  test('runs on a machine whose signals cannot reach the tests', async () => {
+    let isReached = false;
+    const note = () => {
+      isReached = true;
+    };
+    // One that harms nobody stands in for SIGSTOP.
+    process.on('SIGURG', note);
+    await machine.run('kill -URG 0');
+    await machine.run('true');
+    process.off('SIGURG', note);
+    expect(isReached).toBe(false);
   });
 
   test('is installed, and starts nothing before its options are set', async () => {
@@ -90,15 +109,13 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     // What the page says of an upgrade by hand.
     const first = await property('MainPID');
     await machine.run('systemctl kill --kill-who=main --signal=KILL e2d');
-    await isFollowed(first);
+    const second = await isFollowed(first);
     const unit = '/run/systemd/system/e2d.service.d';
     await machine.run(
       `mkdir -p ${unit}; printf '[Service]\\nWatchdogSec=10s\\n' > ${unit}/soon.conf`,
     );
-    const second = await property('MainPID');
     await machine.run(`systemctl daemon-reload; kill -KILL ${second}`);
-    await isFollowed(second);
-    const third = await property('MainPID');
+    const third = await isFollowed(second);
     await machine.run(`kill -STOP ${third}`);
     await isFollowed(third);
     expect(await machine.run('journalctl --unit e2d')).toContain('Watchdog timeout');
