@@ -113,6 +113,8 @@ export interface Peer {
   readonly cannotGoBack?: true;
   /** Its e2d can go on with a copy of all keys, for another version of etcd. */
   readonly copiesKeys?: true;
+  /** Its e2d restores the changes that are stored after a snapshot, too. */
+  readonly readsChanges?: true;
   /** Its cluster had quorum while another of the same origin was built: it stays (S15). */
   readonly withstands?: true;
   /** While every etcd is to have other settings: the mark of those that its own has. */

@@ -35,8 +35,8 @@ export function announcementOf(snapshot: Announced): Announcement {
     clientUrl: settings.clientUrl,
     requiredSize: identity.requiredSize,
     status,
-    // Earlier versions cannot; an order for it is given to a cluster that runs.
-    ...(status === 'running' ? { copiesKeys: true } : {}),
+    // Earlier versions cannot, which matters only in a cluster that runs.
+    ...(status === 'running' ? { copiesKeys: true, readsChanges: true } : {}),
     data: dataClaim(data, identity),
     clusterId: identity.clusterId,
     lineage: lineageOfNode(identity),

@@ -1,5 +1,5 @@
 import { snapshotsAreOurs } from './backup-guards.ts';
-import { endOfChain } from './change-readings.ts';
+import { endOfChain, olderMates } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
 
 /** The guards of the changes since a full snapshot. */
@@ -8,7 +8,7 @@ export function changesAreToFollow(context: NodeContext): boolean {
   const isWanted = context.settings.snapshots?.backupDelayMs !== undefined;
   const { last } = context.backup;
   const isThere = last !== null && endOfChain(context) === null;
-  return isWanted && isThere && snapshotsAreOurs(context);
+  return isWanted && isThere && snapshotsAreOurs(context) && olderMates(context).length === 0;
 }
 
 /** Also true once there is another full snapshot: changes are then followed from there. */
@@ -20,4 +20,9 @@ export function changesAreToRest(context: NodeContext): boolean {
 
 export function changesWait({ changes }: NodeContext): boolean {
   return changes?.followed?.waits ?? false;
+}
+
+/** This node followed the changes until it was told to stop. */
+export function changesAreLeft({ changes }: NodeContext): boolean {
+  return changes?.followed !== undefined;
 }

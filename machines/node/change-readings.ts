@@ -11,6 +11,17 @@ export function endOfChain({ changes, backup }: NodeContext): string | null {
   return ended !== undefined && ended.snapshotId === backup.last?.id ? ended.sentence : null;
 }
 
+/**
+ * Names the nodes of this cluster whose e2d knows no stored changes. One of them would restore the
+ * last snapshot alone, so that must not be a day old.
+ */
+export function olderMates({ peers, identity }: NodeContext): readonly string[] {
+  return peers
+    .filter(({ liveness, status }) => liveness === 'alive' && status === 'running')
+    .filter(({ lineage, readsChanges }) => lineage === identity.lineage && readsChanges !== true)
+    .map(({ name }) => name);
+}
+
 /** Tells whether the changes that are stored make another full snapshot needless for now. */
 export function changesSuffice(context: NodeContext): boolean {
   const { settings, backup, changes, observedAtMs } = context;

@@ -13,3 +13,11 @@ export function storeChangesRequest({ backup }: NodeContext): NodeEffects['store
     ...because('S6', 'what was written is safe only once it is in the store'),
   };
 }
+
+export function lastChangesRequest(context: NodeContext): NodeEffects['storeChanges']['input'] {
+  return {
+    ...storeChangesRequest(context),
+    areLast: true,
+    ...because('S6', 'this node stops, and all others may do so too'),
+  };
+}

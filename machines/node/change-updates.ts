@@ -8,9 +8,10 @@ function known({ changes }: NodeContext, news: Partial<ChangeFacts>): Update {
   return { changes: { failures: 0, ...changes, ...news } };
 }
 
-/** They are followed anew, perhaps from another full snapshot. */
+/** They are not followed any more; the next time that may be from another full snapshot. */
 export function forgetFollowed({ changes }: NodeContext): Update {
-  const { followed: _, ...rest } = { failures: 0, ...changes };
+  if (changes === undefined) return {};
+  const { followed: _, ...rest } = changes;
   return { changes: rest };
 }
 

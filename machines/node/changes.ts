@@ -11,11 +11,11 @@ export const changes = nodeSetup.createStateConfig({
   states: {
     idle: {
       description: 'Another node does it, it is not wanted, or a full snapshot comes first.',
+      entry: 'forgetFollowed',
       always: { guard: 'changesAreToFollow', target: 'following' },
     },
     following: {
       description: 'Watches all keys from the full snapshot on, or from where the store ends.',
-      entry: 'forgetFollowed',
       invoke: {
         id: 'followChanges',
         src: 'followChanges',

@@ -46,6 +46,7 @@ const waits = {
   equippingDeadlineMs: 600_000,
   /** With all other steps of a stop, within the 90 s after which systemd and Kubernetes kill. */
   lastSnapshotDeadlineMs: 45_000,
+  lastChangesDeadlineMs: 10_000,
   hangMs: 60_000,
   standInMs: 30_000,
   snapshotFirstMs: 250,
@@ -240,6 +241,7 @@ export const delays = {
   securingDeadline: () => waits.securingDeadlineMs,
   equippingDeadline: () => waits.equippingDeadlineMs,
   lastSnapshotDeadline: () => waits.lastSnapshotDeadlineMs,
+  lastChangesDeadline: () => waits.lastChangesDeadlineMs,
   standInPause: ({ context }: Known) =>
     Math.min(context.settings.policy.healthCheckTimeoutMs, waits.standInMs),
   snapshotPause: ({ context }: Known) => snapshotPauseMs(context),

@@ -208,7 +208,12 @@ export interface NodeEffects extends ControlEffects {
   };
   /** Brings the changes that lie ready into the store; null when there are none. */
   storeChanges: {
-    input: { readonly snapshotId: string; readonly reason: Reason };
+    input: {
+      readonly snapshotId: string;
+      /** True where they are not followed any more: then etcd is asked for the rest, too. */
+      readonly areLast?: true;
+      readonly reason: Reason;
+    };
     output: StoredChanges | null;
   };
   /** Removes the lineage's snapshots that the rules of retention let go (S6). */

@@ -1,4 +1,5 @@
 import { lastSnapshotRequest } from './backup-requests.ts';
+import { lastChangesRequest } from './change-requests.ts';
 import { because, takenBackRequest } from './requests.ts';
 import { faultOf, nodeSetup } from './setup.ts';
 import { departureRequest } from './size-requests.ts';
@@ -46,7 +47,7 @@ function takingBack<Next extends '#node.stopped' | '#node.stopping.leavingGossip
 
 /**
  * An orderly end: leadership is handed over, etcd stopped, gossip left; each step is bounded. Where
- * quorum ends with it, a last snapshot comes first.
+ * quorum ends with it, a last snapshot comes first; where changes were followed, the last of them do.
  */
 export const stopping = nodeSetup.createStateConfig({
   description: 'An operator asked for an orderly end; every step is bounded in time.',
@@ -60,16 +61,16 @@ export const stopping = nodeSetup.createStateConfig({
         src: 'takeSnapshot',
         input: ({ context }) => lastSnapshotRequest(context),
         onDone: {
-          target: 'handingOver',
+          target: 'choosing',
           actions: { type: 'takeSnapshotTaken', params: ({ event }) => event.output },
         },
         onError: {
-          target: 'handingOver',
+          target: 'choosing',
           actions: { type: 'takeSnapshotFault', params: ({ event }) => faultOf(event.error) },
           meta: { rule: 'S19' },
         },
       },
-      after: { lastSnapshotDeadline: { target: 'handingOver', meta: { rule: 'S19' } } },
+      after: { lastSnapshotDeadline: { target: 'choosing', meta: { rule: 'S19' } } },
     },
     choosing: {
       description: 'Is etcd to be stopped with e2d?',
@@ -77,8 +78,27 @@ export const stopping = nodeSetup.createStateConfig({
         { guard: 'launchIsBeingPinned', target: 'stoppingEtcd', meta: { rule: 'S7' } },
         { guard: 'etcdIsKeptOnExit', target: 'leavingGossip', meta: { rule: 'S16' } },
         { guard: 'etcdIsNotRunning', target: 'stoppingEtcd' },
+        { guard: 'changesAreLeft', target: 'storingChanges', meta: { rule: 'S6' } },
         { target: 'handingOver' },
       ],
+    },
+    storingChanges: {
+      description: 'The changes up to now go into the store: maybe no other node stays to do it.',
+      invoke: {
+        id: 'storeLastChanges',
+        src: 'storeChanges',
+        input: ({ context }) => lastChangesRequest(context),
+        onDone: {
+          target: 'handingOver',
+          actions: { type: 'takeStoredChanges', params: ({ event }) => event.output },
+        },
+        onError: {
+          target: 'handingOver',
+          actions: { type: 'takeChangesFault', params: ({ event }) => faultOf(event.error) },
+          meta: { rule: 'S19' },
+        },
+      },
+      after: { lastChangesDeadline: { target: 'handingOver', meta: { rule: 'S19' } } },
     },
     handingOver: {
       description: 'If our member leads, another one is asked to take over.',

@@ -38,7 +38,7 @@ export interface StoredSource {
   readonly ordinal: number;
   readonly ageMs: number;
   readonly storedBytes: number;
-  readonly proof: 'proven' | 'failed' | 'none';
+  readonly proof: 'proven' | 'inconclusive' | 'failed' | 'none';
   /** A sentence on why it cannot be restored here; null when it can. */
   readonly obstacle: string | null;
 }

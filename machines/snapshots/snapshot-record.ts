@@ -72,7 +72,8 @@ interface Content {
 export interface ProofRecord {
   readonly version: 1;
   readonly provenAt: string;
-  readonly outcome: 'proven' | 'failed';
+  /** `inconclusive`: etcd serves it, and the hash that was recorded cannot be compared with it. */
+  readonly outcome: 'proven' | 'inconclusive' | 'failed';
   /** A sentence: what was compared, or what was wrong. */
   readonly sentence: string;
   readonly keys: number | null;

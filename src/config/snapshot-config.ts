@@ -46,7 +46,7 @@ export function decideSnapshots(
     url,
     compression: values['snapshot-compression'],
     ...decideKeys(values, directory),
-    intervalMs: values['snapshot-interval'],
+    intervalMs: values['snapshot-interval'] ?? usualIntervalMs,
     schedule: values['snapshot-schedule'] ?? null,
     backupDelayMs: decideDelay(values),
     fullIntervalMs: values['backup-full-interval'],
@@ -68,10 +68,17 @@ export function decideSnapshots(
 }
 
 const monthMs = 30 * 24 * 3_600_000;
+const usualIntervalMs = 60_000;
+const usualDelayMs = 5_000;
 
-/** Each time that changes are stored takes one request. */
+/**
+ * Changes make snapshots rare. So they are not stored unasked for whoever says when snapshots are to
+ * be taken, or shares the store with etcd-manager's tools, which read nothing else.
+ */
 function decideDelay(values: SnapshotValues): number | null {
-  const delayMs = values['backup-delay'];
+  const isTimed = (values['snapshot-interval'] ?? values['snapshot-schedule']) !== undefined;
+  const delayMs = values['backup-delay'] ?? (isTimed || values['control-store'] ? 0 : usualDelayMs);
+  // Each time that changes are stored takes one request.
   const most = values['backup-max-requests'] ?? Number.POSITIVE_INFINITY;
   return delayMs ? Math.max(delayMs, Math.ceil(monthMs / most)) : null;
 }

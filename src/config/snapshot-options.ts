@@ -39,8 +39,8 @@ export const snapshotOptions = {
   }),
   'snapshot-interval': option(kinds.duration(1000), {
     group,
-    help: 'time between two snapshots; none is taken while nothing changes',
-    default: '1m',
+    help: 'time between two snapshots while changes are not stored; none while nothing changes',
+    defaultNote: '1m',
   }),
   'snapshot-schedule': option(cronExpression, {
     group,
@@ -50,7 +50,7 @@ export const snapshotOptions = {
   'backup-delay': option(kinds.durationOrOff(1000), {
     group,
     help: 'time in which every change is to be in the store, or off: then only snapshots are',
-    default: 'off',
+    defaultNote: '5s; off with --snapshot-interval, --snapshot-schedule or --control-store',
   }),
   'backup-full-interval': option(kinds.duration(1000), {
     group,

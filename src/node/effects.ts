@@ -62,7 +62,7 @@ export function createEffects(resources: NodeResources): Effects {
       machines.length === 0 ? endOf(signal) : resources.awaitMachinesGone(machines, signal),
     takeDataBack: () => noted(takeDataBack(host)),
     takeSnapshot: (request, signal) => takeSnapshot(resources, request, signal),
-    storeChanges: (_, signal) => storeOf(host).storeChanges(signal),
+    storeChanges: ({ areLast = false }, signal) => storeOf(host).storeChanges(signal, { areLast }),
     thinStore: ({ lineage }, signal) => storeOf(host).prune(lineage, signal),
     readProofs: ({ lineage }, signal) => storeOf(host).proofs(lineage, signal),
     proveSnapshot: ({ snapshotId }, signal) => storeOf(host).prove(snapshotId, signal),

@@ -88,8 +88,14 @@ export interface SnapshotManager {
   take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot>;
   /** Follows the changes since a snapshot in the store; it never ends by itself. */
   followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges>;
-  /** Brings the changes that lie ready into the store; null when there are none. */
-  storeChanges(signal: AbortSignal): Promise<StoredChanges | null>;
+  /**
+   * Brings the changes that lie ready into the store; null when there are none. The last ones are
+   * all that etcd has by now, after they have been followed.
+   */
+  storeChanges(
+    signal: AbortSignal,
+    which: { readonly areLast: boolean },
+  ): Promise<StoredChanges | null>;
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
   proofs(lineage: string, signal: AbortSignal): Promise<ProofStatus>;
   prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotProof>;

@@ -95,7 +95,8 @@ async function changedAt(
   let seenMs = segment?.seenMs ?? 0;
   if (segment?.last === to) return seenMs;
   const { objects } = snapshots.catalogue.store;
-  for await (const { seen } of readChain(objects, chain, { signal, to })) seenMs = seen.toMs;
+  const reading = { signal, from: segment, to };
+  for await (const { seen } of readChain(objects, chain, reading)) seenMs = seen.toMs;
   return seenMs;
 }
 

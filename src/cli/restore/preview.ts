@@ -130,7 +130,7 @@ function snapshotFacts({
   const proven =
     proof === null
       ? 'never'
-      : `${proof.outcome === 'proven' ? 'yes' : 'FAILED'}, ${age(proof.provenAt)} ago`;
+      : `${{ proven: 'yes', inconclusive: 'not compared', failed: 'FAILED' }[proof.outcome]}, ${age(proof.provenAt)} ago`;
   return [
     ['lineage', record?.lineage ?? '?'],
     ['revision', String(record?.revision ?? '?')],

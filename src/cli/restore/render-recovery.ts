@@ -113,7 +113,7 @@ function rowOf(ranked: RankedSource, all: RankedSources): readonly string[] {
     String(revision ?? '?'),
     sizeInWords(storedBytes),
     ageInWords(ageMs),
-    { proven: 'yes', failed: 'FAILED', none: 'never' }[proof],
+    { proven: 'yes', inconclusive: 'not compared', failed: 'FAILED', none: 'never' }[proof],
     losing(ranked, all),
   ];
 }

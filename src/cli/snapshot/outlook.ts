@@ -86,7 +86,11 @@ function proofInWords(
   { snapshotId, outcome, sentence, ageMs, rtoSeconds }: ProofReport,
   { proofOverdue }: SnapshotReport,
 ): string {
-  const came = outcome === 'proven' ? 'was proven' : 'FAILED its proof';
+  const came = {
+    proven: 'was proven',
+    inconclusive: 'was restored, and not proven,',
+    failed: 'FAILED its proof',
+  }[outcome];
   const rto = rtoSeconds === null ? '' : `; a restore takes ${rtoSeconds.toFixed(1)} s`;
   const overdue = proofOverdue ? '; the next proof is overdue' : '';
   return `${snapshotId} ${came} ${ageInWords(ageMs)} ago: ${withoutStop(sentence)}${rto}${overdue}`;

@@ -65,5 +65,7 @@ function row(entry: SnapshotEntry, nowMs: number): readonly string[] {
 function proofInWords(proof: ProofRecord | null, nowMs: number): string {
   if (proof === null) return '-';
   const age = `${ageInWords(nowMs - Date.parse(proof.provenAt))} ago`;
-  return proof.outcome === 'proven' ? age : `FAILED ${age}`;
+  return { proven: age, inconclusive: `not compared ${age}`, failed: `FAILED ${age}` }[
+    proof.outcome
+  ];
 }

@@ -131,7 +131,8 @@ async function withProofs(
       try {
         const parts = { snapshots, workDir, clock: systemClock, binaries, signal, onProgress };
         const { outcome, sentence, rtoMs } = proofTold(entry.id, await proveEntry(entry, parts));
-        return { id: entry.id, sound: outcome === 'proven', sentence, rtoMs };
+        const sound = outcome === 'inconclusive' ? null : outcome === 'proven';
+        return { id: entry.id, sound, sentence, rtoMs };
       } catch (problem) {
         // The others can still be proven.
         if (!(problem instanceof E2dError) || problem.code !== 'E2D_SNAPSHOT_NEWER') throw problem;

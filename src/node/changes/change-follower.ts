@@ -12,7 +12,6 @@ import { ChainAbandoned, ChainEnd } from './chain-end.ts';
 import type { ChangeSpool } from './change-spool.ts';
 import { LeaseTimes } from './lease-times.ts';
 import { LiveHashes } from './live-hashes.ts';
-import { watchUsers } from './watch-users.ts';
 
 /** The size at which a segment is closed at once, before compression. */
 const fullBytes = 8 * 1024 * 1024;
@@ -34,8 +33,8 @@ export interface FollowerParts {
   readonly spool: ChangeSpool;
   readonly start: ChainStart;
   readonly key: SnapshotKey | null;
-  /** As `usersMark` gave it before the full snapshot; absent where it is not known. */
-  readonly usersMark?: string;
+  /** Throws `ChainEnd` once the changes end for a reason that no watch of etcd tells. */
+  readonly watchForEnd: (signal: AbortSignal) => Promise<never>;
   readonly delayMs: number;
   /**
    * Called when a watch has begun, and when a segment lies ready for the store, with the last
@@ -92,7 +91,18 @@ export class ChangeFollower {
    * again, unless it has thrown what `whyEnded` knows.
    */
   async follow(signal: AbortSignal): Promise<void> {
-    const { endpoint, clock, usersMark } = this.#parts;
+    // A member that is behind the others would seem to have been rolled back.
+    await this.#parts.endpoint.linearizableRead({ signal });
+    return this.#followUpTo(Number.POSITIVE_INFINITY, signal);
+  }
+
+  /** Follows up to what its member has now, which takes no quorum. Throws as `follow` does. */
+  async catchUp(signal: AbortSignal): Promise<void> {
+    const { revision } = await this.#parts.endpoint.status({ signal });
+    if (revision > this.#anchor.after.revision) await this.#followUpTo(revision, signal);
+  }
+
+  async #followUpTo(revision: number, signal: AbortSignal): Promise<void> {
     this.#hash = new RunningHash(this.#anchor.before);
     this.#last = this.#hash.revision;
     // What was told of some may have been in a segment that was given up.
@@ -102,9 +112,9 @@ export class ChangeFollower {
     // Each segment waits for its time, and some are full before.
     setMaxListeners(0, until);
     const end = (problem: unknown) => ending.abort(problem);
-    watchUsers(endpoint, usersMark, { clock, signal: until }).catch(end);
+    this.#parts.watchForEnd(until).catch(end);
     try {
-      await this.#watch(until, end);
+      await this.#watch(revision, until, end);
     } catch (problem) {
       ending.signal.throwIfAborted();
       throw problem;
@@ -114,17 +124,15 @@ export class ChangeFollower {
     }
   }
 
-  async #watch(signal: AbortSignal, end: (problem: unknown) => void): Promise<void> {
+  async #watch(upTo: number, signal: AbortSignal, end: (problem: unknown) => void): Promise<void> {
     const { endpoint, spool } = this.#parts;
-    // A member that is behind the others would seem to have been rolled back.
-    await endpoint.linearizableRead({ signal });
     const answers = await endpoint.watch({ from: this.#last + 1, signal });
     let hasBegun = false;
     for await (const answer of answers) {
       if (!hasBegun) this.#begin(answer);
       hasBegun = true;
       await this.#inTurn(() => this.#take(answer, signal, end));
-      if (spool.isFull) return;
+      if (spool.isFull || (this.#last >= upTo && !this.#isPartial)) return;
     }
   }
 

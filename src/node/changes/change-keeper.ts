@@ -1,6 +1,5 @@
 import { Observable } from 'rxjs';
 import type { FollowedChanges, StoredChanges } from '../../../machines/snapshots/snapshot-facts.ts';
-import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import type { ChangesReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
@@ -8,7 +7,7 @@ import { pause } from '../../clock/pause.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { readHead } from '../../snapshots/chain/read-segment.ts';
+import { pointBefore } from '../../snapshots/chain/read-chain.ts';
 import { RunningHash } from '../../snapshots/chain/running-hash.ts';
 import { listChain, type StoredChain } from '../../snapshots/chain/stored-chain.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
@@ -17,6 +16,8 @@ import { ChainAbandoned, ChainEnd, whyEnded } from './chain-end.ts';
 import { type Anchor, ChangeFollower } from './change-follower.ts';
 import { ChangeSpool } from './change-spool.ts';
 import { StoreUse } from './store-use.ts';
+import { baseIn, watchChain } from './watch-chain.ts';
+import { watchUsers } from './watch-users.ts';
 
 const retryMs = 2_000;
 /** Only where nobody asked for changes to be stored, and so none are. */
@@ -47,8 +48,14 @@ export class ChangeKeeper {
   /** True once what an earlier run has left on the disk is gone. */
   #isCleared = false;
   #follower: ChangeFollower | null = null;
+  #followedId: string | null = null;
+  /** Each settles once that work has let go of the spool, however it was ended. */
+  #following: Promise<unknown> = Promise.resolve();
+  #storing: Promise<unknown> = Promise.resolve();
   #stored: StoredChanges | null = null;
   #abandonedId: string | null = null;
+  /** Since when, by the wall clock, nothing is known of the changes; null while they are followed. */
+  #stuckSinceMs: number | null = null;
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
@@ -66,18 +73,38 @@ export class ChangeKeeper {
       let told: FollowedChanges = { snapshotId: request.snapshotId, revision: 0, waits: false };
       const tell: Tell = (news) => {
         const { isStuck: _, ended: __, ...known } = told;
+        this.#stuckSinceMs = news.isStuck ? (this.#stuckSinceMs ?? this.#nowMs()) : null;
         told = { ...known, ...news, waits: this.#spool.waiting.length > 0 };
         subscriber.next(told);
       };
-      this.#follow(request, tell, ending.signal).catch((problem) => {
+      [this.#follower, this.#followedId] = [null, request.snapshotId];
+      this.#following = this.#follow(request, tell, ending.signal).catch((problem) => {
         if (!ending.signal.aborted) subscriber.error(problem);
       });
-      return () => ending.abort();
+      return () => {
+        this.#followedId = null;
+        ending.abort();
+      };
     });
   }
 
   /** Brings all that lies ready into the store, in order. */
-  async store(signal: AbortSignal): Promise<StoredChanges | null> {
+  store(signal: AbortSignal): Promise<StoredChanges | null> {
+    const storing = this.#store(signal);
+    this.#storing = storing.catch(() => undefined);
+    return storing;
+  }
+
+  /** Once they are not followed any more, stores the changes up to what etcd has now. */
+  async storeLast(signal: AbortSignal): Promise<StoredChanges | null> {
+    await Promise.all([this.#following, this.#storing]);
+    // First what is at hand: etcd may not answer in time.
+    await this.store(signal);
+    await this.#follower?.catchUp(signal);
+    return this.store(signal);
+  }
+
+  async #store(signal: AbortSignal): Promise<StoredChanges | null> {
     const { catalogue } = await this.#parts.open();
     const { objects } = catalogue.store;
     for (;;) {
@@ -90,6 +117,11 @@ export class ChangeKeeper {
     }
   }
 
+  /** The snapshot behind which changes are followed now; null while none are. */
+  get followedId(): string | null {
+    return this.#followedId;
+  }
+
   /** The snapshot whose stored changes etcd does not go on from; null while none is known. */
   get abandonedId(): string | null {
     return this.#abandonedId;
@@ -97,10 +129,14 @@ export class ChangeKeeper {
 
   /** Tells how far the store is behind, and what it is charged for. */
   report(): StoringReport {
-    const sinceMs = this.#spool.waiting[0]?.sinceMs ?? this.#follower?.openSinceMs ?? null;
-    const nowMs = this.#parts.clock.wallTime().getTime();
-    const behindMs = sinceMs === null ? 0 : Math.max(0, nowMs - sinceMs);
+    const sinceMs =
+      this.#spool.waiting[0]?.sinceMs ?? this.#follower?.openSinceMs ?? this.#stuckSinceMs;
+    const behindMs = sinceMs === null ? 0 : Math.max(0, this.#nowMs() - sinceMs);
     return { behindMs, monthly: this.#use.monthly() };
+  }
+
+  #nowMs(): number {
+    return this.#parts.clock.wallTime().getTime();
   }
 
   async #follow(request: FollowRequest, tell: Tell, signal: AbortSignal): Promise<void> {
@@ -135,9 +171,7 @@ export class ChangeKeeper {
     const { open, clock, config } = this.#parts;
     const { catalogue, keys } = await open();
     const { objects } = catalogue.store;
-    const { entries } = await catalogue.list({ signal });
-    const record = entries.filter(isE2dEntry).find(({ id }) => id === snapshotId)?.record;
-    if (record === undefined) throw new ChainEnd('their snapshot is not in the store');
+    const record = baseIn(await catalogue.list({ signal }), snapshotId);
     const chain = await listChain(objects, record, { keys, signal });
     if (chain.breaks.some(({ kind }) => kind === 'forked')) {
       throw new ChainEnd('the store has two histories of them');
@@ -145,12 +179,18 @@ export class ChangeKeeper {
     const anchor = await anchorOf(chain, record, { objects, signal });
     const { start, key } = chain;
     let { storedBytes } = chain;
-    const { usersMark } = record;
+    const storedRevision = () =>
+      this.#stored?.snapshotId === snapshotId ? this.#stored.revision : chain.end.revision;
+    const watched = { catalogue, keys, snapshotId, storedRevision };
     return new ChangeFollower(
       {
         ...{ endpoint, clock, start, key, spool: this.#spool },
         delayMs: config.backupDelayMs ?? defaultDelayMs,
-        ...(usersMark === undefined ? {} : { usersMark }),
+        watchForEnd: (signal) =>
+          Promise.race([
+            watchUsers(endpoint, record.usersMark, { clock, signal }),
+            watchChain(watched, { clock, signal }),
+          ]),
         onProgress: (revision, sizeBytes) => {
           storedBytes += sizeBytes;
           tell({ revision, storedBytes });
@@ -173,7 +213,6 @@ async function anchorOf(
     const { revision, digest } = RunningHash.from(start, key);
     return { before: { revision, digest }, after: end, seenMs: Date.parse(takenAt) };
   }
-  const stored = await objects.read(last.key, { signal });
-  const { before: digest } = await readHead(stored, key === null ? [] : [key]);
-  return { before: { revision: last.first - 1, digest }, after: end, seenMs: last.seenMs };
+  const before = await pointBefore(last, { objects, keys: key === null ? [] : [key], signal });
+  return { before, after: end, seenMs: last.seenMs };
 }

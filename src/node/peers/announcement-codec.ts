@@ -40,6 +40,7 @@ const signs = [
   'cannotGoBack',
   'certificatesEnd',
   'copiesKeys',
+  'readsChanges',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

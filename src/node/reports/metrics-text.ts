@@ -262,14 +262,14 @@ function proofGauges({ proof, proofOverdue }: SnapshotReport): readonly Gauge[] 
   return [
     gauge(
       'e2d_snapshot_proven_age_seconds',
-      'Age of the latest proof by a restore; absent while it failed, or there is none.',
+      'Age of the latest proof by a restore; absent unless it succeeded.',
       isProven ? seconds(proof.ageMs) : null,
     ),
     gauge('e2d_snapshot_proven_rto_seconds', 'How long that restore took.', rto),
     gauge(
       'e2d_snapshot_proof_failed',
       'Whether the latest proof failed.',
-      proof === null ? null : Number(!isProven),
+      proof === null ? null : Number(proof.outcome === 'failed'),
     ),
     gauge('e2d_snapshot_proof_overdue', 'Whether it is too old.', Number(proofOverdue)),
   ];

@@ -57,6 +57,9 @@ function ownEnd(snapshot: NodeSnapshot): string | null {
   if (snapshot.matches({ stopping: 'backingUp' })) {
     return 'take a last snapshot, and then end etcd and e2d, as it was asked to (rule S16)';
   }
+  if (snapshot.matches({ stopping: 'storingChanges' })) {
+    return 'store the last changes, and then end etcd and e2d, as it was asked to (rule S16)';
+  }
   return snapshot.context.settings.keepEtcdOnExit
     ? 'end e2d, as it was asked to; an etcd that runs here goes on (rule S16)'
     : 'end etcd, and then e2d, as it was asked to (rule S16)';

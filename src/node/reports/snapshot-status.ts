@@ -1,5 +1,5 @@
 import type { BackupFacts } from '../../../machines/node/backup-facts.ts';
-import { changesSuffice, endOfChain } from '../../../machines/node/change-readings.ts';
+import { changesSuffice, endOfChain, olderMates } from '../../../machines/node/change-readings.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import type { ProofReport, SnapshotReport } from '../../../machines/status-report.ts';
@@ -66,13 +66,16 @@ function changesReport(
 ): Pick<SnapshotReport, 'changes'> {
   const { settings, changes, backup } = context;
   if (settings.snapshots?.backupDelayMs === undefined || storing === undefined) return {};
+  const ended = endOfChain(context);
+  // Until they are followed, the snapshots are all that there is to tell of.
+  if (changes?.followed === undefined && ended === null) return {};
   return {
     changes: {
       ...storing,
       revision: changes?.stored?.revision ?? null,
       failures: changes?.failures ?? 0,
       fault: changes?.fault?.message ?? null,
-      ended: endOfChain(context),
+      ended,
       reachableFrom: backup.thinning?.reachableFrom ?? null,
     },
   };
@@ -120,10 +123,13 @@ function changesWarnings({ changes }: SnapshotReport): readonly string[] {
   ];
 }
 
-/** Says why changes are not stored until the next snapshot; null while they are. */
+/** Says why changes are not stored though they are wanted; null while they are. */
 export function changesWarning(context: NodeContext): string | null {
   const ended = endOfChain(context);
-  return ended === null ? null : endedWarning(ended);
+  if (ended !== null) return endedWarning(ended);
+  const older = olderMates(context);
+  if (older.length === 0 || context.settings.snapshots?.backupDelayMs === undefined) return null;
+  return `snapshots are taken in place of changes: the e2d of ${older.join(', ')} is too old to restore those`;
 }
 
 function endedWarning(ended: string): string {

@@ -1,14 +1,15 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { LiveHash } from '../../../machines/snapshots/chain.ts';
 import { isOfNewerEtcd } from '../../../machines/snapshots/defects.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import type { ProofRecord } from '../../../machines/snapshots/snapshot-record.ts';
-import { minorOf } from '../../../machines/versions/fit.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { proofKey } from '../../snapshots/catalogue/layout.ts';
+import { storedProof } from '../../snapshots/catalogue/snapshot-record.ts';
 import { listChain } from '../../snapshots/chain/stored-chain.ts';
 import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
@@ -16,7 +17,6 @@ import { unreachable } from '../snapshots/ways-to-moment.ts';
 import { contentBytesOf, requireRoom, roomForChanges } from './disk-room.ts';
 import { fetchAlong, type MomentRequest } from './fetch-moment.ts';
 import { proveSnapshot } from './offline/prove-snapshot.ts';
-import type { HashKv } from './offline/scratch-etcd.ts';
 import { refuseNewer } from './refuse-newer.ts';
 import { blamingOnlySteadyFaults } from './steady-fault.ts';
 
@@ -47,7 +47,7 @@ export async function proveEntry(entry: SnapshotEntry, parts: ProofParts): Promi
   const proof = await outcomeOf(entry, parts, begunMs);
   if (entry.kind === 'e2d') {
     const key = proofKey(entry.id, clock.wallTime().getTime());
-    const body = Buffer.from(`${JSON.stringify(proof, null, 2)}\n`);
+    const body = Buffer.from(`${JSON.stringify(storedProof(proof), null, 2)}\n`);
     await snapshots.catalogue.store.objects.create(key, one(body), { signal });
   }
   return proof;
@@ -102,16 +102,17 @@ async function outcomeOf(
 
 interface ToProve {
   readonly hasTrailer: boolean;
-  /** The latest hash of the live keys that can be compared. */
-  readonly hashKv: HashKv | null;
+  /** The latest hash of the live keys that was recorded. */
+  readonly hashKv: LiveHash | null;
   /** The reason why the changes after the snapshot are not there; null when they are. */
   readonly problem: string | null;
 }
 
 /** Fetches what a lost cluster would go on from: the snapshot, with all changes after it. */
 async function fetchToProve(entry: SnapshotEntry, request: MomentRequest): Promise<ToProve> {
-  const { snapshots, binaries, signal, to: file } = request;
-  const hashKv = entry.kind === 'e2d' ? entry.record.hashKv : null;
+  const { snapshots, signal, to: file } = request;
+  const record = entry.kind === 'e2d' ? entry.record : null;
+  const hashKv = record?.hashKv ? { ...record.hashKv, etcdVersion: record.etcdVersion } : null;
   let problem: string | null = null;
   if (entry.kind === 'e2d') {
     const { keys, catalogue } = snapshots;
@@ -121,9 +122,7 @@ async function fetchToProve(entry: SnapshotEntry, request: MomentRequest): Promi
     try {
       const proving = { ...request, isToProve: true, reserveBytes: reserveFor(entry) };
       const { hasTrailer, liveHash } = await fetchAlong(way, proving);
-      const isAlike =
-        liveHash !== null && minorOf(liveHash.etcdVersion) === minorOf(binaries.version);
-      return { hasTrailer, hashKv: isAlike ? liveHash : hashKv, problem };
+      return { hasTrailer, hashKv: liveHash ?? hashKv, problem };
     } catch (thrown) {
       // It says nothing against the snapshot itself.
       if (!(thrown instanceof E2dError) || thrown.code !== 'E2D_CHAIN_BROKEN') throw thrown;

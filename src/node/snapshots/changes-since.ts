@@ -1,4 +1,4 @@
-import type { StoredRevision } from '../../../machines/snapshots/chain.ts';
+import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
 import { basesOf, type History, type Moment, soundIn } from '../../../machines/snapshots/moment.ts';
 import { type E2dEntry, takenAtMs } from '../../../machines/snapshots/snapshot-order.ts';
 import { readChain } from '../../snapshots/chain/read-chain.ts';
@@ -65,7 +65,10 @@ export async function* changesSince(
   let last = since.kind === 'revision' ? since.revision : first.record.revision;
   for (let base: E2dEntry | undefined = first; base !== undefined; ) {
     const chain = await listChain(objects, base.record, { keys, signal });
-    for await (const change of readChain(objects, chain, { signal })) {
+    const isWanted = ({ last: end, seenMs }: Segment) =>
+      end > last && (since.kind !== 'time' || seenMs + 1_000 > since.timeMs);
+    const from = chain.segments.find(isWanted) ?? chain.segments.at(-1);
+    for await (const change of readChain(objects, chain, { signal, from })) {
       if (change.revision <= last) continue;
       last = change.revision;
       const isLater = since.kind !== 'time' || change.seen.toMs > since.timeMs;

@@ -266,7 +266,7 @@ export class StoreManager implements SnapshotManager {
     if (current !== null) return { kind: 'skipped', ...this.#taken(current) };
     const continued = request.mayContinue ? this.#toContinue(past, now) : null;
     if (continued !== null) return continued;
-    const withHashKv = this.#wantsHash(own);
+    const withHashKv = this.#wantsHash(own, request);
     const record = await takeInto(snapshots, {
       ...request,
       seen: listing,
@@ -297,8 +297,11 @@ export class StoreManager implements SnapshotManager {
     return this.#changes.follow({ snapshotId, endpoint });
   }
 
-  storeChanges(signal: AbortSignal): Promise<StoredChanges | null> {
-    return this.#changes.store(signal);
+  storeChanges(
+    signal: AbortSignal,
+    { areLast }: { readonly areLast: boolean },
+  ): Promise<StoredChanges | null> {
+    return areLast ? this.#changes.storeLast(signal) : this.#changes.store(signal);
   }
 
   /**
@@ -340,7 +343,9 @@ export class StoreManager implements SnapshotManager {
 
   async proofs(lineage: string, signal: AbortSignal): Promise<ProofStatus> {
     const own = await ownEntries(await this.open(), lineage, signal);
-    return proofStatus(own, this.#parts.clock.wallTime());
+    // A lost cluster goes on from the changes, whichever snapshots were taken since theirs.
+    const base = own.filter(({ id }) => id === this.#changes.followedId);
+    return proofStatus([...base, ...own], this.#parts.clock.wallTime());
   }
 
   async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotProof> {
@@ -370,9 +375,11 @@ export class StoreManager implements SnapshotManager {
     };
   }
 
-  #wantsHash(own: readonly E2dEntry[]): boolean {
+  #wantsHash(own: readonly E2dEntry[], { trigger }: SnapshotRequest): boolean {
     const missedMs = this.#hashMissedMs;
     if (missedMs !== null && this.#parts.clock.nowMs() - missedMs < hashEveryMs) return false;
+    // Changes go on from it for a day. No change of members is kept waiting for that.
+    if (this.#parts.config.backupDelayMs !== null && trigger !== 'before-change') return true;
     const hashed = own.find(({ record }) => record.hashKv !== null);
     const nowMs = this.#parts.clock.wallTime().getTime();
     // One of the future was dated by a clock that was wrong.

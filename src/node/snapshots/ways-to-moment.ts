@@ -31,8 +31,8 @@ interface Searching extends Bounds {
 }
 
 /**
- * Yields the ways to a moment, the best first. Only names are read, and for a time the changes up
- * to it.
+ * Yields the ways to a moment, the best first. Only names are read, and for a time the changes
+ * about then.
  *
  * Throws `E2D_CHAIN_BROKEN` after the last way, with the newest revision that can be reached.
  */
@@ -151,10 +151,11 @@ async function revisionAt(
   { snapshots, signal }: Searching,
 ): Promise<number> {
   // The name of a segment has whole seconds.
-  const covering = chain.segments.find(({ seenMs }) => seenMs + 1_000 > timeMs);
-  if (covering === undefined) return chain.end.revision;
-  const reading = { signal, to: covering.last };
-  let last = chain.start.revision;
+  const from = chain.segments.find(({ seenMs }) => seenMs + 1_000 > timeMs);
+  if (from === undefined) return chain.end.revision;
+  const beyond = chain.segments.find(({ last, seenMs }) => last >= from.last && seenMs > timeMs);
+  const reading = { signal, from, to: beyond?.last ?? chain.end.revision };
+  let last = from.first - 1;
   for await (const change of readChain(snapshots.catalogue.store.objects, chain, reading)) {
     if (change.seen.toMs <= timeMs) last = change.revision;
   }

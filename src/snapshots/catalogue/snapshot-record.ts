@@ -55,7 +55,7 @@ export const snapshotRecordSchema = z.object({
   trigger: z.enum(['interval', 'request', 'before-change', 'after-restore']),
 }) satisfies z.ZodType<SnapshotRecord>;
 
-export const proofSchema = z.object({
+const storedProofSchema = z.object({
   version: z.literal(1),
   provenAt: z.iso.datetime(),
   outcome: z.enum(['proven', 'failed']),
@@ -65,4 +65,17 @@ export const proofSchema = z.object({
   rtoMs: count.nullable(),
   etcdVersion: z.string(),
   withoutChanges: z.string().exactOptional(),
-}) satisfies z.ZodType<ProofRecord>;
+  isInconclusive: z.literal(true).exactOptional(),
+});
+
+export const proofSchema = storedProofSchema.transform(
+  ({ isInconclusive, ...proof }): ProofRecord =>
+    isInconclusive ? { ...proof, outcome: 'inconclusive' } : proof,
+);
+
+/** Returns a proof as it is stored: earlier versions know two outcomes, and refuse any other. */
+export function storedProof({ outcome, ...proof }: ProofRecord): z.infer<typeof storedProofSchema> {
+  return outcome === 'inconclusive'
+    ? { ...proof, outcome: 'proven', isInconclusive: true }
+    : { ...proof, outcome };
+}

@@ -1,7 +1,8 @@
 import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
-import { readSegment } from './read-segment.ts';
+import { readHead, readSegment } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
 import type { StoredChain } from './stored-chain.ts';
 
@@ -12,6 +13,8 @@ const aheadCount = 8;
 export interface ChainReading extends Bounds {
   /** The last revision that is wanted; that which can be reached by default. */
   readonly to?: number;
+  /** The segment to begin with, for those who need nothing before it; the first by default. */
+  readonly from?: Segment | undefined;
   /** Goes along: after each revision it is the hash of all up to that one. */
   readonly hash?: RunningHash;
 }
@@ -26,22 +29,20 @@ export interface ChainReading extends Bounds {
 export async function* readChain(
   objects: ObjectStore,
   chain: StoredChain,
-  {
-    signal,
-    to = chain.end.revision,
-    hash = RunningHash.from(chain.start, chain.key),
-  }: ChainReading,
+  { signal, from, to = chain.end.revision, ...reading }: ChainReading,
 ): AsyncGenerator<StoredRevision> {
   const { start, key } = chain;
   const keys = key === null ? [] : [key];
   const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
-  let safe = start.revision;
+  let safe = from === undefined ? start.revision : from.first - 1;
+  let { hash = from === undefined ? RunningHash.from(start, key) : null } = reading;
   const broken = (what: string, cause?: unknown) =>
     brokenBetween({ safe, last: chain.last }, what, cause);
-  const wanted = chain.segments.filter(({ first }) => first <= to);
+  const wanted = chain.segments.filter(({ first }) => first > safe && first <= to);
   for await (const { segment, stored } of fetched(objects, wanted, { signal })) {
     // S1: what another node stored of the same revisions must be the same.
     try {
+      hash ??= new RunningHash(await pointBefore(segment, { objects, keys, signal }));
       for await (const revision of readSegment(stored, { start, hash, keys })) {
         const { point } = hash;
         if ((marks.get(point.revision) ?? point.mark) !== point.mark) {
@@ -56,6 +57,22 @@ export async function* readChain(
     }
     safe = segment.last;
   }
+}
+
+/**
+ * Returns the running hash before a segment, as its head tells it. That is borne out once the
+ * segment has been read: only the true one leads to the mark in its name.
+ */
+export async function pointBefore(
+  { key, first }: Segment,
+  {
+    objects,
+    keys,
+    signal,
+  }: Bounds & { readonly objects: ObjectStore; readonly keys: readonly SnapshotKey[] },
+): Promise<{ readonly revision: number; readonly digest: string }> {
+  const { before } = await readHead(await objects.read(key, { signal }), keys);
+  return { revision: first - 1, digest: before };
 }
 
 function brokenBetween(

@@ -1,9 +1,12 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { proofSchema } from '../../../src/snapshots/catalogue/snapshot-record.ts';
+import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs } from '../../support/keyspace.ts';
 import { casesToTry } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { newLineage } from '../../support/total-loss.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 
 /** By the interval alone, the store would have nothing of what is written here. */
 const seldom = ['--snapshot-interval', '1h'];
@@ -27,3 +30,30 @@ test.each(casesToTry([1, 3]))(
     expect(await clientPairs(cluster.node(0).endpoint)).toEqual([['/app/last', 'words']]);
   },
 );
+
+test('by default changes are stored and proven, to the last when all nodes stop at once', async () => {
+  const { shelf, remove } = fileShelf();
+  onTestFinished(remove);
+  const flags = [...shelf.access, '--snapshot-verify-interval', '2s'];
+  const cluster = new TestCluster({ size: 3, flags });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  await shelf.hasSnapshot(0, { cluster });
+  const leader = await cluster.leader();
+  // The changes go on behind the snapshot before this one.
+  await askE2d('snapshot', 'save', ...shelf.access, '--host', leader.host);
+  await leader.gateway.put('/app/first', 'proven');
+  const { revision } = await leader.gateway.status();
+  const isProven = async () =>
+    [...(await shelf.objects())]
+      .filter(([key]) => key.includes('e2d.proof-'))
+      .map(([, bytes]) => proofSchema.parse(JSON.parse(String(bytes))))
+      .some((proof) => proof.outcome === 'proven' && (proof.revision ?? 0) >= revision);
+  const explain = () => cluster.explain();
+  await waitUntil(isProven, { what: 'the change is proven', withinMs: 60_000, explain });
+  await leader.gateway.put('/app/last', 'words');
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  const value = await callE2d('snapshot', 'get-key', '/app/last', ...shelf.access);
+  expect(value).toMatchObject({ exit: 0, out: expect.stringContaining('words') });
+});

@@ -21,7 +21,7 @@ describe('with a URL', () => {
       encryptionKeyFile: null,
       readKeyFiles: [],
       intervalMs: 60_000,
-      backupDelayMs: null,
+      backupDelayMs: 5_000,
       fullIntervalMs: 86_400_000,
       retention: {
         allMs: 3_600_000,
@@ -238,4 +238,15 @@ describe('a command without a node', () => {
       /^--snapshot-backup-url cannot be used\. The store URL "\/backup" is not the address/,
     );
   });
+});
+
+test.each([
+  [{ 'snapshot-interval': '1m' }, null],
+  [{ 'snapshot-schedule': '0 3 * * *' }, null],
+  [{ 'control-store': 'true' }, null],
+  [{ 'backup-delay': 'off' }, null],
+  [{ 'snapshot-interval': '1m', 'backup-delay': '2s' }, 2_000],
+  [{ 'backup-max-requests': '43200' }, 60_000],
+])('with %o changes are stored after %s ms', async (flags, backupDelayMs) => {
+  expect(await snapshotsOf(flags)).toMatchObject({ backupDelayMs });
 });

@@ -1,4 +1,6 @@
 import { rm } from 'node:fs/promises';
+import type { LiveHash } from '../../../../machines/snapshots/chain.ts';
+import type { ProofRecord } from '../../../../machines/snapshots/snapshot-record.ts';
 import { E2dError, textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { type HashKv, restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
@@ -9,8 +11,8 @@ export interface ProofRequest {
   readonly file: string;
   /** True when etcd's 32 bytes of SHA-256 follow the database in the file. */
   readonly hasTrailer: boolean;
-  /** The hash of the live cluster, as recorded when the snapshot was taken; null when none was. */
-  readonly hashKv: HashKv | null;
+  /** The hash of the live cluster, as it was last recorded; null when none was. */
+  readonly hashKv: LiveHash | null;
   readonly binaries: EtcdBinaries;
   /** An existing folder with room for the whole database; a scratch folder is made in it. */
   readonly workDir: string;
@@ -19,7 +21,7 @@ export interface ProofRequest {
 }
 
 export interface Proof {
-  readonly outcome: 'proven' | 'failed';
+  readonly outcome: ProofRecord['outcome'];
   /** A sentence about what was compared, or what was wrong. */
   readonly sentence: string;
   readonly keys: number | null;
@@ -63,7 +65,7 @@ async function proveIn(folder: string, request: ProofRequest, begunMs: number): 
   const etcd = await startScratchEtcd({ binaries, folder, signal });
   try {
     const servingMs = clock.nowMs() - begunMs;
-    return { ...(await examine(etcd, request.hashKv)), servingMs };
+    return { ...(await examine(etcd, request)), servingMs };
   } finally {
     await etcd.stop();
   }
@@ -71,42 +73,43 @@ async function proveIn(folder: string, request: ProofRequest, begunMs: number): 
 
 async function examine(
   etcd: ScratchEtcd,
-  recorded: HashKv | null,
+  request: ProofRequest,
 ): Promise<Omit<Finding, 'servingMs'>> {
   const { revision } = etcd;
-  const compared = await compare(etcd, recorded);
+  const compared = await compare(etcd, request);
   const keys = await etcd.countKeys();
   const held = keys === null ? 'its keys are for its users only' : `it holds ${keys} keys`;
   const sentence = `etcd serves it at revision ${revision}, ${held}, and ${compared.sentence}.`;
-  return { outcome: compared.differs ? 'failed' : 'proven', sentence, keys, revision };
+  return { outcome: compared.outcome, sentence, keys, revision };
 }
 
-interface Comparison {
-  readonly differs: boolean;
-  /** The end of a sentence about the snapshot. */
-  readonly sentence: string;
-}
+/** The sentence is the end of one about the snapshot. */
+type Comparison = Pick<Proof, 'outcome' | 'sentence'>;
 
-async function compare(etcd: ScratchEtcd, recorded: HashKv | null): Promise<Comparison> {
-  if (recorded === null) return { differs: false, sentence: 'no hash was recorded to compare' };
-  const { revision, hash, compactRevision } = recorded;
+async function compare(etcd: ScratchEtcd, request: ProofRequest): Promise<Comparison> {
+  const { hashKv: recorded, binaries } = request;
+  if (recorded === null) return { outcome: 'proven', sentence: 'no hash was recorded to compare' };
+  const { revision, hash, compactRevision, etcdVersion } = recorded;
   if (revision > etcd.revision) {
-    return { differs: true, sentence: `it was recorded as reaching revision ${revision}` };
+    return { outcome: 'failed', sentence: `it was recorded as reaching revision ${revision}` };
   }
   // Their hashes are alike only where both have forgotten the same.
   if (compactRevision > 0) await etcd.compact(compactRevision);
   const found = await hashAt(etcd, revision);
   if (found === 'compacted' || found.compactRevision !== compactRevision) {
     const since = found === 'compacted' ? `beyond ${revision}` : `to ${found.compactRevision}`;
-    const sentence = `its hash is not comparable: it is compacted ${since}, the hash was recorded with ${compactRevision}`;
-    return { differs: false, sentence };
+    return incomparable(`it is compacted ${since}, the hash was recorded with ${compactRevision}`);
   }
-  return found.hash === hash
-    ? { differs: false, sentence: `its hash at revision ${revision} is the one recorded` }
-    : {
-        differs: true,
-        sentence: `its hash at revision ${revision} is ${found.hash} where ${hash} was recorded`,
-      };
+  const its = `its hash at revision ${revision} is`;
+  if (found.hash === hash) return { outcome: 'proven', sentence: `${its} the one recorded` };
+  // Versions differ in what they keep of deleted keys at a compaction, and so in their hashes.
+  return etcdVersion === binaries.version
+    ? { outcome: 'failed', sentence: `${its} ${found.hash} where ${hash} was recorded` }
+    : incomparable(`etcd ${binaries.version} makes another than etcd ${etcdVersion} recorded`);
+}
+
+function incomparable(why: string): Comparison {
+  return { outcome: 'inconclusive', sentence: `its hash is not comparable: ${why}` };
 }
 
 async function hashAt(etcd: ScratchEtcd, revision: number): Promise<HashKv | 'compacted'> {

@@ -27,12 +27,14 @@ beforeAll(async () => {
 });
 afterAll(() => snapshot.clear());
 
+const recorded = () => ({ ...snapshot.hashKv, etcdVersion: binaries.version });
+
 async function request(over: Partial<ProofRequest> = {}): Promise<ProofRequest> {
   workDirs += 1;
   // Deeper than the path of a socket may be long.
   const workDir = join(snapshot.dir, `work-${workDirs}`, 'deep'.repeat(20), 'deeper'.repeat(10));
   await mkdir(workDir, { recursive: true });
-  const { file, hashKv } = snapshot;
+  const [{ file }, hashKv] = [snapshot, recorded()];
   return { file, hasTrailer: true, hashKv, binaries, workDir, signal: never, clock, ...over };
 }
 
@@ -58,7 +60,7 @@ describe('a proof', () => {
   });
 
   test('fails a snapshot whose recorded hash is another', async () => {
-    const hashKv = { ...snapshot.hashKv, hash: snapshot.hashKv.hash + 1 };
+    const hashKv = { ...recorded(), hash: snapshot.hashKv.hash + 1 };
     const wanted = await request({ hashKv });
     expect(await proveSnapshot(wanted)).toMatchObject({
       outcome: 'failed',
@@ -71,7 +73,7 @@ describe('a proof', () => {
 
   test('fails a snapshot that does not reach the recorded revision', async () => {
     const revision = snapshot.hashKv.revision + 1;
-    const wanted = await request({ hashKv: { ...snapshot.hashKv, revision } });
+    const wanted = await request({ hashKv: { ...recorded(), revision } });
     expect(await proveSnapshot(wanted)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining(`reaching revision ${revision}`),
@@ -79,12 +81,13 @@ describe('a proof', () => {
   });
 
   test.each([
-    ['at another revision', { compactRevision: 5 }],
-    ['beyond the recorded revision', { revision: 5, compactRevision: 3 }],
-  ])('says that hashes cannot be compared when compacted %s', async (_, over) => {
-    const wanted = await request({ hashKv: { ...snapshot.hashKv, ...over, hash: 1 } });
+    ['made by another version', { etcdVersion: '3.4.1' }],
+    ['compacted at another revision', { compactRevision: 5 }],
+    ['compacted beyond the recorded revision', { revision: 5, compactRevision: 3 }],
+  ])('proves nothing, and blames nothing, by a hash that was %s', async (_, over) => {
+    const wanted = await request({ hashKv: { ...recorded(), ...over, hash: 1 } });
     expect(await proveSnapshot(wanted)).toMatchObject({
-      outcome: 'proven',
+      outcome: 'inconclusive',
       sentence: expect.stringContaining('not comparable'),
       keys: keyCount,
     });
@@ -132,7 +135,10 @@ describe('a proof', () => {
   test('sees the keys and their hash in a cluster with users, too', async () => {
     const guarded = await takeSnapshot({ users: true });
     try {
-      const wanted = await request({ file: guarded.file, hashKv: guarded.hashKv });
+      const wanted = await request({
+        file: guarded.file,
+        hashKv: { ...recorded(), ...guarded.hashKv },
+      });
       expect(await proveSnapshot(wanted)).toMatchObject({
         outcome: 'proven',
         sentence: expect.stringContaining(
@@ -140,7 +146,7 @@ describe('a proof', () => {
         ),
         keys: tellsUsersRevision ? keyCount : null,
       });
-      const hashKv = { ...guarded.hashKv, hash: guarded.hashKv.hash + 1 };
+      const hashKv = { ...recorded(), ...guarded.hashKv, hash: guarded.hashKv.hash + 1 };
       const other = await request({ file: guarded.file, hashKv });
       expect(await proveSnapshot(other)).toMatchObject({ outcome: 'failed' });
       await expectNothingLeft(other);

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
-import { settings, status } from '../../../support/builders.ts';
+import { changesWarning } from '../../../../src/node/reports/snapshot-status.ts';
+import { peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const hourMs = 3_600_000;
@@ -90,6 +91,32 @@ describe('changes', () => {
     const away = wrote(followed({ waits: true }), 950);
     away.fails('storeChanges', 'E2D_STORE_UNREACHABLE').elapse('snapshotPause');
     expect(away.state).toContain('backup.resting');
+  });
+
+  test('leave it to full snapshots while the e2d of a mate could not restore them', () => {
+    const mate = peer('b', { status: 'running', lineage: 'l1' });
+    const run = wrote(followed(), 950).send({ type: 'gossip.changed', atMs: 0, peers: [mate] });
+    expect(run.state).toContain('changes.idle');
+    expect(changesWarning(run.snapshot.context)).toContain('the e2d of b is too old');
+    run.elapse('snapshotPause').done('takeSnapshot', { ...taken, id: 's2', revision: 950 });
+    run.send({ type: 'gossip.changed', atMs: 0, peers: [{ ...mate, readsChanges: true }] });
+    expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
+  });
+
+  test('are stored to the last before a stop, which no store holds up', () => {
+    const id = 'storeLastChanges';
+    const stopped = (run: ChartRun) =>
+      run.send({ type: 'operator.stop.requested' }).done('takeSnapshot', taken, 'takeLastSnapshot');
+    const run = stopped(followed());
+    expect(run.input('storeChanges', id)).toMatchObject({ areLast: true });
+    run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 1 }, id);
+    const others = [
+      stopped(followed()).fails(id),
+      stopped(followed()).elapse('lastChangesDeadline'),
+      // Another node has taken over.
+      stopped(followed().send(probed({ status: status('a', { leaderId: 'mb' }) }))),
+    ];
+    for (const one of [run, ...others]) expect(one.state).toContain('stopping.handingOver');
   });
 
   test('that cannot be followed on leave it to full snapshots, and begin anew with the next', () => {

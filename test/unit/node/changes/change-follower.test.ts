@@ -69,7 +69,7 @@ async function follow(...watches: (readonly WatchAnswer[])[]) {
   const before = { revision: hash.revision, digest: hash.digest };
   const parts = { endpoint, spool, start, key: null, clock: systemClock, delayMs: 60_000 };
   const follower = new ChangeFollower(
-    { ...parts, onProgress: () => undefined },
+    { ...parts, onProgress: () => undefined, watchForEnd: () => new Promise(() => undefined) },
     { before, after: hash.point, seenMs: 0 },
   );
   const problems: unknown[] = [];

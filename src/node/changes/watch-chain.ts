@@ -1,0 +1,54 @@
+import { defectOf } from '../../../machines/snapshots/defects.ts';
+import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { Clock } from '../../clock/clock.ts';
+import { pause } from '../../clock/pause.ts';
+import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
+import { listChain } from '../../snapshots/chain/stored-chain.ts';
+import type { Bounds } from '../../snapshots/store/object-store.ts';
+import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import { ChainEnd } from './chain-end.ts';
+
+const lookEveryMs = 60_000;
+/** The names of a day of segments take some twenty requests. */
+const looksPerListing = 60;
+
+interface WatchedChain extends Pick<OpenSnapshots, 'catalogue' | 'keys'> {
+  readonly snapshotId: string;
+  /** Returns the last revision that is known to have been stored behind the snapshot. */
+  readonly storedRevision: () => number;
+}
+
+/**
+ * S24: throws `ChainEnd` once what is stored from now on could not be restored any more: the
+ * snapshot is gone from the store or has failed its proof, or segments behind it are gone.
+ */
+export async function watchChain(
+  { catalogue, keys, snapshotId, storedRevision }: WatchedChain,
+  { clock, signal }: Bounds & { readonly clock: Clock },
+): Promise<never> {
+  for (let look = 1; ; look += 1) {
+    // A listing may show only later what has just been stored.
+    const stored = storedRevision();
+    await pause(lookEveryMs, clock, signal);
+    try {
+      const record = baseIn(await catalogue.list({ signal, isLatestEnough: true }), snapshotId);
+      if (look % looksPerListing !== 0) continue;
+      const { end } = await listChain(catalogue.store.objects, record, { keys, signal });
+      if (end.revision >= stored) continue;
+      throw new ChainEnd(`those after revision ${end.revision} are gone from the store`);
+    } catch (problem) {
+      // S1: a store that fails says nothing of what it has, and whoever stores there reports it.
+      if (problem instanceof ChainEnd) throw problem;
+    }
+  }
+}
+
+/** Returns the snapshot that changes follow. Throws `ChainEnd` where they would be of no use. */
+export function baseIn({ entries }: Pick<Listing, 'entries'>, snapshotId: string): SnapshotRecord {
+  const entry = entries.filter(isE2dEntry).find(({ id }) => id === snapshotId);
+  if (entry === undefined) throw new ChainEnd('their snapshot is not in the store');
+  if (defectOf(entry) !== null) throw new ChainEnd('their snapshot cannot be restored');
+  if (entry.proof?.withoutChanges !== undefined) throw new ChainEnd('they failed their proof');
+  return entry.record;
+}

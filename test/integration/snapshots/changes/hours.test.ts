@@ -1,0 +1,125 @@
+import { mkdtemp, rm, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
+import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
+import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
+import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
+import { ChangeKeeper } from '../../../../src/node/changes/change-keeper.ts';
+import { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
+import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
+import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';
+import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
+import { askE2d, callE2d } from '../../../support/call-e2d.ts';
+import { TestCluster } from '../../../support/cluster.ts';
+import { RandomHistory } from '../../../support/random-history.ts';
+import { segmentsIn } from '../../../support/stored-history.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
+
+const { signal } = new AbortController();
+
+/** An hour passes in little more than a second. */
+const pace = 3_000;
+const hurried: Clock = {
+  ...systemClock,
+  nowMs: () => performance.now() * pace,
+  setTimeout: (run, delayMs) => setTimeout(run, delayMs / pace),
+};
+
+let cluster: TestCluster;
+
+beforeAll(async () => {
+  cluster = new TestCluster({ size: 1 });
+  await cluster.startHealthy();
+  await cluster.node(0).isSettled();
+});
+afterAll(() => cluster.destroy());
+
+/** Takes a snapshot into a store of its own, and has the changes after it stored. */
+async function followed() {
+  const node = cluster.node(0);
+  const url = `http://${node.endpoint}`;
+  const folder = await mkdtemp(join(cluster.folder, 'store-'));
+  const saved = await askE2d('snapshot', 'save', '--to', `file://${folder}`, '--host', node.host);
+  const record = saved['record'] as SnapshotRecord;
+  const catalogue = new Catalogue(openFileStore(folder));
+  const keeper = new ChangeKeeper({
+    clock: hurried,
+    stateDir: await mkdtemp(join(cluster.folder, 'state-')),
+    config: { backupDelayMs: 60_000 },
+    open: async () => ({ catalogue, keys: [] }),
+    onProblem: () => undefined,
+  });
+  const endpoint = createEtcdEndpoint(url);
+  let told: FollowedChanges | undefined;
+  const following = keeper.follow({ snapshotId: record.id, endpoint }).subscribe((news) => {
+    told = news;
+  });
+  onTestFinished(() => {
+    following.unsubscribe();
+    endpoint.close();
+  });
+  const history = new RandomHistory(url, 3);
+  /** Writes, and returns all that is stored then. */
+  const write = async () => {
+    await history.steps(10);
+    await keeper.store(signal);
+    const { objects } = catalogue.store;
+    const chain = await listChain(objects, record, { keys: [], signal });
+    const stored = [];
+    for await (const change of readChain(objects, chain, { signal })) stored.push(change);
+    return { stored, segments: chain.segments.length };
+  };
+  const writeUntil = (what: string, isSo: (found: Awaited<ReturnType<typeof write>>) => boolean) =>
+    waitUntil(async () => isSo(await write()), { what, withinMs: 30_000, everyMs: 20 });
+  return {
+    ...{ folder, record, keeper, following, endpoint, write, writeUntil },
+    prove: () =>
+      callE2d('snapshot', 'verify', '--restore', '--snapshot-backup-url', `file://${folder}`),
+    ended: () => waitUntil(() => told?.ended, { what: 'the chain ends', withinMs: 30_000 }),
+  };
+}
+
+test('the hash that etcd gives once an hour proves the changes before it', async () => {
+  const { record, write, writeUntil, prove } = await followed();
+  await writeUntil('a hash is stored', ({ stored }) => stored.some(({ liveHash }) => liveHash));
+  const { liveHash } = (await write()).stored.findLast((one) => one.liveHash) ?? {};
+  expect(liveHash?.revision).toBeGreaterThan(record.revision);
+  expect(await prove()).toMatchObject({
+    exit: 0,
+    out: expect.stringContaining(`its hash at revision ${liveHash?.revision} is the one recorded`),
+  });
+});
+
+test('S24: no changes are stored behind a snapshot that is gone', async () => {
+  const { folder, record, writeUntil, ended } = await followed();
+  await writeUntil('something is stored', ({ segments }) => segments > 0);
+  await rm(join(folder, record.id), { recursive: true });
+  expect(await ended()).toBe('their snapshot is not in the store');
+});
+
+test('S24: nor behind a segment that is gone', async () => {
+  const { folder, record, writeUntil, ended } = await followed();
+  await writeUntil('two segments are stored', ({ segments }) => segments > 1);
+  const [first = ''] = await segmentsIn(folder, record);
+  await rm(first);
+  expect(await ended()).toBe(`those after revision ${record.revision} are gone from the store`);
+});
+
+test('S24: nor behind a segment that failed its proof', async () => {
+  const { folder, record, writeUntil, prove, ended } = await followed();
+  await writeUntil('something is stored', ({ segments }) => segments > 0);
+  const [first = ''] = await segmentsIn(folder, record);
+  await truncate(first, 30);
+  expect(await prove()).toMatchObject({ exit: 1 });
+  expect(await ended()).toBe('they failed their proof');
+});
+
+test('the last changes are those of etcd, whatever has been seen of them', async () => {
+  const { keeper, following, endpoint, writeUntil } = await followed();
+  await writeUntil('something is stored', ({ segments }) => segments > 0);
+  following.unsubscribe();
+  await endpoint.put('/last', 'words');
+  const { revision } = await endpoint.status();
+  expect((await keeper.storeLast(signal))?.revision).toBeGreaterThanOrEqual(revision);
+});
