@@ -1,9 +1,8 @@
 /** What e2d itself needs in a 3-node cluster that nobody uses: memory and CPU over 60 s. */
-import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { TestCluster } from '../test/support/cluster.ts';
 import { printTable, runsOf } from './compare.ts';
-import { cpuSeconds } from './cpu-seconds.ts';
+import { cpuSeconds, residentMb } from './process-use.ts';
 
 const windowMs = 60_000;
 const settlingMs = 15_000;
@@ -58,9 +57,4 @@ printTable([
 function pidOf(pid: number | null): number {
   if (pid === null) throw new Error('an e2d has ended');
   return pid;
-}
-
-function residentMb(pid: number): number {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1]) / 1_024;
 }

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { TestCluster } from '../test/support/cluster.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
 import { alternate, printTable, type Row, runsOf } from './compare.ts';
-import { cpuSeconds } from './cpu-seconds.ts';
+import { cpuSeconds } from './process-use.ts';
 
 const run = promisify(execFile);
 const main = resolve(import.meta.dirname, '../dist/src/cli/main.js');

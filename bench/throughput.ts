@@ -8,9 +8,9 @@ import { dialHttp2, grpcRequest } from '../src/etcd/client/grpc-over-http2.ts';
 import { signal } from '../src/playground/processes.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { alternate, type Measurement, printTable, runsOf } from './compare.ts';
-import { cpuSeconds } from './cpu-seconds.ts';
 import { settleDisk } from './disk.ts';
 import { PlainCluster } from './plain-cluster.ts';
+import { cpuSeconds } from './process-use.ts';
 
 const writers = 30;
 const warmUpMs = 2_000;

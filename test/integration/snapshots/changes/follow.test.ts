@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { cp, mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -83,30 +84,64 @@ test('two that store at the same time store the same', async () => {
   expect(nodes.flatMap(({ problems }) => problems)).toEqual([]);
 });
 
-test('a store that is away gets all that was written meanwhile, in few pieces', async () => {
-  let isAway = true;
-  const created: string[] = [];
-  const objects: ObjectStore = {
-    ...{ place: 'away', list: (prefix, bounds) => etcd.objects.list(prefix, bounds) },
+/** The store of these tests, with some of its calls replaced. */
+function storeWith(calls: Partial<ObjectStore>): ObjectStore {
+  return {
+    ...{ place: 'troubled', list: (prefix, bounds) => etcd.objects.list(prefix, bounds) },
     read: (key, bounds) => etcd.objects.read(key, bounds),
+    create: (key, body, bounds) => etcd.objects.create(key, body, bounds),
     remove: (key, bounds) => etcd.objects.remove(key, bounds),
     replace: (key, text, bounds) => etcd.objects.replace(key, text, bounds),
     close: () => undefined,
-    create: (key, body, bounds) => {
-      if (isAway) return Promise.reject(new E2dError('It is away.', { code: 'E2D_STORE_FAILED' }));
+    ...calls,
+  };
+}
+
+const refusal = (code: 'E2D_STORE_FAILED' | 'E2D_STORE_FULL') => () =>
+  Promise.reject(new E2dError('It takes nothing.', { code }));
+
+test.each([
+  ['away', refusal('E2D_STORE_FAILED')],
+  ['full', refusal('E2D_STORE_FULL')],
+  ['slow', (mended: Promise<unknown>) => mended],
+])('a store that is %s gets all that was written meanwhile, in few pieces', async (_, trouble) => {
+  const mending = new AbortController();
+  const mended = once(mending.signal, 'abort');
+  let isAsked = false;
+  const created: string[] = [];
+  const objects = storeWith({
+    create: async (key, body, bounds) => {
+      isAsked = true;
+      if (!mending.signal.aborted) await trouble(mended);
       created.push(key);
       return etcd.objects.create(key, body, bounds);
     },
-  };
+  });
   const node = await etcd.node({ objects, delayMs: 10 });
   for (let at = 0; at < 100; at += 1) await etcd.put(`/d/${at}`);
-  await waitFor('a failure', () => node.problems.length > 0);
+  await waitFor('the store is asked', () => isAsked);
   expect(node.keeper.report().behindMs).toBeGreaterThan(0);
-  isAway = false;
+  mending.abort();
   await expectWhole();
   await waitFor('nothing waits', () => node.keeper.report().behindMs === 0);
   expect(created.length).toBeLessThan(10);
   node.stop();
+});
+
+test('who is shown the store as it was stores some changes again, and no others', async () => {
+  const first = await etcd.node();
+  for (const name of ['/j/1', '/j/2', '/j/3']) {
+    await etcd.put(name);
+    await etcd.stored();
+  }
+  first.stop();
+  const list: ObjectStore['list'] = async (prefix, bounds) =>
+    (await etcd.objects.list(prefix, bounds)).slice(0, -2);
+  const late = await etcd.node({ objects: storeWith({ list }) });
+  await etcd.put('/j/4');
+  await expectWhole();
+  late.stop();
+  expect(late.problems).toEqual([]);
 });
 
 test('large values, and 100,000 keys that are deleted at once', async () => {
@@ -131,7 +166,11 @@ test('large values, and 100,000 keys that are deleted at once', async () => {
 test('etcd may go and come back', async () => {
   const node = await etcd.node();
   await etcd.put('/g', 'before');
+  await etcd.stored();
   await etcd.cluster.member(0).kill();
+  // Other members may write on meanwhile.
+  const { keeper } = node;
+  await waitFor('it is behind', () => !!node.told.at(-1)?.isStuck && keeper.report().behindMs > 0);
   etcd.cluster.member(0).restart();
   await healthy(etcd.cluster.member(0));
   await etcd.put('/g', 'after');

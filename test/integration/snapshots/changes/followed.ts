@@ -42,7 +42,8 @@ export class FollowedEtcd {
     });
     this.objects = openFileStore(store).objects;
     const known = { id: 'full', lineage: 'line', takenAt: new Date().toISOString() };
-    this.record = { ...known, revision: 1, encryptionKeyId: key.id } as SnapshotRecord;
+    const sizes = { stored: { sizeBytes: 1 }, content: { sizeBytes: 1 } };
+    this.record = { ...known, ...sizes, revision: 1, encryptionKeyId: key.id } as SnapshotRecord;
   }
 
   static async start(folder: string): Promise<FollowedEtcd> {
@@ -102,7 +103,7 @@ export class FollowingNode {
   readonly #following: { unsubscribe(): void };
 
   constructor({ objects, endpoint, record, stateDir, delayMs }: NodeParts) {
-    const entries = [{ kind: 'e2d', id: record.id, record }];
+    const entries = [{ kind: 'e2d', id: record.id, storedBytes: 1, record }];
     const catalogue = { store: { objects }, list: async () => ({ entries }) } as unknown;
     const open = async () => ({ catalogue: catalogue as Catalogue, keys: [key] });
     const onProblem = (sentence: string) => this.problems.push(sentence);

@@ -98,6 +98,18 @@ describe('stored changes', () => {
     });
   });
 
+  test('are read from any segment on, without those before', async () => {
+    const [objects, key] = [new MemoryStore(), keyOf(7)];
+    const hash = await stored(objects, range(11, 12), { from: start, key });
+    await stored(objects, range(13, 14), { from: start, key, hash });
+    const chain = await chainIn(objects, key);
+    objects.put(objects.keys[0] ?? '', Buffer.from('not to be read'));
+    const found: StoredRevision[] = [];
+    const reading = { signal, from: chain.segments[1] };
+    for await (const revision of readChain(objects, chain, reading)) found.push(revision);
+    expect(found).toEqual(range(13, 14));
+  });
+
   test('name the newest revision that can be reached when a segment is damaged', async () => {
     const objects = new MemoryStore();
     const hash = await stored(objects, range(11, 12), { from: start, key: null });

@@ -1,0 +1,81 @@
+/**
+ * What it costs e2d to store the changes of a cluster that writes 10,000 keys a second: with a store
+ * that takes them, and with one that is away.
+ */
+import { rename } from 'node:fs/promises';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Etcd3 } from 'etcd3';
+import { TestCluster } from '../test/support/cluster.ts';
+import { fileShelf } from '../test/support/shelf.ts';
+import { waitUntil } from '../test/support/wait-until.ts';
+import { printTable, type Row, runsOf } from './compare.ts';
+import { cpuSeconds, residentMb } from './process-use.ts';
+
+const windowSeconds = 20;
+const keysPerSecond = 10_000;
+const keysPerRequest = 100;
+const value = Buffer.alloc(100, 'v');
+
+const windows = runsOf(process.argv, 3);
+const { folder, shelf, remove } = fileShelf();
+const cluster = new TestCluster({ size: 1, defaultTimeouts: true, flags: shelf.access });
+const node = cluster.node(0);
+const client = new Etcd3({ hosts: node.endpoint });
+try {
+  await cluster.startHealthy();
+  await shelf.hasSnapshot(0, { cluster });
+  const rows = await measure('stored');
+  await rename(folder, `${folder}.away`);
+  rows.push(...(await measure('store away').finally(() => rename(`${folder}.away`, folder))));
+  const { revision } = await node.gateway.status();
+  await waitUntil(async () => (await node.report()).snapshots?.changes?.revision === revision, {
+    what: 'the store that is back has all changes',
+    withinMs: 120_000,
+  });
+  printTable(rows);
+} finally {
+  client.close();
+  await cluster.destroy();
+  remove();
+}
+
+async function measure(name: string): Promise<Row[]> {
+  const pids = [node.e2dPid ?? Number.NaN, node.etcdPid];
+  const [cpu, memory]: [number[][], number[][]] = [[], []];
+  for (let window = 0; window < windows; window += 1) {
+    const before = pids.map(cpuSeconds);
+    const seconds = await write();
+    cpu.push(pids.map((pid, at) => (100 * (cpuSeconds(pid) - (before[at] ?? 0))) / seconds));
+    memory.push(pids.map(residentMb));
+    const rate = Math.round((windowSeconds * keysPerSecond) / seconds);
+    console.error(`${name}, window ${window + 1} of ${windows}: ${rate} keys a second`);
+  }
+  const beside = (pairs: readonly number[][]) => ({
+    e2d: pairs.map(([e2d = 0]) => e2d),
+    reference: pairs.map(([, etcd = 0]) => etcd),
+  });
+  const of = `of e2d at ${keysPerSecond} writes a second, ${name} (reference: its etcd)`;
+  return [
+    {
+      ...{ measure: `CPU ${of}`, unit: '% of one core', ...beside(cpu) },
+      ...{ goal: 'less than a core', met: (e2d) => e2d < 100 },
+    },
+    {
+      ...{ measure: `resident memory ${of}`, unit: 'MB', ...beside(memory) },
+      ...{ goal: 'at most 256 MB', met: (e2d) => e2d <= 256 },
+    },
+  ];
+}
+
+/** Writes for one window, and returns the seconds that it took. */
+async function write(): Promise<number> {
+  const begunMs = performance.now();
+  for (let done = 0; done < windowSeconds * keysPerSecond; done += keysPerRequest) {
+    await pause(Math.max(0, begunMs + (1_000 * done) / keysPerSecond - performance.now()));
+    const success = Array.from({ length: keysPerRequest }, (_, at) => ({
+      request_put: { key: Buffer.from(`/bench/${(done + at) % keysPerSecond}`), value },
+    }));
+    await client.kv.txn({ compare: [], success, failure: [] });
+  }
+  return (performance.now() - begunMs) / 1_000;
+}
