@@ -6,8 +6,11 @@ export type DataVerdict =
   | { readonly kind: 'same' }
   /** Most members have the same data, and these another. */
   | { readonly kind: 'differing'; readonly names: readonly string[] }
-  /** They differ, and no majority has the same data: nobody can tell which is right. */
-  | { readonly kind: 'disputed' }
+  /**
+   * They differ, and no majority has the same data: nobody can tell which is right. `copies` are the
+   * members that would make one, but have their data from the leader.
+   */
+  | { readonly kind: 'disputed'; readonly copies?: readonly string[] }
   /** Those that could be compared have the same data, and not all could be. */
   | { readonly kind: 'unknown' };
 
@@ -28,6 +31,20 @@ export function judgeData(members: readonly HashedMember[]): DataVerdict {
   if (most === undefined) return { kind: 'disputed' };
   const differing = members.filter(({ hash }) => hash !== null && hash !== most);
   return { kind: 'differing', names: differing.map(({ name }) => name) };
+}
+
+/**
+ * S2: judges as `judgeData` does, without the word of these members. They were given the database
+ * of the leader, which may be the damaged one: that it has the same says nothing.
+ */
+export function judgeWithout(
+  copies: readonly string[],
+  members: readonly HashedMember[],
+): DataVerdict {
+  const verdict = judgeData(members);
+  if (verdict.kind !== 'differing') return verdict;
+  const own = members.map((one) => (copies.includes(one.name) ? { ...one, hash: null } : one));
+  return hashOfMost(own) === undefined ? { kind: 'disputed', copies } : verdict;
 }
 
 /**

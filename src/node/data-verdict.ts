@@ -1,6 +1,11 @@
-import { type DataVerdict, isOfMost, judgeData } from '../../machines/membership/judge-data.ts';
+import {
+  type DataVerdict,
+  isOfMost,
+  judgeData,
+  judgeWithout,
+} from '../../machines/membership/judge-data.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
-import { compareMembers } from './reports/compare-members.ts';
+import { compareMembers, type MemberView } from './reports/compare-members.ts';
 import type { NodeResources } from './resources.ts';
 
 /** Comparing reads all keys of all members. */
@@ -23,20 +28,38 @@ export function dataVerdicts(
   let verdict: DataVerdict | null = null;
   let dueMs: number | null = null;
   let lateLooks = 0;
+  /** By name. An etcd that is started anew does not tell any more that it was given a copy. */
+  const copies = new Set<string>();
+  const judgeLate = async (members: readonly MemberView[]) => {
+    if (judgeData(members).kind !== 'differing') return judgeData(members);
+    const untold: string[] = [];
+    for (const { name, clientUrl, hash } of members) {
+      if (hash === null || clientUrl === null) continue;
+      const isCopy = await endpoints
+        .at(clientUrl)
+        .isCopy()
+        .catch(() => null);
+      if (isCopy === null) untold.push(name);
+      else if (isCopy) copies.add(name);
+    }
+    return judgeWithout([...new Set([...copies, ...untold])], members);
+  };
   const compare = async () => {
     // Where nobody can be asked now, the next look may tell.
     const compared = await compareMembers(endpoints, [own.url]).catch(() => null);
+    const { members = [] } = compared ?? {};
+    const judged = resources.hasYetToCompare ? await judgeLate(members) : judgeData(members);
     // The alarm may have ended meanwhile.
     if (dueMs === null) return;
-    const { members = [] } = compared ?? {};
     const name = members.find(({ clientUrl }) => clientUrl === own.url)?.name ?? '';
     if (resources.hasYetToCompare && isOfMost(name, members)) {
       resources.hasYetToCompare = false;
       // Where that cannot be written down, the next e2d compares once more.
       await resources.etcd?.noteCompared?.().catch(() => null);
     }
-    verdict = compared && judgeData(members);
-    const latePauseMs = Math.min(lateLookAfterMs * 2 ** lateLooks, longestPauseMs);
+    verdict = compared && judged;
+    const atMostMs = judged.kind === 'disputed' ? againAfterMs : longestPauseMs;
+    const latePauseMs = Math.min(lateLookAfterMs * 2 ** lateLooks, atMostMs);
     dueMs = clock.nowMs() + (resources.hasYetToCompare ? latePauseMs : againAfterMs);
     lateLooks += 1;
   };

@@ -78,6 +78,7 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
     grantedTime: after((etcd, id, options) => etcd.grantedTime(id, options)),
     revokeLease: after((etcd, id, options) => etcd.revokeLease(id, options)),
     room: after((etcd, options) => etcd.room(options)),
+    isCopy: after((etcd, options) => etcd.isCopy(options)),
     transfers: after((etcd, options) => etcd.transfers(options)),
     compact: after((etcd, revision, options) => etcd.compact(revision, options)),
     defragment: after((etcd, options) => etcd.defragment(options)),

@@ -90,6 +90,17 @@ export async function readTransfers(
   return transferMetrics.reduce((sum, one) => sum + one.sign * sumOf(text, one), 0);
 }
 
+/** Tells whether a member has been sent the leader's database since its start, by its metrics. */
+export async function readIsCopy(
+  url: string,
+  tls: EndpointTls | undefined,
+  options: CallOptions = {},
+): Promise<boolean> {
+  const text = await readText(`${url}/metrics`, tls, options);
+  const names = ['success', 'inflights_total'].map((end) => `etcd_network_snapshot_receive_${end}`);
+  return names.some((name) => sumOf(text, { name, label: '' }) > 0);
+}
+
 /** Adds up the samples of a metric that have a label; 0 where there are none. */
 function sumOf(
   text: string,

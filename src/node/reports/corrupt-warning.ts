@@ -3,6 +3,8 @@ import type { NodeContext } from '../../../machines/node/context.ts';
 import { clientsAreShutOut } from '../../../machines/node/space-readings.ts';
 import { inSeries } from '../../errors/shown.ts';
 
+const findOut = 'Find out whose is right, and replace the other members by "e2d node replace NAME"';
+
 /**
  * Returns the warning for etcd's alarm `corrupt`, or null. etcd compares the members' data now and
  * then, and does not say whose is wrong: e2d compares all of it, and a person decides.
@@ -12,7 +14,9 @@ export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | 
   const { dataVerdict } = probe;
   if (!probe.alarms.includes('corrupt')) {
     // e2d has compared it by itself, after a start at which nobody served.
-    return dataVerdict === undefined ? null : `${inWords(dataVerdict).whose}: etcd serves it`;
+    if (dataVerdict === undefined) return null;
+    const remedy = dataVerdict.kind === 'disputed' ? `. ${findOut}` : '';
+    return `${inWords(dataVerdict).whose}: etcd serves it${remedy}`;
   }
   const { whose, remedy } = inWords(dataVerdict ?? { kind: 'unknown' });
   const meanwhile = 'etcd refuses every write, and still answers reads, wrong ones too';
@@ -35,9 +39,12 @@ function inWords(verdict: DataVerdict): { readonly whose: string; readonly remed
       };
     case 'disputed':
       return {
-        whose: 'the data of the members differs, and no majority has the same',
-        remedy:
-          'Find out whose is right, and replace the other members: "e2d node replace NAME" ends the alarm first',
+        whose: `the data of the members differs, and no majority has the same${
+          verdict.copies === undefined
+            ? ''
+            : ` but by ${inSeries(verdict.copies)}, whose data may be a copy of the leader's`
+        }`,
+        remedy: `${findOut}, which ends the alarm first`,
       };
     case 'same':
       return {

@@ -1,36 +1,50 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
+import { longTest } from '../../support/samples.ts';
 import { precious, spoil } from '../../support/spoiled-data.ts';
-import { waitUntil } from '../../support/wait-until.ts';
+import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-test('S2: after a loss of power everywhere nobody waits for a member with damaged data', async () => {
+/**
+ * Three nodes lose power, and the data of one is damaged; it and a second one serve again. The third
+ * is still away: it has all that was written before, or is so far behind that it will be sent the
+ * database of the leader.
+ */
+async function twoOfThree({ isThirdBehind }: { readonly isThirdBehind: boolean }) {
   // Before its first snapshot of the log, etcd knows nobody yet with whom to compare its data.
   const flags = ['--etcd-extra-args=--snapshot-count=20'];
   const cluster = new TestCluster({ size: 3, flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  const writer = cluster.writer();
-  await cluster.node(0).gateway.put(precious.key, precious.value);
-  await writer.hasWritten(50);
-  await Promise.all(cluster.nodes.map((node) => node.stop()));
   const [odd, second, third] = cluster.nodes;
   if (!odd || !second || !third) throw new Error('there are not three nodes');
+  await odd.gateway.put(precious.key, precious.value, 10_000);
+  if (isThirdBehind) await third.stop();
+  for (let count = 0; count < 50; count += 1) await odd.gateway.put('filler', `${count}`, 10_000);
+  const running = isThirdBehind ? [odd, second] : cluster.nodes;
+  // Once it has answered by way of the quorum, a member is not behind.
+  await Promise.all(running.map(({ gateway }) => gateway.list('filler')));
+  await Promise.all(running.map((node) => node.killBoth()));
   await spoil(odd);
   odd.start();
   await waitUntil(async () => (await odd.report()).etcd.pid !== null, {
     what: 'the etcd of the damaged one runs',
     withinMs: 20_000,
   });
-  const fromMs = performance.now();
   second.start();
+  const writer = cluster.writer();
   await writer.hasWritten(10, 30_000);
-  process.stderr.write(`written after ${Math.round(performance.now() - fromMs)} ms\n`);
+  return { cluster, writer, odd, second, third };
+}
+
+test('S2: after a loss of power everywhere nobody waits for a member with damaged data', async () => {
+  const { cluster, writer, odd, third } = await twoOfThree({ isThirdBehind: false });
   // It differs from the damaged one before it has heard of anybody else.
   third.start();
   await waitUntil(async () => (await odd.movedAside()).length === 1, {
     what: 'the damaged data has made way',
-    withinMs: 60_000,
+    withinMs: 90_000,
     explain: () => cluster.explain(),
   });
   await cluster.isHealthy();
@@ -39,4 +53,14 @@ test('S2: after a loss of power everywhere nobody waits for a member with damage
     const [found] = await gateway.list(precious.key);
     expect(found?.value).toBe(precious.value);
   }
+});
+
+longTest('S2: a damaged leader and its copy do not outvote the sound member', async () => {
+  const { odd, second, third } = await twoOfThree({ isThirdBehind: true });
+  const leads = async () =>
+    (await callE2d('switchover', '--to', odd.name ?? '', '--data-dir', odd.dataDir)).exit === 0;
+  await waitUntil(leads, { what: 'the damaged one leads', withinMs: 30_000 });
+  third.start();
+  await second.hasLogged(/but by n3, whose data may be a copy of the leader's/, 90_000);
+  await staysTrue(async () => expect(await second.movedAside()).toEqual([]), { forMs: 5_000 });
 });

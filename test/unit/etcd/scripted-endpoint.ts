@@ -15,6 +15,7 @@ export function scriptedEndpoint(
     raftProgress: refuse,
     hashKv: refuse,
     room: refuse,
+    isCopy: refuse,
     transfers: refuse,
     compact: refuse,
     defragment: refuse,

@@ -8,12 +8,19 @@ import { runningEtcd } from './scripted-host.ts';
 const serving = { linearizable: 'ok', alarms: [] } as unknown as OwnProbe;
 
 /** A node after a start without a comparison; the members answer with these hashes. */
-function lateComparison(hashes: Record<string, number | null>) {
+function lateComparison(
+  hashes: Record<string, number | null>,
+  copies: Record<string, boolean | null> = {},
+) {
   const members = Object.keys(hashes).map((name) => member(name));
   const endpoints = members.map(({ name }) =>
     scriptedEndpoint(clientUrlOf(name), {
       memberList: async () => ({ clusterId: 'c1', members }),
       status: async () => ({ ...status(name), alarms: [] }),
+      isCopy: async () => {
+        if (copies[name] === null) throw new Error('it does not tell');
+        return copies[name] ?? false;
+      },
       hashKv: async () => {
         const hash = hashes[name];
         if (hash == null) throw new Error('it is away');
@@ -51,4 +58,20 @@ test('S2: a late comparison is done once most members have told the same', async
   hashes['c'] = 7;
   expect(await look(3_600_000)).toMatchObject({ goesOn: false });
   expect(noteCompared, 'for the next e2d').toHaveBeenCalledOnce();
+});
+
+test('S2: a member that was given the data of the leader outvotes nobody with it', async () => {
+  const hashes = { a: 7, b: 8, c: 8 };
+  const outvoted = { kind: 'differing', names: ['a'] };
+  expect((await lateComparison(hashes).look(0)).dataVerdict).toEqual(outvoted);
+  const disputed = { kind: 'disputed', copies: ['c'] };
+  const copies: Record<string, boolean | null> = { c: null };
+  const { look } = lateComparison(hashes, copies);
+  // It does not tell, it tells, and it has forgotten by a restart.
+  for (const told of [null, true, false]) {
+    copies['c'] = told;
+    expect((await look(60_000)).dataVerdict, String(told)).toEqual(disputed);
+  }
+  const five = lateComparison({ ...hashes, d: 8, e: 8 }, { c: true });
+  expect((await five.look(0)).dataVerdict).toEqual(outvoted);
 });
