@@ -35,6 +35,10 @@ export class ChunkReader {
 
   /** Returns the next `count` bytes without consuming them; fewer only at the end. */
   async peek(count: number): Promise<Uint8Array> {
+    const chunk = (await this.next()) ?? nothing;
+    this.putBack(chunk);
+    // To put a part back would copy all the rest of the chunk.
+    if (chunk.length >= count) return chunk.subarray(0, count);
     const bytes = await this.take(count);
     this.putBack(bytes);
     return bytes;

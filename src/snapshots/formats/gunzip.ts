@@ -10,6 +10,8 @@ const flags = { headerChecksum: 2, extra: 4, name: 8, comment: 16 };
 
 export interface GunzipOptions {
   readonly trailing?: TrailingBytes;
+  /** True where the caller compares a SHA-256 of the content: gzip's checksum adds nothing. */
+  readonly isHashed?: boolean;
 }
 
 /**
@@ -18,7 +20,7 @@ export interface GunzipOptions {
  */
 export async function* gunzip(
   chunks: AsyncIterable<Uint8Array>,
-  { trailing = 'refuse' }: GunzipOptions = {},
+  { trailing = 'refuse', isHashed = false }: GunzipOptions = {},
 ): AsyncGenerator<Uint8Array> {
   const reader = new ChunkReader(chunks);
   try {
@@ -26,12 +28,13 @@ export async function* gunzip(
     let checksum = 0;
     let total = 0;
     for await (const chunk of inflate(reader)) {
-      checksum = crc32(chunk, checksum);
+      if (!isHashed) checksum = crc32(chunk, checksum);
       total += chunk.length;
       yield chunk;
     }
     const trailer = Buffer.from(await reader.exactly(8, 'its gzip checksum'));
-    if (trailer.readUInt32LE(0) !== checksum) throw corrupt('its gzip checksum is wrong');
+    if (!isHashed && trailer.readUInt32LE(0) !== checksum)
+      throw corrupt('its gzip checksum is wrong');
     if (trailer.readUInt32LE(4) !== total % 2 ** 32) throw corrupt('its gzip length is wrong');
     await reader.finish(trailing, 'its gzip stream');
   } finally {

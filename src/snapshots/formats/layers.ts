@@ -1,12 +1,12 @@
 import { ChunkReader, type TrailingBytes } from './chunk-reader.ts';
 import { decrypt, encryptionMagic, longestOverhead } from './encryption.ts';
 import { corrupt, empty, noKeyFits } from './format-errors.ts';
-import { gunzip, gzipMagic } from './gunzip.ts';
+import { type GunzipOptions, gunzip, gzipMagic } from './gunzip.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
 const defaultMaxContentBytes = 64 * 2 ** 30;
 
-export interface LayersOptions {
+export interface LayersOptions extends Pick<GunzipOptions, 'isHashed'> {
   /**
    * The keys to choose from: the one that fits is used. Without keys, only what is not encrypted
    * can be read.
@@ -42,9 +42,8 @@ export class Layers {
   }
 
   async *open(stored: ChunkReader): AsyncGenerator<Uint8Array> {
-    const { trailing = 'refuse' } = this.#options;
     if (!(await beginsWith(stored, gzipMagic))) return yield* this.#decrypted(stored);
-    const unzipped = atMost(gunzip(stored.rest(), { trailing }), this.maxContentBytes);
+    const unzipped = atMost(gunzip(stored.rest(), this.#options), this.maxContentBytes);
     yield* this.#decrypted(new ChunkReader(unzipped));
   }
 

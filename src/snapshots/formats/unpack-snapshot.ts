@@ -15,7 +15,7 @@ export interface ExpectedSnapshot {
   readonly contentSha256: string;
 }
 
-export interface UnpackOptions extends Omit<LayersOptions, 'fits'> {
+export interface UnpackOptions extends Omit<LayersOptions, 'fits' | 'isHashed'> {
   /** The path of the file for the database. An existing file is replaced only by a complete one. */
   readonly to: string;
   readonly expected?: ExpectedSnapshot;
@@ -83,7 +83,7 @@ async function unpackInto(
   unpacking: Unpacking,
 ): Promise<UnpackedSnapshot> {
   const { passed, hashed, expected, onProgress } = unpacking;
-  const layers = new Layers({ ...unpacking, fits: beginsAsBolt });
+  const layers = new Layers({ ...unpacking, fits: beginsAsBolt, isHashed: expected !== undefined });
   const check = new ContentCheck();
   for await (const chunk of layers.open(reader)) {
     check.add(chunk);

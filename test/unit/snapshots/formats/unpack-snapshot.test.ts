@@ -173,6 +173,14 @@ describe('unpacking', () => {
     }
   });
 
+  test('leaves the checksum of gzip alone only where a SHA-256 vouches for the content', async () => {
+    const { stored, summary: expected } = await packed(content, { compression: 'none', key: null });
+    const bytes = flipped(stored, stored.length - 8);
+    expect((await unpack(bytes, { isScratch: true, expected })).bytes).toEqual(content);
+    await refused(bytes, 'E2D_SNAPSHOT_CORRUPT', { isScratch: true }, 'where none is known');
+    await refused(bytes, 'E2D_SNAPSHOT_CORRUPT', { expected }, 'where it is not for scratch');
+  });
+
   test('refuses a database that does not match the hash etcd put behind it', async () => {
     for (const at of [10_000, content.length - 1]) {
       const zipped = gzipSync(flipped(content, at));
