@@ -1,20 +1,20 @@
-import { crc32 } from 'node:zlib';
+import { Checksum } from './checksum.ts';
 import type { OpenFile } from './limited-files.ts';
 
 const bufferBytes = 1024 * 1024;
 
-/** The size and checksum of a file: made for speed, to compare it with what was written. */
+/** The size and `Checksum` of a file, to compare it with what was written. */
 export interface Reread {
   readonly sizeBytes: number;
-  readonly crc32: number;
+  readonly checksum: string;
 }
 
 /** Reads a written file back, also part by part while more of it is written. */
 export class FileReread {
   readonly #file: Pick<OpenFile, 'read'>;
   readonly #buffer = Buffer.allocUnsafe(bufferBytes);
+  readonly #checksum = new Checksum();
   #bytes = 0;
-  #checksum = 0;
 
   constructor(file: Pick<OpenFile, 'read'>) {
     this.#file = file;
@@ -29,7 +29,7 @@ export class FileReread {
       const length = Math.min(bufferBytes, end - this.#bytes);
       const { bytesRead } = await this.#file.read(this.#buffer, 0, length, this.#bytes);
       if (bytesRead === 0) return;
-      this.#checksum = crc32(this.#buffer.subarray(0, bytesRead), this.#checksum);
+      this.#checksum.add(this.#buffer.subarray(0, bytesRead));
       this.#bytes += bytesRead;
       onRead?.(this.#bytes);
     }
@@ -41,6 +41,6 @@ export class FileReread {
    */
   async toTheEnd(onRead?: (bytes: number) => void): Promise<Reread> {
     await this.upTo(Number.POSITIVE_INFINITY, onRead);
-    return { sizeBytes: this.#bytes, crc32: this.#checksum };
+    return { sizeBytes: this.#bytes, checksum: this.#checksum.finish() };
   }
 }

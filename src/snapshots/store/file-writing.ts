@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { crc32 } from 'node:zlib';
 import { corrupt } from '../formats/format-errors.ts';
+import { Checksum } from './checksum.ts';
 import { codeOf, syncFolder } from './file-fault.ts';
 import { TEMPORARY } from './file-key.ts';
 import { FileReread, type Reread } from './file-reread.ts';
@@ -105,8 +105,8 @@ export async function writeBody(
   let ended = false;
   let writing: Promise<void> = Promise.resolve();
   const sync = new SteadySync(file);
+  const checksum = new Checksum();
   let sizeBytes = 0;
-  let checksum = 0;
   try {
     for (;;) {
       const chunk = await untilAborted(chunks.next(), signal);
@@ -115,7 +115,7 @@ export async function writeBody(
       if (chunk.done === true) break;
       await guard(sync.before(chunk.value.length));
       sizeBytes += chunk.value.length;
-      checksum = crc32(chunk.value, checksum);
+      checksum.add(chunk.value);
       writing = write(file, chunk.value);
       // It is awaited when the next chunk is there: until then a failure has nobody to tell.
       writing.catch(() => undefined);
@@ -130,7 +130,7 @@ export async function writeBody(
   if (found.sizeBytes !== sizeBytes) {
     throw corrupt(`${sizeBytes} bytes were stored and ${found.sizeBytes} read back`);
   }
-  if (found.crc32 !== checksum) {
+  if (found.checksum !== checksum.finish()) {
     throw corrupt('what was read back from the store is not what was written');
   }
 }

@@ -1,9 +1,9 @@
-import { crc32 } from 'node:zlib';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { ContentCheck } from '../formats/content-check.ts';
 import { corrupt } from '../formats/format-errors.ts';
 import { packSnapshot } from '../formats/pack-snapshot.ts';
 import { PrivateFile } from '../formats/private-file.ts';
+import { Checksum } from '../store/checksum.ts';
 import { FileReread } from '../store/file-reread.ts';
 import { endingHoldUps, type HoldUp } from './end-hold-up.ts';
 import { counted, type OnProgress, type SnapshotSource } from './snapshot-source.ts';
@@ -60,8 +60,8 @@ export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile>
 }
 
 interface Written extends Pick<SavedFile, 'sizeBytes' | 'sha256'> {
-  /** The CRC-32, by which the file is compared with what was written. */
-  readonly checksum: number;
+  /** By this the file is compared with what was written. */
+  readonly checksum: Checksum;
 }
 
 async function write(
@@ -74,9 +74,9 @@ async function write(
   const content = counted(passed, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
-  let checksum = 0;
+  const checksum = new Checksum();
   const put = async (chunk: Uint8Array) => {
-    checksum = crc32(chunk, checksum);
+    checksum.add(chunk);
     await file.write(chunk);
   };
   if (compression === 'gzip') {
@@ -107,7 +107,7 @@ async function compare(
     signal.throwIfAborted();
     onProgress?.({ phase: 'checking', doneBytes, totalBytes: sizeBytes });
   });
-  if (found.sizeBytes !== sizeBytes || found.crc32 !== checksum) {
+  if (found.sizeBytes !== sizeBytes || found.checksum !== checksum.finish()) {
     throw corrupt('what was read back from the file is not what was written');
   }
 }
