@@ -45,7 +45,7 @@ const logBytes = 256 * 2 ** 20;
 
 /** Returns the bytes that it takes to make changes after a snapshot with this content. */
 export function roomForChanges(contentBytes: number): number {
-  return 3 * contentBytes + logBytes;
+  return 2 * contentBytes + logBytes;
 }
 
 function mebibytes(bytes: number): number {

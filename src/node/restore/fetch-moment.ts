@@ -16,7 +16,7 @@ import { refuseNewer } from './refuse-newer.ts';
 export interface MomentRequest extends FetchRequest {
   readonly snapshots: OpenSnapshots;
   readonly binaries: EtcdBinaries;
-  /** An existing folder with room for three times the database. */
+  /** An existing folder with room for twice the database. */
   readonly workDir: string;
   readonly onReplay?: (revision: number) => void;
   /** True to leave the history that the last hash of the live keys was made of. */
@@ -102,7 +102,8 @@ async function replay({ chain, to }: Way, hasTrailer: boolean, request: MomentRe
     // Else the database would grow by a day of changes, and might not fit into etcd's quota.
     forgetBefore: () =>
       isToProve ? (last.liveHash?.compactRevision ?? 0) : Number.POSITIVE_INFINITY,
-    integrity: hasTrailer ? 'trailer' : 'pages',
+    // The SHA-256 behind the database was compared while it was fetched.
+    integrity: hasTrailer ? 'known' : 'pages',
     ...(onReplay === undefined ? {} : { onProgress: onReplay }),
   });
   return last;

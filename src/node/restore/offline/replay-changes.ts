@@ -14,7 +14,10 @@ import { failed, ScratchProcess, sockets } from './scratch-process.ts';
 import { type RestoreRequest, snapshotTool } from './snapshot-tool.ts';
 
 export interface ReplayRequest {
-  /** The database of a full snapshot. It is replaced by one that holds the changes too. */
+  /**
+   * The database of a full snapshot. It is replaced by one that holds the changes too, and is gone
+   * in between: after a failure it may be missing.
+   */
   readonly file: string;
   readonly integrity: RestoreRequest['integrity'];
   /** All changes after the snapshot, in order. It may have the first of them already. */
@@ -67,12 +70,13 @@ export async function replayChanges(request: ReplayRequest): Promise<number> {
     const before = await readDatabaseEnd(file);
     const disarming = (await readDatabaseAlarms(file)).map(requestToDisarm);
     await restoreInto(scratch.dataDir, request);
+    await rm(file);
     let { isLast, revision } = await replaySome(changes, before.revision, scratch, disarming);
     while (!isLast) {
       await renewLog(join(scratch.dataDir, 'member'), (await readDatabaseEnd(database)).index);
       ({ isLast, revision } = await replaySome(changes, revision, scratch));
     }
-    if (revision > before.revision) await rename(database, file);
+    await rename(database, file);
     return revision;
   } finally {
     await changes.return?.();

@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { copyFile, mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -169,8 +170,12 @@ const putAt = (revision: number, version = 1): StoredRevision => {
 async function replay({ snapshot, folder }: Live, changes: readonly StoredRevision[]) {
   const file = join(folder, 'replayed.db');
   await copyFile(snapshot, file);
+  async function* given() {
+    expect(existsSync(file), 'the database is held twice while changes are made').toBe(false);
+    yield* changes;
+  }
   return replayChanges({
-    ...{ file, integrity: 'trailer', changes: upTo(changes, Number.POSITIVE_INFINITY) },
+    ...{ file, integrity: 'trailer', changes: given() },
     ...{ workDir: folder, binaries, signal },
   });
 }

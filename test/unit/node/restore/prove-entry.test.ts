@@ -42,7 +42,9 @@ test('a proof that leaves etcd no room to write its database anew is not begun (
 });
 
 test('a proof with room enough is begun: it asks the store for the snapshot', async () => {
-  const { proof } = await proofOf(1_000);
+  const { bavail, bsize } = await statfs(tmpdir());
+  // The database twice, and once more for etcd.
+  const { proof } = await proofOf(0.26 * bavail * bsize);
   await expect(proof).rejects.toMatchObject({ code: 'E2D_STORE_MISSING' });
 });
 
