@@ -3,13 +3,7 @@ import { basename, resolve } from 'node:path';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import { EtcdLog, type LogLimits } from './etcd-log.ts';
 import { type EtcdPidFile, readPidFile, writePidFile } from './pid-file.ts';
-import {
-  allPids,
-  identifyProcess,
-  isSameProcessAlive,
-  readCommandLine,
-  readProcessLink,
-} from './proc.ts';
+import { commandLines, identifyProcess, isSameProcessAlive, readProcessLink } from './proc.ts';
 import { RunningEtcd } from './running-etcd.ts';
 import { readStartedFlags, startedFlags } from './started-flags.ts';
 
@@ -110,9 +104,8 @@ async function whyNot(recorded: EtcdPidFile | 'damaged' | null): Promise<string>
 /** The running process whose program is called etcd and whose data dir is this one. */
 export async function findEtcd(dataDir: string): Promise<FoundEtcd | null> {
   const wanted = await realpath(dataDir).catch(() => resolve(dataDir));
-  for (const pid of await allPids()) {
-    const args = await readCommandLine(pid);
-    if (args === null || basename(args[0] ?? '') !== 'etcd') continue;
+  for await (const { pid, args } of commandLines()) {
+    if (basename(args[0] ?? '') !== 'etcd') continue;
     // Other managers tell etcd all by variables.
     const started = (await readStartedFlags(pid).catch(() => null)) ?? startedFlags(args, []);
     const given = started.get('data-dir');

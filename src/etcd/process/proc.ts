@@ -102,6 +102,22 @@ export async function allPids(): Promise<readonly number[]> {
   return (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
 }
 
+/** One by one, a busy machine takes seconds; all at once could be more files than may be open. */
+const readAtOnce = 64;
+
+/** Yields all processes whose arguments can be read. */
+export async function* commandLines(): AsyncGenerator<{ pid: number; args: readonly string[] }> {
+  const pids = await allPids();
+  for (let at = 0; at < pids.length; at += readAtOnce) {
+    const some = pids.slice(at, at + readAtOnce);
+    const lines = await Promise.all(some.map(readCommandLine));
+    for (const [index, pid] of some.entries()) {
+      const args = lines[index];
+      if (args) yield { pid, args };
+    }
+  }
+}
+
 function isOutOfSight(error: unknown): boolean {
   const code = (error as NodeJS.ErrnoException).code ?? '';
   return ['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(code);
