@@ -1,6 +1,7 @@
 /**
- * Saving a large database: to a file and to S3 on loopback, against `etcdctl snapshot save`; and
- * what it costs e2d in memory. `--megabytes N` fills another size than 1,000.
+ * Saving a large database: to a file against `etcdctl snapshot save`, and to S3 on loopback against
+ * that and `aws s3 cp`; and what it costs e2d in memory, unless `--time-only` is given.
+ * `--megabytes N` fills another size than 1,000.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,8 +15,14 @@ import { withDatabase } from './filled-etcd.ts';
 
 const run = promisify(execFile);
 const runs = runsOf(process.argv, 5);
-const memorySizes = [100, 2_000];
+const memorySizes = process.argv.includes('--time-only') ? [] : [100, 2_000];
 const timedSize = megabytesOf(process.argv, 1_000);
+const awsEnvironment = {
+  ...process.env,
+  AWS_ACCESS_KEY_ID: 'bench',
+  AWS_SECRET_ACCESS_KEY: 'bench-secret',
+  AWS_DEFAULT_REGION: 'us-east-1',
+};
 
 interface Saved {
   readonly tookMs: number;
@@ -27,28 +34,27 @@ interface Place {
   readonly name: string;
   readonly url: string;
   readonly s3Endpoint: string | null;
-  readonly times: number;
 }
 
 const folder = await mkdtemp(join(tmpdir(), 'e2d-bench-save-'));
 const s3 = await startS3();
 const places: readonly Place[] = [
-  { name: 'a file', url: `file://${folder}/store`, s3Endpoint: null, times: 1.2 },
-  { name: 'S3 on loopback', url: 's3://bench', s3Endpoint: s3.url, times: 1.5 },
+  { name: 'a file', url: `file://${folder}/store`, s3Endpoint: null },
+  { name: 'S3 on loopback', url: 's3://bench', s3Endpoint: s3.url },
 ];
 try {
   const rows = await withDatabase(timedSize, (url) => timeRows(url));
-  const memory = new Map<Place, number[]>(places.map((place) => [place, []]));
+  const memory = new Map<Place, number[]>();
   for (const size of memorySizes) {
     await withDatabase(size, async (url) => {
       for (const place of places) {
         const { extraMb } = await save(url, place);
         console.error(`${size} MB to ${place.name}: ${extraMb.toFixed(1)} MB more memory`);
-        memory.get(place)?.push(extraMb);
+        memory.set(place, [...(memory.get(place) ?? []), extraMb]);
       }
     });
   }
-  printTable([...rows, ...places.map((place) => memoryRow(place, memory.get(place) ?? []))]);
+  printTable([...rows, ...[...memory].map(([place, extraMb]) => memoryRow(place, extraMb))]);
 } finally {
   s3.process.stdin?.end();
   await rm(folder, { recursive: true, force: true });
@@ -57,18 +63,17 @@ try {
 async function timeRows(url: string): Promise<Row[]> {
   const rows: Row[] = [];
   for (const place of places) {
-    const { times } = place;
     const figures = await alternate(runs, {
       before: settleDisk,
       e2d: async () => (await save(url, place)).tookMs / 1_000,
-      reference: () => saveByEtcdctl(url),
+      reference: () => saveByHand(url, place),
     });
     rows.push({
       measure: `saving a database of ${timedSize} MB to ${place.name}`,
       unit: 's',
       ...figures,
-      goal: `at most ${times} times`,
-      met: (e2d, reference) => e2d <= times * reference,
+      goal: 'at most 1.2 times',
+      met: (e2d, reference) => e2d <= 1.2 * reference,
     });
   }
   return rows;
@@ -96,12 +101,16 @@ async function save(etcdUrl: string, { url, s3Endpoint }: Place): Promise<Saved>
   }
 }
 
-async function saveByEtcdctl(url: string): Promise<number> {
+async function saveByHand(url: string, { url: bucket, s3Endpoint }: Place): Promise<number> {
   const file = join(folder, 'etcdctl.db');
   const directory = process.env['E2D_ETCD_BIN_DIR'];
   const etcdctl = directory === undefined ? 'etcdctl' : join(directory, 'etcdctl');
   const beganMs = performance.now();
   await run(etcdctl, ['--endpoints', url, 'snapshot', 'save', file]);
+  if (s3Endpoint !== null) {
+    const copy = ['s3', 'cp', '--only-show-errors', file, `${bucket}/etcdctl.db`];
+    await run('aws', ['--endpoint-url', s3Endpoint, ...copy], { env: awsEnvironment });
+  }
   const tookMs = performance.now() - beganMs;
   await rm(file);
   return tookMs / 1_000;

@@ -4,13 +4,17 @@
  * `--megabytes N` measures one size instead of 2 and 1,000.
  */
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { readMark } from '../src/node/disk/machine-mark.ts';
+import { metaKey } from '../src/snapshots/catalogue/layout.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { healthyView } from '../test/support/healthy-view.ts';
 import { presumeLost } from '../test/support/snapshot-library.ts';
+import type { TestNode } from '../test/support/test-node.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
 import { alternate, megabytesOf, printTable, type Row, runsOf } from './compare.ts';
 import { settleDisk } from './disk.ts';
@@ -23,20 +27,23 @@ const flags = await tuningOfE2d();
 const largeQuota = '--quota-backend-bytes=4294967296';
 
 async function compare(megabytes: number, runs: number): Promise<Row> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-bench-loss-'));
-  const store = join(folder, 'store');
-  await mkdir(store);
+  const store = await mkdtemp(join(tmpdir(), 'e2d-bench-loss-'));
+  const cluster = new TestCluster({
+    size: 3,
+    defaultTimeouts: true,
+    flags: ['--snapshot-backup-url', `file://${store}`, '--etcd-extra-args', largeQuota],
+  });
   try {
     await withDatabase(megabytes, async (url) => {
       const saver = ['--import', 'tsx', 'bench/snapshot-saver.ts', url, `file://${store}`];
       await run(process.execPath, saver);
     });
-    const [id, ...others] = await readdir(store);
-    if (id === undefined || others.length > 0) throw new Error('the store holds no snapshot');
-    const stored = join(store, id, 'etcd.backup.gz');
+    const [id = ''] = await snapshotsIn(store);
+    // Not measured: as other machines than the one whose snapshot it is, they wait at first.
+    await restoreByE2d(cluster, store, presumeLost);
     const figures = await alternate(runs, {
-      e2d: () => restoreByE2d(store),
-      reference: () => restoreByHand(stored),
+      e2d: () => restoreByE2d(cluster, store),
+      reference: () => restoreByHand(join(store, id, 'etcd.backup.gz')),
       before: settleDisk,
     });
     return {
@@ -47,32 +54,31 @@ async function compare(megabytes: number, runs: number): Promise<Row> {
       met: (e2d, reference) => e2d <= 1.2 * reference + 2,
     };
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await cluster.destroy();
+    await rm(store, { recursive: true, force: true });
   }
 }
 
-async function restoreByE2d(store: string): Promise<number> {
-  const cluster = new TestCluster({
-    size: 3,
-    defaultTimeouts: true,
-    // What the new lineage takes of itself is not a part of what is measured, and would fill the
-    // disk.
-    flags: [
-      ...['--snapshot-backup-url', `file://${store}`, '--snapshot-interval', '1h'],
-      ...['--etcd-extra-args', largeQuota],
-      // These are other machines than the one whose snapshot it is: they wait for so long.
-      ...presumeLost,
-    ],
+/** Afterwards the cluster stores a snapshot of its own, and loses its disks for the next run. */
+async function restoreByE2d(
+  cluster: TestCluster,
+  store: string,
+  more: readonly string[] = [],
+): Promise<number> {
+  const { length } = await snapshotsIn(store);
+  const startedAt = performance.now();
+  for (const node of cluster.nodes) node.start(...more);
+  await healthy(cluster);
+  const tookMs = performance.now() - startedAt;
+  await waitUntil(async () => (await snapshotsIn(store)).length > length, {
+    what: 'the restored cluster has stored a snapshot',
+    withinMs: 300_000,
+    explain: () => cluster.explain(),
   });
-  try {
-    const startedAt = performance.now();
-    cluster.start();
-    await healthy(cluster);
-    return (performance.now() - startedAt) / 1_000;
-  } finally {
-    await cluster.destroy();
-    await removeNewLineages(store);
-  }
+  await Promise.all(cluster.nodes.map(remembersLineage));
+  await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+  await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
+  return tookMs / 1_000;
 }
 
 async function restoreByHand(stored: string): Promise<number> {
@@ -100,10 +106,23 @@ function healthy({ nodes }: Pick<PlainCluster, 'nodes'> | Pick<TestCluster, 'nod
   return waitUntil(() => healthyView(nodes), { what, withinMs: 300_000, everyMs: 20 });
 }
 
-/** The next run is to find the same store. */
-async function removeNewLineages(store: string): Promise<void> {
-  const [, ...later] = (await readdir(store)).sort();
-  for (const name of later) await rm(join(store, name), { recursive: true });
+/** Machines that are lost before they know their lineage ask a person what to restore. */
+function remembersLineage({ dataDir, host }: TestNode) {
+  const place = { dataDir, env: { STATE_DIRECTORY: join(dataDir, '../machine') } };
+  return waitUntil(
+    async () => {
+      const { reach, store } = (await readMark(place)) ?? {};
+      return reach?.lineage !== undefined && reach.lineage === store?.newest?.lineage;
+    },
+    {
+      what: `the machine of ${host} remembers its lineage`,
+      withinMs: 120_000,
+    },
+  );
+}
+
+async function snapshotsIn(store: string): Promise<string[]> {
+  return (await readdir(store)).filter((id) => existsSync(join(store, metaKey(id))));
 }
 
 const runs = runsOf(process.argv, 5);
