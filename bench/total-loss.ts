@@ -31,7 +31,11 @@ async function compare(megabytes: number, runs: number): Promise<Row> {
   const cluster = new TestCluster({
     size: 3,
     defaultTimeouts: true,
-    flags: ['--snapshot-backup-url', `file://${store}`, '--etcd-extra-args', largeQuota],
+    flags: [
+      // Snapshots alone, as by hand: stored changes are more work, which `replay.ts` measures.
+      ...['--snapshot-backup-url', `file://${store}`, '--snapshot-interval', '1h'],
+      ...['--etcd-extra-args', largeQuota],
+    ],
   });
   try {
     await withDatabase(megabytes, async (url) => {
