@@ -90,16 +90,17 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
   'cluster-rolled-back': (world) => {
     const copiedAtMs = world.time.nowMs();
     const copies = world.machines.map((machine) => {
-      const { disk, identity, reach } = machine;
-      return { machine, disk: disk.copy(), identity, reach };
+      const { disk, identity, reach, lastSeen } = machine;
+      return { machine, disk: disk.copy(), identity, reach, lastSeen };
     });
     if (copies.every(({ disk }) => disk.data === null)) return null;
     return () => {
       const starts = copies.map(({ machine }) => machine.powerOff());
-      for (const { machine, disk, identity, reach } of copies) {
+      for (const { machine, disk, identity, reach, lastSeen } of copies) {
         machine.disk.rollBack(disk);
         machine.identity = identity;
         machine.reach = reach;
+        machine.lastSeen = lastSeen;
       }
       world.noteRollBack(copiedAtMs);
       for (const start of starts) start();

@@ -1,3 +1,4 @@
+import { changeKinds } from './change-faults.ts';
 import type { Fault, FaultKind } from './faults.ts';
 import { faultKinds } from './faults.ts';
 import { orderKinds } from './order-faults.ts';
@@ -19,7 +20,28 @@ export const healAtMs = 150_000;
 export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKinds): Scenario {
   const random = new SeededRandom(seed);
   const draft = drawDraft(random);
-  return { seed, draft, faults: drawFaults(random, draft, kinds) };
+  const scenario = { seed, draft, faults: drawFaults(random, draft, kinds) };
+  return drawChanges(random, scenario, kinds);
+}
+
+/** Has most clusters with a store keep their changes there, and draws what strikes these. */
+function drawChanges(random: SeededRandom, scenario: Scenario, drawn: readonly FaultKind[]): Scenario {
+  const { seed, draft } = scenario;
+  const { size, snapshots } = draft;
+  if (snapshots === null || random.chance(0.4)) return scenario;
+  const changes = {
+    delayMs: random.pick([1_000, 5_000]),
+    fullIntervalMs: random.pick([40_000, 86_400_000]),
+  };
+  const kinds = ofChanges.filter((kind) => drawn.includes(kind));
+  const count = kinds.length === 0 ? 0 : random.integer(1, 4);
+  const own = Array.from({ length: count }, () =>
+    drawFault(random, { kind: random.pick(kinds), size, fromMs: 20_000 }),
+  );
+  // What became of the changes shows only in a restore.
+  const lost = own.slice(0, 1).flatMap((fault) => drawSequel(random, fault, { size, drawn }));
+  const faults = [...scenario.faults, ...own, ...lost].sort((a, b) => a.atMs - b.atMs);
+  return { seed, draft: { ...draft, snapshots: { ...snapshots, changes } }, faults };
 }
 
 function drawDraft(random: SeededRandom): ClusterDraft {
@@ -62,6 +84,8 @@ const ofStore: readonly FaultKind[] = [
 /** What operators order. It is drawn apart: most clusters are left alone. */
 const ofOperators: readonly FaultKind[] = orderKinds;
 
+const ofChanges: readonly FaultKind[] = changeKinds;
+
 const ofTls: readonly FaultKind[] = ['authority-change', 'tls-migration'];
 
 /** Faults that can only strike machines on which no cluster has formed yet. */
@@ -78,6 +102,7 @@ const sequels: Readonly<Partial<Record<FaultKind, readonly FaultKind[]>>> = {
   'cluster-rolled-back': ['total-loss'],
   'clock-far': ['total-loss', 'operator-restore'],
   'database-full': ['total-loss'],
+  ...Object.fromEntries(ofChanges.map((kind) => [kind, ['total-loss']])),
 };
 
 /** Faults that strike the last machine of a wave, while it is alone. */
@@ -96,6 +121,7 @@ function drawFaults(
     (kind) =>
       !ofTls.includes(kind) &&
       !ofOperators.includes(kind) &&
+      !ofChanges.includes(kind) &&
       (snapshots !== null || !ofStore.includes(kind)),
   );
   const mix = sensible.filter(() => random.chance(0.35));

@@ -11,6 +11,8 @@ export type WorldEvent =
       readonly snapshotId: string;
       readonly keyspace: Keyspace;
       readonly order: RestoreOrder | null;
+      /** The keys of the segments that the store showed when the choice began. */
+      readonly shown?: readonly string[];
     }
   /** The data in the data dir is about to make way for restored data. */
   | { readonly kind: 'makingWay'; readonly machine: string; readonly plan: BootstrapPlan }

@@ -1,5 +1,6 @@
 import { authorityChange } from './certificates/authority-change.ts';
 import { tlsMigration } from './certificates/tls-migration.ts';
+import { changeFaults, changeKinds } from './change-faults.ts';
 import { diskFaults, diskKinds } from './disk-faults.ts';
 import type { DrawnFault } from './drawn-fault.ts';
 import { both, machineOf, nothing } from './injection.ts';
@@ -54,6 +55,7 @@ export const faultKinds = [
   'authority-change',
   'tls-migration',
   ...orderKinds,
+  ...changeKinds,
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
@@ -225,6 +227,7 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   'authority-change': authorityChange,
   'tls-migration': tlsMigration,
   ...orderFaults,
+  ...changeFaults,
 };
 
 /** 400 days: a clock without a battery, or one that somebody set by hand. */

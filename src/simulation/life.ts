@@ -3,7 +3,7 @@ import type { NodeSettings } from '../../machines/node/context.ts';
 import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { keepLooking } from '../clock/keep-looking.ts';
-import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import type { EtcdEndpoint, WatchOptions } from '../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';
 import { createGossip } from '../gossip/gossip.ts';
@@ -152,11 +152,19 @@ export class Life implements E2dProcess {
       get: (target, name: keyof EtcdEndpoint) => {
         const member = target[name];
         if (typeof member !== 'function' || name === 'close') return member;
+        if (name === 'watch') return (options: WatchOptions) => this.#watch(target, options);
         const call = member.bind(target) as (...args: unknown[]) => Promise<unknown>;
         return (...args: unknown[]) =>
           this.reach(() => this.#answerOf(() => call(...args)), writes.includes(name));
       },
     });
+  }
+
+  /** Each answer of a watch comes as that of a call does. */
+  async #watch(endpoint: EtcdEndpoint, options: WatchOptions): ReturnType<EtcdEndpoint['watch']> {
+    const ask = <T>(call: () => Promise<T>) => this.reach(() => this.#answerOf(call), false);
+    const answers = (await ask(() => endpoint.watch(options)))[Symbol.asyncIterator]();
+    return { [Symbol.asyncIterator]: () => ({ next: () => ask(() => answers.next()) }) };
   }
 
   /** Makes a call to etcd. Its answer may be lost although the call was done, or come late. */

@@ -4,6 +4,7 @@ import type { ClusterId, Identity } from '../../machines/facts.ts';
 import type { Issuer, RotationPhase } from '../../machines/rotation/progress.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
+import type { SeenSnapshot } from '../node/disk/machine-mark.ts';
 import type { UnheardEtcd } from '../node/host.ts';
 import type { CertificateFiles } from './certificates/trust.ts';
 import type { EtcdDisk } from './etcd/disk.ts';
@@ -71,6 +72,8 @@ export interface Machine {
    * disk; null when none is known.
    */
   reach: LogReach | null;
+  /** How far its cluster was seen to have come in the store, recorded in the same place. */
+  lastSeen: SeenSnapshot | undefined;
   etcd: EtcdProcess | null;
   /** The milliseconds that pass on e2d's clock in one true millisecond. */
   readonly clockRate: number;

@@ -72,6 +72,7 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
       machine.disk.wipe();
       // In half of the cases the state dirs were on the same disks.
       if (strength < 0.5) machine.identity = null;
+      if (strength < 0.25) machine.lastSeen = undefined;
       return start;
     });
     return () => {

@@ -11,6 +11,8 @@ import { Reasons } from './checkers/reasons.ts';
 import { Replay } from './checkers/replay.ts';
 import { Restores } from './checkers/restores.ts';
 import { StoreKept } from './checkers/store-kept.ts';
+import { StoredChanges } from './checkers/stored-changes.ts';
+import { TrueState } from './checkers/true-state.ts';
 import { Strangers } from './checkers/strangers.ts';
 import { Client } from './client.ts';
 import { Coverage, type CoverageData } from './coverage.ts';
@@ -59,6 +61,8 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
     new OwnDataKept(),
     new Restores(() => world),
     new StoreKept(() => world),
+    new TrueState(() => world),
+    new StoredChanges(() => world),
     new NewLineage(),
     new Reasons(),
     new Strangers(),

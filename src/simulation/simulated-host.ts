@@ -26,8 +26,9 @@ import {
   choose,
   fetchAhead,
   fetchPlanned,
-  simulatedEtcdVersion,
 } from './store/simulated-restore.ts';
+import { simulatedEtcdVersion } from './store/stored-snapshot.ts';
+import { seenByRestore } from '../node/snapshots/read-store.ts';
 
 /** No simulated etcd starts with it. */
 export const unknownFlag = 'unknown-flag';
@@ -157,13 +158,14 @@ export class SimulatedHost implements Host {
 
   async chooseSnapshot(request: ChoiceRequest, signal: AbortSignal): Promise<ChosenSnapshot> {
     const { store } = this.#life.machine.world;
+    const shown = store?.shownSegments ?? [];
     const { choice, keyspace } = await choose(request, { life: this.#life, store, signal });
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));
     const { machine } = this.#life;
     const { order } = request;
     const snapshotId = choice.choice.id;
     const told = { kind: 'chosen', machine: machine.name, snapshotId, keyspace } as const;
-    machine.world.happened({ ...told, order });
+    machine.world.happened({ ...told, order, shown });
     return choice;
   }
 
@@ -212,6 +214,7 @@ export class SimulatedHost implements Host {
     await this.#write((machine) => {
       const { disk, world, name } = machine;
       disk.placeStaged(plan.id);
+      machine.lastSeen = seenByRestore(plan) ?? machine.lastSeen;
       world.happened({ kind: 'installed', machine: name, plan });
     });
     await this.#write(({ disk }) => disk.discardStaged(null));

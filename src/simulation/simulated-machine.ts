@@ -4,6 +4,7 @@ import type { Identity } from '../../machines/facts.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import { refuseStep } from '../../machines/tls-migration/refuse-step.ts';
 import type { NodeConfig } from '../config/node-config.ts';
+import type { SeenSnapshot } from '../node/disk/machine-mark.ts';
 import type { DriverEntry } from '../node/driver.ts';
 import type { UnheardEtcd } from '../node/host.ts';
 import { configAt, type TlsStep } from './certificates/tls-step.ts';
@@ -56,6 +57,7 @@ export class SimulatedMachine implements Machine {
   #certificates = filesOfOld();
   knowsDisk = false;
   reach: LogReach | null = null;
+  lastSeen: SeenSnapshot | undefined;
   /** True once this machine has lost its data. */
   dataLost = false;
   /** The milliseconds that pass on e2d's clock in one true millisecond. */

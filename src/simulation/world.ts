@@ -36,6 +36,8 @@ export interface SnapshotDraft {
   /** The time for which all snapshots are kept; of older ones, one of each hour is kept. */
   readonly keepAllMs: number;
   readonly keepCount: number | null;
+  /** Absent where no changes are stored between snapshots. */
+  readonly changes?: { readonly delayMs: number; readonly fullIntervalMs: number };
 }
 
 /** A watcher of a whole world. */
@@ -287,8 +289,8 @@ function snapshotConfigOf(draft: SnapshotDraft): SnapshotConfig {
     compression: false,
     encryptionKeyFile: null,
     readKeyFiles: [],
-    backupDelayMs: null,
-    fullIntervalMs: 24 * 3_600_000,
+    backupDelayMs: draft.changes?.delayMs ?? null,
+    fullIntervalMs: draft.changes?.fullIntervalMs ?? 24 * 3_600_000,
     intervalMs,
     retention: { allMs: keepAllMs, hourlyMs: 3_600_000, dailyMs: 86_400_000, count: keepCount },
     verifyIntervalMs,

@@ -6,12 +6,12 @@ import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { WatchAnswer, WatchedEvent } from '../../etcd/client/watch-messages.ts';
 import { eventLine } from '../../snapshots/chain/event-lines.ts';
 import { type ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';
-import { SegmentWriter } from '../../snapshots/chain/segment-writer.ts';
 import type { SnapshotKey } from '../../snapshots/formats/snapshot-key.ts';
 import { ChainAbandoned, ChainEnd } from './chain-end.ts';
 import type { ChangeSpool } from './change-spool.ts';
 import { LeaseTimes } from './lease-times.ts';
 import { LiveHashes } from './live-hashes.ts';
+import type { OpenFile } from './segment-files.ts';
 
 /** The size at which a segment is closed at once, before compression. */
 const fullBytes = 8 * 1024 * 1024;
@@ -45,7 +45,7 @@ export interface FollowerParts {
 
 /** The segment that is being written. */
 interface OpenSegment {
-  readonly writer: SegmentWriter;
+  readonly writer: OpenFile;
   readonly before: Anchor['before'];
   /** When its first change was seen. */
   readonly sinceMs: number;
@@ -197,7 +197,7 @@ export class ChangeFollower {
     }
     const { spool, start } = this.#parts;
     const before = { revision, digest: this.#hash.digest };
-    const writer = await SegmentWriter.create(spool.newPath(), start, this.#hash);
+    const writer = await spool.files.begin(start, this.#hash);
     const open = { writer, before, sinceMs: this.#nowMs() };
     this.#closeLater(open, signal).catch(end);
     return open;

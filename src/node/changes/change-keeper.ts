@@ -7,14 +7,14 @@ import { pause } from '../../clock/pause.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { pointBefore } from '../../snapshots/chain/read-chain.ts';
 import { RunningHash } from '../../snapshots/chain/running-hash.ts';
 import { listChain, type StoredChain } from '../../snapshots/chain/stored-chain.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
-import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import type { StoreView } from '../snapshots/open-snapshots.ts';
 import { ChainAbandoned, ChainEnd, whyEnded } from './chain-end.ts';
 import { type Anchor, ChangeFollower } from './change-follower.ts';
 import { ChangeSpool } from './change-spool.ts';
+import type { SegmentFiles } from './segment-files.ts';
 import { StoreUse } from './store-use.ts';
 import { baseIn, watchChain } from './watch-chain.ts';
 import { watchUsers } from './watch-users.ts';
@@ -25,10 +25,10 @@ const defaultDelayMs = 5_000;
 
 interface KeeperParts {
   readonly clock: Clock;
-  readonly stateDir: string;
+  readonly files: SegmentFiles;
   readonly config: Pick<SnapshotConfig, 'backupDelayMs'>;
   /** Opens the store, or returns the open one. */
-  readonly open: () => Promise<Pick<OpenSnapshots, 'catalogue' | 'keys'>>;
+  readonly open: () => Promise<StoreView>;
   readonly onProblem: (sentence: string) => void;
 }
 
@@ -59,7 +59,7 @@ export class ChangeKeeper {
 
   constructor(parts: KeeperParts) {
     this.#parts = parts;
-    this.#spool = new ChangeSpool(parts.stateDir);
+    this.#spool = new ChangeSpool(parts.files);
     this.#use = new StoreUse(parts.clock);
   }
 
@@ -144,7 +144,7 @@ export class ChangeKeeper {
     let follower: ChangeFollower | null = null;
     for (;;) {
       try {
-        if (!this.#isCleared) await this.#spool.clear();
+        if (!this.#isCleared) await this.#parts.files.clear();
         this.#isCleared = true;
         follower ??= await this.#begin(request, tell, signal);
         this.#follower = follower;
@@ -168,7 +168,7 @@ export class ChangeKeeper {
     tell: Tell,
     signal: AbortSignal,
   ): Promise<ChangeFollower> {
-    const { open, clock, config } = this.#parts;
+    const { open, clock, config, files } = this.#parts;
     const { catalogue, keys } = await open();
     const { objects } = catalogue.store;
     const record = baseIn(await catalogue.list({ signal }), snapshotId);
@@ -176,7 +176,7 @@ export class ChangeKeeper {
     if (chain.breaks.some(({ kind }) => kind === 'forked')) {
       throw new ChainEnd('the store has two histories of them');
     }
-    const anchor = await anchorOf(chain, record, { objects, signal });
+    const anchor = await anchorOf(chain, record, { objects, files, signal });
     const { start, key } = chain;
     let { storedBytes } = chain;
     const storedRevision = () =>
@@ -206,13 +206,13 @@ type Tell = (news: Partial<Omit<FollowedChanges, 'snapshotId' | 'waits'>>) => vo
 async function anchorOf(
   { segments, start, key, end }: StoredChain,
   { takenAt }: SnapshotRecord,
-  { objects, signal }: Bounds & { readonly objects: ObjectStore },
+  { objects, files, signal }: Bounds & { readonly objects: ObjectStore; readonly files: SegmentFiles },
 ): Promise<Anchor> {
   const last = segments.at(-1);
   if (last === undefined) {
     const { revision, digest } = RunningHash.from(start, key);
     return { before: { revision, digest }, after: end, seenMs: Date.parse(takenAt) };
   }
-  const before = await pointBefore(last, { objects, keys: key === null ? [] : [key], signal });
+  const before = await files.pointBefore(last, { objects, keys: key === null ? [] : [key], signal });
   return { before, after: end, seenMs: last.seenMs };
 }

@@ -1,8 +1,7 @@
 import { EventEmitter, once } from 'node:events';
-import { mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { storeSegment, type WrittenSegment } from '../../snapshots/chain/store-segment.ts';
+import type { WrittenSegment } from '../../snapshots/chain/store-segment.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
+import type { SegmentFiles } from './segment-files.ts';
 
 /** The most that waits on the disk: some hours of a busy cluster, and no danger to a disk. */
 const mostBytes = 1024 ** 3;
@@ -17,25 +16,13 @@ export interface SpooledSegment extends WrittenSegment {
  * later run of e2d asks etcd again.
  */
 export class ChangeSpool {
-  readonly #folder: string;
+  readonly files: SegmentFiles;
   readonly #taken = new EventEmitter();
   #waiting: readonly SpooledSegment[] = [];
-  #count = 0;
 
-  constructor(stateDir: string) {
-    this.#folder = join(stateDir, 'changes');
+  constructor(files: SegmentFiles) {
+    this.files = files;
     this.#taken.setMaxListeners(0);
-  }
-
-  /** Removes what an earlier run has left. */
-  async clear(): Promise<void> {
-    await rm(this.#folder, { recursive: true, force: true });
-    await mkdir(this.#folder, { recursive: true, mode: 0o700 });
-  }
-
-  newPath(): string {
-    this.#count += 1;
-    return join(this.#folder, `${this.#count}.gz`);
   }
 
   get waiting(): readonly SpooledSegment[] {
@@ -59,9 +46,9 @@ export class ChangeSpool {
   async storeFirst(objects: ObjectStore, bounds: Bounds): Promise<SpooledSegment | null> {
     const [first] = this.#waiting;
     if (first === undefined) return null;
-    await storeSegment(objects, first, bounds);
+    await this.files.store(objects, first, bounds);
     this.#waiting = this.#waiting.filter((one) => one !== first);
-    await rm(first.path, { force: true });
+    await this.files.remove(first.path);
     this.#taken.emit('taken');
     return first;
   }

@@ -6,14 +6,14 @@ import { pause } from '../../clock/pause.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import { listChain } from '../../snapshots/chain/stored-chain.ts';
 import type { Bounds } from '../../snapshots/store/object-store.ts';
-import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import type { StoreView } from '../snapshots/open-snapshots.ts';
 import { ChainEnd } from './chain-end.ts';
 
 const lookEveryMs = 60_000;
 /** The names of a day of segments take some twenty requests. */
 const looksPerListing = 60;
 
-interface WatchedChain extends Pick<OpenSnapshots, 'catalogue' | 'keys'> {
+interface WatchedChain extends StoreView {
   readonly snapshotId: string;
   /** Returns the last revision that is known to have been stored behind the snapshot. */
   readonly storedRevision: () => number;

@@ -11,7 +11,7 @@ import {
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import { listChain } from '../../snapshots/chain/stored-chain.ts';
 import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
-import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import type { OpenSnapshots, StoreView } from '../snapshots/open-snapshots.ts';
 import type { Seeker } from '../snapshots/read-store.ts';
 import { unreachable, type Way } from '../snapshots/ways-to-moment.ts';
 import { fetchAlong } from './fetch-moment.ts';
@@ -104,10 +104,10 @@ export async function fetchInto(
  * where changes are missing that come before others, or that this node has seen there, the store
  * may still be being copied: only an operator says how far to go then.
  */
-async function wayFrom(
+export async function wayFrom(
   entry: SnapshotEntry,
   target: Target,
-  { snapshots, signal }: Pick<FetchingParts, 'snapshots' | 'signal'>,
+  { snapshots, signal }: { readonly snapshots: StoreView; readonly signal: AbortSignal },
 ): Promise<Way | null> {
   if (entry.kind !== 'e2d' || target === 'snapshot') return null;
   const { keys, catalogue } = snapshots;

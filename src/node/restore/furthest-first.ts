@@ -2,7 +2,7 @@ import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.t
 import { isE2dEntry, latestHistory } from '../../../machines/snapshots/snapshot-order.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import type { Bounds } from '../../snapshots/store/object-store.ts';
-import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import type { StoreView } from '../snapshots/open-snapshots.ts';
 import type { Seeker } from '../snapshots/read-store.ts';
 import {
   breaksAfter,
@@ -13,7 +13,7 @@ import {
 import { leftBy } from './fetch-into-staging.ts';
 
 interface Searching extends Bounds {
-  readonly snapshots: OpenSnapshots;
+  readonly snapshots: StoreView;
   readonly listing: Pick<Listing, 'entries'>;
   readonly seeker: Seeker;
 }

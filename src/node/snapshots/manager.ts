@@ -8,7 +8,6 @@ import {
   newestToContinue,
   type Past,
   pastOf,
-  revisionJump,
   revisionsOf,
 } from '../../../machines/snapshots/past.ts';
 import type {
@@ -20,7 +19,6 @@ import type {
   StoreReading,
   TakenSnapshot,
 } from '../../../machines/snapshots/snapshot-facts.ts';
-import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
 import { type E2dEntry, histories } from '../../../machines/snapshots/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
@@ -35,6 +33,7 @@ import { markStore } from '../../snapshots/catalogue/store-mark.ts';
 import { readControl } from '../../snapshots/control/read-control.ts';
 import type { ObjectStore } from '../../snapshots/store/object-store.ts';
 import { ChangeKeeper, type StoringReport } from '../changes/change-keeper.ts';
+import { segmentFilesIn } from '../changes/segment-files.ts';
 import type { MarkPlace, SeenSnapshot } from '../disk/machine-mark.ts';
 import type { SnapshotManager, SnapshotRequest } from '../host.ts';
 import { proveEntry } from '../restore/prove-entry.ts';
@@ -42,7 +41,7 @@ import { clearProvingFolder, provingFolderOf } from '../restore/proving-folder.t
 import { ListToTake } from './list-to-take.ts';
 import { type OpenSnapshots, openSnapshots } from './open-snapshots.ts';
 import { proofStatus, proofTold } from './proof-status.ts';
-import { candidatesIn, readingOf, type Seeker } from './read-store.ts';
+import { candidatesIn, readingOf, type Seeker, seenByRestore } from './read-store.ts';
 import { recogniser, rememberNewest, storeKnown } from './recognise-store.ts';
 import { SnapshotSchedule } from './schedule.ts';
 import { type ClusterNow, StoreWatch } from './store-watch.ts';
@@ -94,7 +93,8 @@ export class StoreManager implements SnapshotManager {
 
   constructor(parts: ManagerParts) {
     this.#parts = parts;
-    this.#changes = new ChangeKeeper({ ...parts, open: () => this.open() });
+    const files = segmentFilesIn(parts.stateDir);
+    this.#changes = new ChangeKeeper({ ...parts, files, open: () => this.open() });
     this.#schedule = scheduleOf(parts);
     this.#watch = new StoreWatch(parts, {
       open: () => this.open(),
@@ -174,12 +174,10 @@ export class StoreManager implements SnapshotManager {
    * Notes that the cluster is restored, as another lineage: what this machine has seen of the one
    * before is not what it looks for any more.
    */
-  async noteRestored({ id: lineage, snapshot }: BootstrapPlan): Promise<void> {
-    if (snapshot === undefined || isOwnData(snapshot.id)) return;
+  async noteRestored(plan: BootstrapPlan): Promise<void> {
+    const seen = seenByRestore(plan);
+    if (seen === null) return;
     const { onProblem } = this.#parts;
-    const { id, isOrdered, jumps = 1 } = snapshot;
-    const revision = snapshot.revision + jumps * revisionJump;
-    const seen = { id, lineage, revision, ...(isOrdered ? { isChosen: true as const } : {}) };
     await this.#remember(seen).catch((problem) => onProblem(textOf(problem)));
   }
 

@@ -6,6 +6,7 @@ import {
   keyFromFile,
   type SnapshotKey,
 } from '../../snapshots/formats/snapshot-key.ts';
+import type { OpenStore } from '../../snapshots/store/object-store.ts';
 import { openStore } from '../../snapshots/store/open-store.ts';
 
 /** An open snapshot store, with its catalogue and its keys. */
@@ -17,6 +18,11 @@ export interface OpenSnapshots {
   /** The key for new snapshots; null when they are not encrypted. */
   readonly encryptionKey: SnapshotKey | null;
   close(): void;
+}
+
+/** As much of an open store as it takes to find the changes behind its snapshots. */
+export interface StoreView extends Pick<OpenSnapshots, 'keys'> {
+  readonly catalogue: Pick<Catalogue, 'list'> & { readonly store: Pick<OpenStore, 'objects'> };
 }
 
 /**

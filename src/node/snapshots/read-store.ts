@@ -1,4 +1,7 @@
 import { digestOf } from '../../../machines/digest.ts';
+import type { BootstrapPlan } from '../../../machines/facts.ts';
+import { revisionJump } from '../../../machines/snapshots/past.ts';
+import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
 import {
   type Candidates,
   candidatesFor,
@@ -26,6 +29,14 @@ export interface Seeker {
   readonly lastSeen?: SeenSnapshot | undefined;
   /** The version of the etcd that is installed here. */
   readonly etcdVersion: string;
+}
+
+/** Returns what a machine remembers once it has restored by a plan; null where no store was used. */
+export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
+  if (snapshot === undefined || isOwnData(snapshot.id)) return null;
+  const { id, isOrdered, jumps = 1 } = snapshot;
+  const revision = snapshot.revision + jumps * revisionJump;
+  return { id, lineage, revision, ...(isOrdered ? { isChosen: true as const } : {}) };
 }
 
 export function candidatesIn(

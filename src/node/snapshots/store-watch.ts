@@ -12,7 +12,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { Arrivals } from './arrivals.ts';
 import { ChainWatch, type ChangesEnd } from './chain-watch.ts';
-import type { OpenSnapshots } from './open-snapshots.ts';
+import type { StoreView } from './open-snapshots.ts';
 import { failedProof, proofStatus } from './proof-status.ts';
 
 /** The delay before a node first looks at what others put into the store. */
@@ -49,7 +49,7 @@ interface WatchParts extends ClusterNow {
 }
 
 interface Watched {
-  readonly open: () => Promise<OpenSnapshots>;
+  readonly open: () => Promise<StoreView>;
   /** Has the machine remember the newest snapshot. */
   readonly remember: (record: SnapshotRecord) => Promise<void>;
 }
@@ -198,7 +198,7 @@ function strangenessIn(problem: unknown): string | null {
   return isStrange ? problem.message : null;
 }
 
-function standstillIn({ store }: OpenSnapshots['catalogue'], missedMs: number): string {
+function standstillIn({ store }: StoreView['catalogue'], missedMs: number): string {
   return (
     `no new snapshot has come into ${store.objects.place} for ${Math.round(missedMs / 60_000)} min, as ` +
     'this node sees it, though the cluster has written on: snapshots fail, or it is not the same ' +

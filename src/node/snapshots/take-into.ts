@@ -11,7 +11,7 @@ import { lastRevisionIn, listLatestChains } from '../../snapshots/chain/chain-fo
 import { saveSnapshot } from '../../snapshots/taking/save-snapshot.ts';
 import type { OnProgress } from '../../snapshots/taking/snapshot-source.ts';
 import type { SnapshotRequest } from '../host.ts';
-import type { OpenSnapshots } from './open-snapshots.ts';
+import type { OpenSnapshots, StoreView } from './open-snapshots.ts';
 import { sourceOf } from './source-of.ts';
 
 export interface TakeRequest
@@ -71,9 +71,9 @@ export async function takeInto(
 }
 
 /** Looks how far changes are stored, before etcd is asked: one that is behind was rolled back. */
-async function changesIn(
-  { config, catalogue }: OpenSnapshots,
-  { seen, lineage, trigger, abandonedId, signal }: TakeRequest,
+export async function changesIn(
+  { config, catalogue }: StoreView & Pick<OpenSnapshots, 'config'>,
+  { seen, lineage, trigger, abandonedId, signal }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
 ): Promise<Pick<Past, 'changes'>> {
   // What a person calls does not know whether the nodes store changes.
   if (config.backupDelayMs === null && trigger !== 'request') return {};

@@ -12,7 +12,7 @@ import { listLatestChains } from '../../snapshots/chain/chain-folders.ts';
 import { readChain } from '../../snapshots/chain/read-chain.ts';
 import { chainOf, type StoredChain } from '../../snapshots/chain/stored-chain.ts';
 import type { Bounds } from '../../snapshots/store/object-store.ts';
-import type { OpenSnapshots } from './open-snapshots.ts';
+import type { StoreView } from './open-snapshots.ts';
 
 /** A full snapshot, and the changes after it that lead to a moment. */
 export interface Way {
@@ -25,7 +25,7 @@ export interface Way {
 }
 
 interface Searching extends Bounds {
-  readonly snapshots: OpenSnapshots;
+  readonly snapshots: StoreView;
   /** The words before a revision by which a person names it; `--to-revision` by default. */
   readonly flag?: string;
 }

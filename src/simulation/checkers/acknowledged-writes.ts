@@ -51,7 +51,13 @@ export class AcknowledgedWrites implements Checker {
 
   #checkHeir(world: World, writes: readonly AcknowledgedWrite[], heir: Keyspace): void {
     const kept = new Set(heir.writes);
-    const before = writes.filter(({ revision }) => Number(revision) <= heir.revision);
+    // A cluster that is lost just after a roll-back has stored only what was undone by it.
+    const undoneAtMs = world.etcd.acknowledged.find(
+      (write) => write.clusterId === heir.clusterId && world.isForgotten(write) && kept.has(writeName(write.key, write.value ?? '')),
+    )?.atMs;
+    const before = writes.filter(
+      ({ revision, atMs }) => Number(revision) <= heir.revision && atMs <= (undoneAtMs ?? atMs),
+    );
     this.#blame(world, missing(before, kept));
     const after = writes.filter(({ revision }) => Number(revision) > heir.revision);
     if (world.lostClusters.has(heir.clusterId)) return;

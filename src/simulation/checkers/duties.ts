@@ -61,7 +61,9 @@ export class Duties implements Checker {
     const [{ config } = { config: null }] = world.machines;
     if (config?.snapshots == null) return;
     const ageMs = world.time.nowMs() - this.#lastSnapshotMs;
-    if (ageMs <= lateIntervals * config.snapshots.intervalMs + deputyMs) return;
+    const { intervalMs, backupDelayMs, fullIntervalMs } = config.snapshots;
+    const restMs = backupDelayMs === null ? 0 : fullIntervalMs;
+    if (ageMs <= restMs + lateIntervals * intervalMs + deputyMs) return;
     const seconds = Math.round(ageMs / 1_000);
     this.#blame(world, `the cluster is well, and its newest snapshot is ${seconds} s old`);
   }

@@ -22,6 +22,7 @@ import {
 } from './member-requests.ts';
 import { linearizable, local, type Service, write } from './requests.ts';
 import { minLeaseSeconds } from './timing.ts';
+import { watch } from './watch.ts';
 
 /** The calls of one client to one member: see `Caller`. */
 export interface Calls {
@@ -83,7 +84,7 @@ function health({ call }: Calls) {
       ),
     hashKv: () => Promise.reject(unsupported('hashKv')),
     snapshot: (options) => call(local(streamOf), options),
-    watch: () => Promise.reject(unsupported('watch')),
+    watch: (options) => watch(call, options),
   } satisfies Partial<EtcdEndpoint>;
 }
 
@@ -160,7 +161,7 @@ function keys({ call, nextLeaseId }: Calls) {
     },
     renewLease: (leaseId, options) => call(renewLease(leaseId), options),
     timeToLive: (leaseId, options) => call(timeToLive(leaseId), options),
-    grantedTime: () => Promise.reject(unsupported('grantedTime')),
+    grantedTime: (leaseId, options) => call(local(({ machine }) => machine.leases.get(leaseId)?.ttlSeconds ?? null), options),
     revokeLease: (leaseId, options) =>
       call(
         write({ kind: 'revokeLease', leaseId }, () => undefined),

@@ -11,6 +11,7 @@ import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import { ClusterConfig } from './cluster-config.ts';
 import type { Command } from './commands.ts';
 import { DatabaseSize, growsDatabase, noSpace } from './database-size.ts';
+import { KeyHistory } from './key-history.ts';
 import type { Keyspace, Stored } from './keyspace.ts';
 
 interface Lease {
@@ -37,6 +38,7 @@ export class StateMachine {
   readonly config = new ClusterConfig();
   readonly leases = new Map<LeaseId, Lease>();
   readonly size = new DatabaseSize();
+  readonly history = new KeyHistory();
   /** The members that have reported a full database. */
   readonly alarms = new Set<MemberId>();
   revision = 1;
@@ -67,7 +69,9 @@ export class StateMachine {
     switch (command.kind) {
       case 'noop':
       case 'flood':
+        return this.#done();
       case 'compact':
+        this.history.compact(this.revision);
         return this.#done();
       case 'config':
         return this.config.refusalOf(command.change) ?? this.#after(this.config, command);
@@ -110,6 +114,7 @@ export class StateMachine {
       if (stored.leaseId !== null) this.leases.get(stored.leaseId)?.keys.add(key);
     }
     this.revision = revision;
+    this.history.compact(revision);
   }
 
   #revoke(leaseId: LeaseId): Applied | EtcdFault {
@@ -117,7 +122,7 @@ export class StateMachine {
     if (lease === undefined) return leaseNotFound();
     const written = [...lease.keys].map((key) => ({ key, value: null }));
     this.leases.delete(leaseId);
-    for (const { key } of written) this.#keys.delete(key);
+    for (const { key } of written) this.#set(key, null, this.revision + 1);
     if (written.length > 0) this.revision += 1;
     return this.#done(written);
   }
@@ -159,18 +164,24 @@ export class StateMachine {
         this.#detach(key, stored);
         if (leaseId !== null) this.leases.get(leaseId)?.keys.add(key);
         const createRevision = stored?.createRevision ?? revision;
-        this.#keys.set(key, { value, createRevision, modRevision: revision, leaseId });
+        this.#set(key, { value, createRevision, modRevision: revision, leaseId }, revision);
         written.push({ key, value });
         return [];
       }
       case 'delete':
         for (const one of this.#within(key, operation.end)) {
           this.#detach(one, this.#keys.get(one));
-          this.#keys.delete(one);
+          this.#set(one, null, revision);
           written.push({ key: one, value: null });
         }
         return [];
     }
+  }
+
+  #set(key: string, stored: Stored | null, revision: number): void {
+    if (stored === null) this.#keys.delete(key);
+    else this.#keys.set(key, stored);
+    this.history.add({ revision, key, stored });
   }
 
   #detach(key: string, stored: Stored | undefined): void {

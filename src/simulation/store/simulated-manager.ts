@@ -1,12 +1,14 @@
-import { NEVER, type Observable } from 'rxjs';
+import type { Observable } from 'rxjs';
 import type { MemberStatus } from '../../../machines/facts.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
-import { newestIfCurrent, ordinalAfter, pastOf } from '../../../machines/snapshots/past.ts';
+import { newestIfCurrent, newestToContinue, ordinalAfter, type Past, pastOf } from '../../../machines/snapshots/past.ts';
 import { planRetention } from '../../../machines/snapshots/retention.ts';
 import type {
+  FollowedChanges,
   ProofStatus,
   PruneResult,
   SnapshotProof,
+  StoredChanges,
   StoreReading,
   TakenSnapshot,
 } from '../../../machines/snapshots/snapshot-facts.ts';
@@ -31,13 +33,18 @@ import {
   proofKey,
   recordKey,
 } from '../../snapshots/catalogue/layout.ts';
-import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
+import { listChainFolders, removeChain } from '../../snapshots/chain/chain-folders.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { ChangeKeeper } from '../../node/changes/change-keeper.ts';
+import { changesIn } from '../../node/snapshots/take-into.ts';
+import { SimulatedSegments } from './simulated-segments.ts';
+import { StoreAccess } from './store-access.ts';
 import { type Keyspace, sizeOf } from '../etcd/keyspace.ts';
 import type { KeyspaceStream } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
-import { simulatedEtcdVersion } from './simulated-restore.ts';
-import type { SimulatedStore, StoreCaller } from './simulated-store.ts';
-import { folderOf, type StoredBody } from './stored-snapshot.ts';
+import { StoreWatch } from '../../node/snapshots/store-watch.ts';
+import type { SimulatedStore } from './simulated-store.ts';
+import { folderOf, type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
 
 interface ManagerParts {
   readonly life: E2dProcess;
@@ -50,11 +57,23 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   readonly #life: E2dProcess;
   readonly #store: SimulatedStore;
   readonly #config: SnapshotConfig;
+  readonly #access: StoreAccess;
+  readonly #changes: ChangeKeeper;
 
   constructor({ life, store, config }: ManagerParts) {
     this.#life = life;
     this.#store = store;
     this.#config = config;
+    this.#access = new StoreAccess(life, store);
+    const parts = { clock: life.time, config, onProblem: () => undefined };
+    const open = async () => this.#access.view;
+    const files = new SimulatedSegments(life, this.#access);
+    this.#changes = new ChangeKeeper({ ...parts, files, open });
+    if (!this.#access.hasChanges) return;
+    const lineage = async () => life.machine.identity?.lineage ?? null;
+    const remember = async (record: SnapshotRecord) => this.#remember(record);
+    // It ends with the run, as all its timers do.
+    new StoreWatch({ ...parts, lineage, revision: async () => null }, { open, remember }).begin();
   }
 
   openControl(): Promise<never> {
@@ -70,20 +89,25 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   }
 
   async read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading> {
-    const listing = await this.#list(lineages[0] ?? '', signal);
-    const seeker = { lineages, etcdVersion: simulatedEtcdVersion };
+    const listing = await this.#access.list({ signal, withHeirs: true });
+    const seeker = this.#access.seeker(lineages);
     return readingOf(listing, candidatesIn(listing, { keys: [] }, seeker));
   }
 
   async take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
     const { endpoint, lineage } = request;
-    const seen = await this.#list(lineage, signal);
-    const past = pastOf(seen, lineage);
+    const seen = await this.#access.list({ signal });
     const before = await endpoint.status({ signal });
     const { members: voters } = await endpoint.memberList({ signal });
     const now = { ...positionOf(before), members: voters, encryptionKeyId: null };
-    const current = newestIfCurrent(past, now);
+    const current = newestIfCurrent(pastOf(seen, lineage), now);
     if (current !== null) return this.#taken('skipped', current);
+    const continued = request.mayContinue ? this.#toContinue(pastOf(seen, lineage), now) : null;
+    if (continued !== null) return continued;
+    const { abandonedId } = this.#changes;
+    const snapshots = { ...this.#access.view, config: this.#config };
+    const changes = await changesIn(snapshots, { ...request, seen, abandonedId, signal });
+    const past = { ...pastOf(seen, lineage), ...changes };
     const cluster = await readClusterRecord(endpoint, { signal });
     if (cluster?.lineage !== lineage) {
       throw new E2dError(`The cluster is of lineage ${cluster?.lineage}, not ${lineage}.`, {
@@ -122,7 +146,20 @@ export class SimulatedSnapshotManager implements SnapshotManager {
       trigger: request.trigger,
     };
     await this.#upload(record, keyspace, signal);
+    this.#remember(record);
     return this.#taken('taken', record);
+  }
+
+  #remember({ id, lineage, revision }: SnapshotRecord): void {
+    this.#life.machine.lastSeen = { id, lineage, revision };
+  }
+
+  #toContinue(past: Past, now: Parameters<typeof newestToContinue>[1]): TakenSnapshot | null {
+    const nowMs = this.#nowMs();
+    const record = newestToContinue(past, now, { nowMs, withinMs: this.#config.fullIntervalMs });
+    if (record === null) return null;
+    const ageMs = Math.max(0, nowMs - Date.parse(record.takenAt));
+    return { ...this.#taken('continued', record), atMs: this.#life.time.nowMs() - ageMs };
   }
 
   /**
@@ -131,32 +168,34 @@ export class SimulatedSnapshotManager implements SnapshotManager {
    */
   async #upload(record: SnapshotRecord, keyspace: Keyspace, signal: AbortSignal): Promise<void> {
     const { id, lineage, stored } = record;
-    const create = (key: string, body: StoredBody) => this.#create(key, body, { lineage, signal });
+    const create = (key: string, body: StoredBody) => this.#access.create(key, body, { lineage, signal });
     await create(begunKey(id), { kind: 'begun' });
     const { sizeBytes } = stored;
     await create(dataKey(id), { kind: 'data', keyspace, sizeBytes, damage: null });
-    const written = await this.#ask(
-      (caller) => this.#store.read(dataKey(id), caller),
-      lineage,
-      signal,
-    );
+    const written = await this.#access.read(dataKey(id), { signal });
     if (written.kind !== 'data' || written.damage !== null) throw corrupt(id);
     await create(recordKey(id), { kind: 'record', record });
     await create(metaKey(id), { kind: 'meta' });
   }
 
-  followChanges(): Observable<never> {
-    return NEVER;
+  followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges> {
+    return this.#changes.follow({ snapshotId, endpoint });
   }
 
-  async storeChanges(): Promise<null> {
-    return null;
+  storeChanges(signal: AbortSignal, { areLast }: { readonly areLast: boolean }): Promise<StoredChanges | null> {
+    return areLast ? this.#changes.storeLast(signal) : this.#changes.store(signal);
   }
 
   async prune(lineage: string, signal: AbortSignal): Promise<PruneResult> {
-    const { entries } = await this.#list(lineage, signal);
-    const policy = this.#config.retention;
-    const plan = planRetention({ entries, lineage, policy, nowMs: this.#nowMs() });
+    const { hasChanges, view } = this.#access;
+    const { objects } = view.catalogue.store;
+    const chains = hasChanges ? await listChainFolders(objects, lineage, { signal }) : null;
+    const { entries } = await this.#access.list({ signal });
+    const [policy, chained] = [this.#config.retention, new Set(chains?.keys())];
+    const plan = planRetention({ entries, lineage, policy, chained, nowMs: this.#nowMs() });
+    for (const id of plan.refusal === null ? plan.unchained : []) {
+      await removeChain(objects, chains?.get(id) ?? [], { signal });
+    }
     const going = plan.verdicts.filter(({ keep }) => !keep);
     for (const { id } of going) await this.#remove(id, lineage, signal);
     return {
@@ -172,7 +211,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
       (key) => folderOf(key) === id && key !== metaKey(id) && key !== begunKey(id),
     );
     for (const key of [metaKey(id), ...rest, begunKey(id)]) {
-      await this.#do((caller) => this.#store.remove(key, caller), lineage, signal);
+      await this.#access.remove(key, { lineage, signal });
     }
   }
 
@@ -192,14 +231,10 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   }
 
   async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotProof> {
-    const { entries } = await this.#list('', signal);
+    const { entries } = await this.#access.list({ signal });
     const entry = findEntry(entries, snapshotId);
     const lineage = isE2dEntry(entry) ? entry.record.lineage : '';
-    const body = await this.#ask(
-      (caller) => this.#store.read(dataKey(entry.id), caller),
-      lineage,
-      signal,
-    );
+    const body = await this.#access.read(dataKey(entry.id), { signal });
     const isSound = body.kind === 'data' && body.damage === null;
     const nowMs = this.#nowMs();
     const proof = {
@@ -212,39 +247,14 @@ export class SimulatedSnapshotManager implements SnapshotManager {
       rtoMs: isSound ? 1_000 : null,
       etcdVersion: simulatedEtcdVersion,
     };
-    await this.#create(proofKey(entry.id, nowMs), { kind: 'proof', proof }, { lineage, signal });
+    await this.#access.create(proofKey(entry.id, nowMs), { kind: 'proof', proof }, { lineage, signal });
     const { outcome, sentence, provenAt, rtoMs } = proof;
     return { snapshotId, outcome, sentence, provenAt, rtoMs };
   }
 
   async #ownEntries(lineage: string, signal: AbortSignal): Promise<readonly E2dEntry[]> {
-    const { entries } = await this.#list(lineage, signal);
+    const { entries } = await this.#access.list({ signal });
     return histories(entries).get(lineage) ?? [];
-  }
-
-  #list(lineage: string, signal: AbortSignal): Promise<Listing> {
-    return this.#ask((caller) => this.#store.list(caller), lineage, signal);
-  }
-
-  #create(
-    key: string,
-    body: StoredBody,
-    { lineage, signal }: { readonly lineage: string; readonly signal: AbortSignal },
-  ): Promise<void> {
-    return this.#do((caller) => this.#store.create(key, body, caller), lineage, signal);
-  }
-
-  #ask<T>(call: (caller: StoreCaller) => Promise<T>, lineage: string, signal: AbortSignal) {
-    signal.throwIfAborted();
-    const { random } = this.#life.machine;
-    return this.#life.reach(() => call({ random, lineage }), false);
-  }
-
-  /** Makes a call that changes the store; the run may die at that moment. */
-  #do<T>(call: (caller: StoreCaller) => Promise<T>, lineage: string, signal: AbortSignal) {
-    signal.throwIfAborted();
-    const { random } = this.#life.machine;
-    return this.#life.reach(() => call({ random, lineage }), true);
   }
 
   #taken(kind: TakenSnapshot['kind'], record: SnapshotRecord): TakenSnapshot {

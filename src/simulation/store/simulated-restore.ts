@@ -1,4 +1,5 @@
 import type { BootstrapPlan } from '../../../machines/facts.ts';
+import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { ownDataId } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChoiceRequest, ChosenSnapshot } from '../../node/host.ts';
@@ -7,6 +8,10 @@ import {
   findFit,
   type ListingParts,
 } from '../../node/restore/choose-from-listing.ts';
+import { type Target, targetOf, wayFrom } from '../../node/restore/fetch-into-staging.ts';
+import { furthestFirst } from '../../node/restore/furthest-first.ts';
+import { changesAlong, withChanges } from './make-again.ts';
+import { StoreAccess } from './store-access.ts';
 import type { Mate } from '../../node/restore/living-mates.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { dataKey } from '../../snapshots/catalogue/layout.ts';
@@ -14,8 +19,6 @@ import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOn } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
 import type { SimulatedStore } from './simulated-store.ts';
-
-export const simulatedEtcdVersion = '3.6.14';
 
 interface RestoreParts {
   readonly life: E2dProcess;
@@ -43,7 +46,7 @@ export async function choose(
     const choice = { id: ownDataId(data.memberId), sha256, revision };
     return { choice: { choice, passedOver: [] }, keyspace };
   }
-  const { listing, contents } = await listed(lineages, parts);
+  const { listing, contents } = await listed({ lineages, order }, parts);
   const { data: own, state } = parts.life.machine.disk;
   const choice = await chooseFromListing(order, {
     ...listing,
@@ -60,22 +63,29 @@ export async function fetchAhead(
   lineages: readonly string[],
   parts: RestoreParts,
 ): Promise<{ readonly id: string; readonly keyspace: Keyspace } | null> {
-  const { listing, contents } = await listed(lineages, parts);
+  const { listing, contents } = await listed({ lineages, order: null }, parts);
   const id = await findFit(listing);
   return id === null ? null : { id, keyspace: contentOf(id, contents) };
 }
 
 /** Lists the store; `contents` has what was opened, by the ids of the snapshots. */
-async function listed(lineages: readonly string[], parts: RestoreParts) {
-  const store = storeOf(parts);
+async function listed({ lineages, order }: Pick<ChoiceRequest, 'lineages' | 'order'>, parts: RestoreParts) {
+  const { signal } = parts;
+  const access = accessOf(parts);
   const contents = new Map<string, Keyspace>();
+  const known = {
+    listing: await access.list({ signal, withHeirs: true }),
+    seeker: access.seeker(lineages),
+  };
+  const searching = { ...known, snapshots: access.view, signal };
   const listing: ListingParts = {
-    listing: await ask(parts, (caller) => store.list(caller)),
+    ...known,
     keys: [],
-    seeker: { lineages, etcdVersion: simulatedEtcdVersion },
     newestSeen: null,
-    admit: async ({ id }) => {
-      const keyspace = await fetchContent(id, parts);
+    byReach: async (all) => (access.hasChanges ? furthestFirst(all, searching) : all),
+    admit: async (entry) => {
+      const { id } = entry;
+      const keyspace = await fetchContent(entry, targetOf(entry, order, known), parts);
       contents.set(id, keyspace);
       return { id, sha256: keyspace.sha256, revision: keyspace.revision };
     },
@@ -94,21 +104,28 @@ export async function fetchPlanned(
   { snapshot }: BootstrapPlan,
   parts: RestoreParts,
 ): Promise<Keyspace> {
-  const store = storeOf(parts);
-  const { entries } = await ask(parts, (caller) => store.list(caller));
+  const { entries } = await accessOf(parts).list(parts);
   const entry = findEntry(entries, snapshot?.id ?? '');
-  const keyspace = await fetchContent(entry.id, parts);
+  const isAlone = entry.kind !== 'e2d' || entry.record.content.sha256 === snapshot?.sha256;
+  const target = isAlone ? 'snapshot' : (snapshot?.revision ?? 0);
+  const keyspace = await fetchContent(entry, target, parts);
   if (keyspace.sha256 === snapshot?.sha256) return keyspace;
   throw new E2dError(`${entry.id} has another content than the plan names.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',
   });
 }
 
-async function fetchContent(id: string, parts: RestoreParts): Promise<Keyspace> {
-  const store = storeOf(parts);
-  const body = await ask(parts, (caller) => store.read(dataKey(id), caller));
-  if (body.kind === 'data' && body.damage === null) return body.keyspace;
-  throw new E2dError(`${id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
+async function fetchContent(entry: SnapshotEntry, target: Target, parts: RestoreParts): Promise<Keyspace> {
+  const { signal } = parts;
+  const access = accessOf(parts);
+  const read = (key: string) => access.read(key, { signal });
+  const searching = { snapshots: access.view, signal };
+  const way = access.hasChanges ? await wayFrom(entry, target, searching) : null;
+  const body = await read(dataKey(entry.id));
+  if (body.kind !== 'data' || body.damage !== null) {
+    throw new E2dError(`${entry.id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
+  }
+  return way === null ? body.keyspace : withChanges(body.keyspace, await changesAlong(way, read));
 }
 
 async function refuseWhileMembersAnswer(
@@ -127,17 +144,7 @@ async function refuseWhileMembersAnswer(
   }
 }
 
-function ask<T>(
-  { life, signal }: RestoreParts,
-  call: (caller: Parameters<SimulatedStore['list']>[0]) => Promise<T>,
-): Promise<T> {
-  signal.throwIfAborted();
-  const { random, identity } = life.machine;
-  const lineage = identity?.lineage ?? '';
-  return life.reach(() => call({ random, lineage }), false);
-}
-
-function storeOf({ store }: RestoreParts): SimulatedStore {
-  if (store !== null) return store;
+function accessOf({ life, store }: RestoreParts): StoreAccess {
+  if (store !== null) return new StoreAccess(life, store);
   throw new E2dError('No snapshot store is configured on this node.', { code: 'E2D_NO_STORE' });
 }

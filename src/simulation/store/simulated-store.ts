@@ -2,8 +2,9 @@ import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.t
 import { type E2dEntry, inOrder, isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
+import type { StoredObject } from '../../snapshots/store/object-store.ts';
 import type { SeededRandom } from '../seeded-random.ts';
-import { entriesOf, type Objects, type StoredBody } from './stored-snapshot.ts';
+import { entriesOf, type Objects, type StoredBody, type StoredSegment, segmentBytes } from './stored-snapshot.ts';
 
 interface StoreOptions {
   readonly passed: (delayMs: number) => Promise<void>;
@@ -34,6 +35,9 @@ const unreachableMs = 1_500;
  */
 export class SimulatedStore {
   isDown = false;
+  isFull = false;
+  /** True once a segment was touched by somebody who is no e2d. */
+  isTamperedWith = false;
   slowMs = 0;
   /** The share of calls that fail: half of them before it is done, and half after it. */
   failing = 0;
@@ -49,6 +53,7 @@ export class SimulatedStore {
   readonly #options: StoreOptions;
   #entries: readonly SnapshotEntry[] | null = null;
   #stale: readonly SnapshotEntry[] | null = null;
+  #staleKeys: ReadonlySet<string> | null = null;
 
   constructor(options: StoreOptions) {
     this.#options = options;
@@ -69,11 +74,14 @@ export class SimulatedStore {
    * store is empty, for nobody could rely on a store whose listing stays empty.
    */
   freeze(): void {
-    if (this.entries.length > 0) this.#stale = this.entries;
+    if (this.entries.length === 0) return;
+    this.#stale = this.entries;
+    this.#staleKeys = new Set(this.#objects.keys());
   }
 
   thaw(): void {
     this.#stale = null;
+    this.#staleKeys = null;
   }
 
   /** Unmounts the share until the returned function is called; a folder shows in its place. */
@@ -110,6 +118,28 @@ export class SimulatedStore {
     }));
   }
 
+  /** The segments that are really there, in the order in which they came. */
+  get segments(): readonly (readonly [key: string, segment: StoredSegment])[] {
+    return [...this.#objects].flatMap(([key, body]) => (body.kind === 'segment' ? [[key, body] as const] : []));
+  }
+
+  /** The keys of the segments that a listing shows now. */
+  get shownSegments(): readonly string[] {
+    return this.segments.map(([key]) => key).filter((key) => this.#staleKeys?.has(key) ?? true);
+  }
+
+  listSegments(
+    { prefix, after }: { readonly prefix: string; readonly after: string },
+    caller: StoreCaller,
+  ): Promise<readonly StoredObject[]> {
+    return this.#call(caller, () =>
+      this.shownSegments
+        .filter((key) => key.startsWith(prefix) && key > after)
+        .sort()
+        .map((key) => ({ key, sizeBytes: segmentBytes })),
+    );
+  }
+
   read(key: string, caller: StoreCaller): Promise<StoredBody> {
     return this.#call(caller, () => {
       const body = this.#objects.get(key);
@@ -123,6 +153,7 @@ export class SimulatedStore {
       if (this.#objects.has(key)) {
         throw new E2dError(`${key} is in the store already.`, { code: 'E2D_STORE_EXISTS' });
       }
+      if (this.isFull) throw new E2dError('The store is full.', { code: 'E2D_STORE_FULL' });
       this.put(key, body);
       this.#options.onChange({ kind: 'objectCreated', key, lineage: caller.lineage });
     });
@@ -133,14 +164,19 @@ export class SimulatedStore {
       if (!this.#objects.has(key)) return;
       // Told before it happens: what is about to go can still be looked at.
       this.#options.onChange({ kind: 'objectRemoved', key, lineage: caller.lineage });
-      this.#objects.delete(key);
-      this.changed();
+      this.lose(key);
     });
   }
 
   /** Puts an object there directly, past the rules and faults that callers meet. */
   put(key: string, body: StoredBody): void {
     this.#objects.set(key, body);
+    this.changed();
+  }
+
+  /** Takes an object away in the same way. */
+  lose(key: string): void {
+    this.#objects.delete(key);
     this.changed();
   }
 

@@ -1,7 +1,10 @@
+import type { StoredRevision } from '../../../machines/snapshots/chain.ts';
 import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import type { ProofRecord, SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import { dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
+
+export const simulatedEtcdVersion = '3.6.14';
 
 /** The kinds of damage to stored bytes. */
 type Damage = 'truncated' | 'flipped' | 'emptied';
@@ -13,7 +16,23 @@ interface StoredData {
   damage: Damage | null;
 }
 
+/** Changes behind a snapshot, as they lie in the store. */
+export interface StoredSegment {
+  readonly kind: 'segment';
+  /** The running hash that they go on from. */
+  readonly before: string;
+  readonly changes: readonly StoredRevision[];
+  /** By the true time. */
+  readonly closedAtMs: number;
+  readonly isCut: boolean;
+  /** Set where no cluster of this world has made them. */
+  readonly isForeign?: true;
+}
+
+export const segmentBytes = 512;
+
 export type StoredBody =
+  | StoredSegment
   | { readonly kind: 'begun' | 'meta' }
   | { readonly kind: 'record'; record: SnapshotRecord }
   | { readonly kind: 'proof'; readonly proof: ProofRecord }

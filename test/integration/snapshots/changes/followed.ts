@@ -8,6 +8,7 @@ import { systemClock } from '../../../../src/clock/clock.ts';
 import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { ChangeKeeper } from '../../../../src/node/changes/change-keeper.ts';
+import { segmentFilesIn } from '../../../../src/node/changes/segment-files.ts';
 import type { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
 import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
 import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';
@@ -109,7 +110,7 @@ export class FollowingNode {
     const onProblem = (sentence: string) => this.problems.push(sentence);
     this.keeper = new ChangeKeeper({
       clock: systemClock,
-      stateDir,
+      files: segmentFilesIn(stateDir),
       config: { backupDelayMs: delayMs },
       open,
       onProblem,

@@ -7,6 +7,7 @@ import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import type { WatchAnswer, WatchedEvent } from '../../../../src/etcd/client/watch-messages.ts';
 import { whyEnded } from '../../../../src/node/changes/chain-end.ts';
 import { ChangeFollower } from '../../../../src/node/changes/change-follower.ts';
+import { segmentFilesIn } from '../../../../src/node/changes/segment-files.ts';
 import { ChangeSpool } from '../../../../src/node/changes/change-spool.ts';
 import { StoreUse } from '../../../../src/node/changes/store-use.ts';
 import { watchUsers } from '../../../../src/node/changes/watch-users.ts';
@@ -44,8 +45,8 @@ const held = { ...told([]), events: [leasedBy('8')] };
 async function follow(...watches: (readonly WatchAnswer[])[]) {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-follower-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  const spool = new ChangeSpool(folder);
-  await spool.clear();
+  const spool = new ChangeSpool(segmentFilesIn(folder));
+  await spool.files.clear();
   const asked: number[] = [];
   const left = [...watches];
   const watch: EtcdEndpoint['watch'] = async ({ from }) => {

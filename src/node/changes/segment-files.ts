@@ -1,0 +1,38 @@
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { pointBefore } from '../../snapshots/chain/read-chain.ts';
+import type { ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';
+import { SegmentWriter } from '../../snapshots/chain/segment-writer.ts';
+import { storeSegment, type WrittenSegment } from '../../snapshots/chain/store-segment.ts';
+import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
+
+export type OpenFile = Pick<SegmentWriter, 'bytes' | 'add' | 'close' | 'discard'>;
+
+/** All that a node does with the bytes of segments. */
+export interface SegmentFiles {
+  /** Removes what an earlier run has left. */
+  clear(): Promise<void>;
+  /** Begins the segment that follows `hash`, which goes along with all that is added. */
+  begin(start: ChainStart, hash: RunningHash): Promise<OpenFile>;
+  store(objects: ObjectStore, segment: WrittenSegment, bounds: Bounds): Promise<void>;
+  remove(path: string): Promise<void>;
+  readonly pointBefore: typeof pointBefore;
+}
+
+export function segmentFilesIn(stateDir: string): SegmentFiles {
+  const folder = join(stateDir, 'changes');
+  let count = 0;
+  return {
+    async clear() {
+      await rm(folder, { recursive: true, force: true });
+      await mkdir(folder, { recursive: true, mode: 0o700 });
+    },
+    begin(start, hash) {
+      count += 1;
+      return SegmentWriter.create(join(folder, `${count}.gz`), start, hash);
+    },
+    store: storeSegment,
+    remove: (path) => rm(path, { force: true }),
+    pointBefore,
+  };
+}

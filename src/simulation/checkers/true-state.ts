@@ -1,0 +1,43 @@
+import { isDeepStrictEqual } from 'node:util';
+import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
+import type { DataDir } from '../etcd/disk.ts';
+import type { Keyspace } from '../etcd/keyspace.ts';
+import { StateMachine } from '../etcd/state-machine.ts';
+import type { WorldEvent } from '../events.ts';
+import type { World } from '../world.ts';
+import type { Checker, Violation } from './checker.ts';
+
+/** Checks that what is chosen from the store is what its cluster really had at that revision. */
+export class TrueState implements Checker {
+  readonly violations: Violation[] = [];
+  readonly #world: () => World;
+  /** All data that was ever on a disk: its log tells what was, also when that disk is lost. */
+  readonly #seen = new Set<DataDir>();
+
+  constructor(world: () => World) {
+    this.#world = world;
+  }
+
+  look({ machines }: World): void {
+    for (const { disk } of machines) if (disk.data !== null) this.#seen.add(disk.data);
+  }
+
+  happened(event: WorldEvent): void {
+    if (event.kind !== 'chosen' || isOwnData(event.snapshotId)) return;
+    const { machine, keyspace } = event;
+    const logs = [...this.#seen].filter(({ clusterId }) => clusterId === keyspace.clusterId);
+    // Nothing is known of the clusters whose snapshots others have put there.
+    if (logs.length === 0 || logs.some((data) => cameThrough(data, keyspace))) return;
+    const sentence = `${machine} chose keys that the cluster never had at revision ${keyspace.revision}`;
+    this.violations.push({ rule: 'S4', sentence, atMs: this.#world().time.nowMs() });
+  }
+}
+
+function cameThrough({ log, commit }: DataDir, { revision, keys }: Keyspace): boolean {
+  const state = new StateMachine();
+  for (const { command } of log.slice(0, commit)) {
+    if (state.revision >= revision) break;
+    state.apply(command);
+  }
+  return state.revision === revision && isDeepStrictEqual(state.keys, new Map(keys));
+}

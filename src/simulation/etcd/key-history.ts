@@ -1,0 +1,44 @@
+import type { StoredEvent } from '../../../machines/snapshots/chain.ts';
+import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import type { WatchedEvent } from '../../etcd/client/watch-messages.ts';
+import type { Stored } from './keyspace.ts';
+
+interface Change {
+  readonly revision: number;
+  readonly key: string;
+  /** Null where the key was deleted. */
+  readonly stored: Stored | null;
+}
+
+/** The changes of keys since the last compaction, for watches. */
+export class KeyHistory {
+  #changes: Change[] = [];
+  #compactedAt = 0;
+
+  add(change: Change): void {
+    this.#changes.push(change);
+  }
+
+  compact(revision: number): void {
+    this.#compactedAt = revision;
+    this.#changes = this.#changes.filter((change) => change.revision >= revision);
+  }
+
+  since(from: number): readonly WatchedEvent[] | EtcdFault {
+    if (from < this.#compactedAt) {
+      return new EtcdFault('compacted', `The history before ${this.#compactedAt} is forgotten.`);
+    }
+    return this.#changes
+      .filter(({ revision }) => revision >= from)
+      .map((change) => ({ revision: change.revision, event: eventOf(change) }));
+  }
+}
+
+function eventOf({ key: name, stored }: Change): StoredEvent {
+  const key = Buffer.from(name);
+  if (stored === null) return { kind: 'delete', key };
+  const { value, createRevision, leaseId } = stored;
+  const lease = leaseId === null ? {} : { leaseId };
+  // The versions of keys are not modelled.
+  return { kind: 'put', key, value: Buffer.from(value), createRevision, version: 1, ...lease };
+}

@@ -1,0 +1,39 @@
+import type { WatchOptions } from '../../etcd/client/endpoint.ts';
+import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import type { WatchAnswer } from '../../etcd/client/watch-messages.ts';
+import type { RaftMember } from './member.ts';
+import { local, type Service } from './requests.ts';
+
+type Call = <T>(service: Service<T>, options: { signal: AbortSignal; timeoutMs?: number }) => Promise<T>;
+
+/** Longer than any run: a watch waits for as long as its member lives. */
+const timeoutMs = 3_600_000;
+
+/** Watches all keys. Who does not ask for the next answer falls behind, as a slow reader does. */
+export async function watch(call: Call, { from, signal }: WatchOptions) {
+  const begun = local((member) => ({ member, revision: member.machine.revision }));
+  const { member, revision } = await call(begun, { signal });
+  async function* answers(): AsyncGenerator<WatchAnswer> {
+    yield { revision, events: [], isPartial: false };
+    for (let next = from; ; ) {
+      const answer = await call(eventsFrom(next, member), { signal, timeoutMs });
+      next = answer.revision + 1;
+      yield answer;
+    }
+  }
+  return answers();
+}
+
+/** Answers once there are events from this revision on. */
+function eventsFrom(from: number, watched: RaftMember): Service<WatchAnswer> {
+  return (_net, member, reply) => {
+    if (member !== watched) return reply(new EtcdFault('unavailable', 'The connection ended.'));
+    const look = () => {
+      const { revision, history } = member.machine;
+      if (revision < from) return member.whenApplied(member.applied + 1, look);
+      const events = history.since(from);
+      reply(events instanceof EtcdFault ? events : { value: { revision, events, isPartial: false } });
+    };
+    look();
+  };
+}

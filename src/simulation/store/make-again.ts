@@ -1,0 +1,69 @@
+import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { Way } from '../../node/snapshots/ways-to-moment.ts';
+import { eventLine } from '../../snapshots/chain/event-lines.ts';
+import { RunningHash } from '../../snapshots/chain/running-hash.ts';
+import { type Keyspace, sealed } from '../etcd/keyspace.ts';
+import { writeName } from '../etcd/writes.ts';
+import type { StoredBody } from './stored-snapshot.ts';
+
+const unknownSeconds = 60;
+
+/** Reads the changes along a way. Throws `E2D_CHAIN_BROKEN` where the real reader does. */
+export async function changesAlong(
+  { chain, to }: Way,
+  read: (key: string) => Promise<StoredBody>,
+): Promise<readonly StoredRevision[]> {
+  const hash = RunningHash.from(chain.start, null);
+  const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
+  const wanted = chain.segments.filter(({ first }) => first <= to);
+  const bodies = await Promise.all(wanted.map(({ key }) => read(key)));
+  const changes = wanted.flatMap((segment, at) => {
+    const body = bodies[at];
+    if (body?.kind !== 'segment' || body.isCut || body.before !== hash.digest) throw broken(segment);
+    for (const { revision, events } of body.changes) {
+      for (const event of events) hash.add(revision, eventLine(event));
+      hash.seal();
+      if ((marks.get(revision) ?? hash.point.mark) !== hash.point.mark) throw broken(segment);
+    }
+    return body.changes;
+  });
+  return changes.filter(({ revision }) => revision <= to);
+}
+
+function broken({ key }: Segment): E2dError {
+  return new E2dError(`${key} cannot be used.`, { code: 'E2D_CHAIN_BROKEN' });
+}
+
+/** Makes those of the changes again that a keyspace lacks: it may be newer than its record says. */
+export function withChanges(base: Keyspace, changes: readonly StoredRevision[]): Keyspace {
+  const [keys, leases] = [new Map(base.keys), new Map(base.leases)];
+  for (const { id, grantedSeconds } of changes.flatMap((change) => change.leases)) {
+    leases.set(id, grantedSeconds ?? unknownSeconds);
+  }
+  const lacking = changes.filter(({ revision }) => revision > base.revision);
+  for (const { revision: modRevision, events } of lacking) {
+    for (const event of events) {
+      const key = textOf(event.key);
+      if (event.kind === 'delete') keys.delete(key);
+      else {
+        const { value, createRevision, leaseId = null } = event;
+        keys.set(key, { value: textOf(value), createRevision, modRevision, leaseId });
+      }
+    }
+  }
+  const revision = lacking.at(-1)?.revision ?? base.revision;
+  const writes = [...base.writes, ...writesOf(lacking)];
+  return sealed({ ...base, revision, keys: [...keys], leases: [...leases], writes });
+}
+
+/** Returns the writes among these changes, as `writeName` names them. */
+export function writesOf(changes: readonly StoredRevision[]): readonly string[] {
+  return changes
+    .flatMap(({ events }) => events)
+    .flatMap((one) => (one.kind === 'put' ? writeName(textOf(one.key), textOf(one.value)) : []));
+}
+
+function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString();
+}

@@ -1,0 +1,74 @@
+import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { OpenFile, SegmentFiles } from '../../node/changes/segment-files.ts';
+import { eventLine } from '../../snapshots/chain/event-lines.ts';
+import type { ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';
+import type { WrittenSegment } from '../../snapshots/chain/store-segment.ts';
+import { segmentKey } from '../../snapshots/chain/stored-chain.ts';
+import type { Bounds } from '../../snapshots/store/object-store.ts';
+import type { E2dProcess } from '../machine.ts';
+import type { StoreAccess } from './store-access.ts';
+import { segmentBytes, type StoredSegment } from './stored-snapshot.ts';
+
+/** The segments of one run of e2d: their changes are kept as they are, and never become bytes. */
+export class SimulatedSegments implements SegmentFiles {
+  readonly #life: E2dProcess;
+  readonly #access: StoreAccess;
+  readonly #closed = new Map<string, StoredSegment>();
+  #count = 0;
+
+  constructor(life: E2dProcess, access: StoreAccess) {
+    this.#life = life;
+    this.#access = access;
+  }
+
+  async clear(): Promise<void> {
+    this.#closed.clear();
+  }
+
+  async begin(_: ChainStart, hash: RunningHash): Promise<OpenFile> {
+    const { disk, world } = this.#life.machine;
+    if (disk.full) throw new Error('ENOSPC: no space left on device');
+    this.#count += 1;
+    const path = String(this.#count);
+    const [from, before] = [hash.point, hash.digest];
+    const changes: StoredRevision[] = [];
+    return {
+      bytes: 0,
+      add: async (change) => {
+        changes.push(change);
+        for (const event of change.events) hash.add(change.revision, eventLine(event));
+      },
+      close: async () => {
+        const seenMs = changes.at(-1)?.seen.toMs ?? 0;
+        hash.seal();
+        const { revision: last, mark: after } = hash.point;
+        const closedAtMs = world.time.nowMs();
+        this.#closed.set(path, { kind: 'segment', before, changes, closedAtMs, isCut: false });
+        const name = { first: from.revision + 1, last, before: from.mark, after, seenMs };
+        return { path, name, sizeBytes: segmentBytes };
+      },
+      discard: async () => undefined,
+    };
+  }
+
+  async store(_: unknown, { path, start, name }: WrittenSegment, { signal }: Bounds) {
+    const body = this.#closed.get(path);
+    if (body === undefined) throw new Error(`ENOENT: ${path}.gz`);
+    const { lineage } = start;
+    await this.#access.create(segmentKey(start, name), body, { lineage, signal }).catch((problem) => {
+      if (!(problem instanceof E2dError) || problem.code !== 'E2D_STORE_EXISTS') throw problem;
+    });
+  }
+
+  async remove(path: string): Promise<void> {
+    this.#closed.delete(path);
+  }
+
+  /** The head of a segment that is cut short is still there. */
+  async pointBefore({ key, first }: Segment, bounds: Bounds) {
+    const body = await this.#access.read(key, bounds);
+    if (body.kind !== 'segment') throw new Error(`${key} is no segment`);
+    return { revision: first - 1, digest: body.before };
+  }
+}

@@ -1,0 +1,72 @@
+import type { StoreView } from '../../node/snapshots/open-snapshots.ts';
+import type { Seeker } from '../../node/snapshots/read-store.ts';
+import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
+import { withLaterChanges } from '../../snapshots/chain/chain-folders.ts';
+import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
+import type { E2dProcess } from '../machine.ts';
+import type { SimulatedStore, StoreCaller } from './simulated-store.ts';
+import { type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
+
+interface Writing extends Bounds {
+  /** The lineage of the cluster that e2d acts for. */
+  readonly lineage: string;
+}
+
+/** The calls of one run of e2d to the store. It may die at each that changes something. */
+export class StoreAccess {
+  /** For the real code, which goes by names: nothing here has bytes. */
+  readonly view: StoreView;
+  readonly #life: E2dProcess;
+  readonly #store: SimulatedStore;
+
+  constructor(life: E2dProcess, store: SimulatedStore) {
+    this.#life = life;
+    this.#store = store;
+    const noBytes = () => Promise.reject(new Error('The simulated store has no bytes.'));
+    const objects: ObjectStore = {
+      place: 'the simulated store',
+      list: (prefix, { after = '', signal }) =>
+        this.#call((caller) => store.listSegments({ prefix, after }, caller), { signal }),
+      remove: (key, { signal }) =>
+        this.remove(key, { lineage: life.machine.identity?.lineage ?? '', signal }),
+      ...{ read: noBytes, create: noBytes, replace: noBytes, close: () => undefined },
+    };
+    this.view = { keys: [], catalogue: { store: { objects }, list: (asked) => this.list(asked) } };
+  }
+
+  /** False in a world without stored changes: nobody looks for any there. */
+  get hasChanges(): boolean {
+    return this.#life.machine.config.snapshots?.backupDelayMs != null;
+  }
+
+  seeker(lineages: readonly string[]): Seeker {
+    const lastSeen = this.hasChanges ? this.#life.machine.lastSeen : undefined;
+    return { lineages, lastSeen, etcdVersion: simulatedEtcdVersion };
+  }
+
+  async list({ signal, withHeirs }: Bounds & { readonly withHeirs?: boolean }): Promise<Listing> {
+    const listing = await this.#call((caller) => this.#store.list(caller), { signal });
+    if (!withHeirs || !this.hasChanges) return listing;
+    const { objects } = this.view.catalogue.store;
+    return { ...listing, entries: await withLaterChanges(objects, listing.entries, { signal }) };
+  }
+
+  read(key: string, { signal }: Bounds): Promise<StoredBody> {
+    return this.#call((caller) => this.#store.read(key, caller), { signal });
+  }
+
+  create(key: string, body: StoredBody, writing: Writing): Promise<void> {
+    return this.#call((caller) => this.#store.create(key, body, caller), writing);
+  }
+
+  remove(key: string, writing: Writing): Promise<void> {
+    return this.#call((caller) => this.#store.remove(key, caller), writing);
+  }
+
+  #call<T>(call: (caller: StoreCaller) => Promise<T>, asked: Bounds & Partial<Writing>) {
+    const { lineage, signal } = asked;
+    signal.throwIfAborted();
+    const caller = { random: this.#life.machine.random, lineage: lineage ?? '' };
+    return this.#life.reach(() => call(caller), lineage !== undefined);
+  }
+}
