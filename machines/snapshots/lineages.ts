@@ -132,9 +132,20 @@ function lineagesOf(entries: readonly SnapshotEntry[]): Lineages {
   return new Map(
     [...histories(entries)].map(([name, own]) => [
       name,
-      { name, parent: own[0]?.record.parent ?? null, entries: own },
+      { name, parent: parentOf(own, entries), entries: own },
     ]),
   );
+}
+
+/**
+ * A cluster that was restored to a moment at which its record was deleted cannot tell what it came
+ * of. The snapshot that it names can.
+ */
+function parentOf([newest]: readonly E2dEntry[], entries: readonly SnapshotEntry[]): Parent | null {
+  const parent = newest?.record.parent ?? null;
+  if (parent === null || parent.lineage !== null) return parent;
+  const origin = entries.find(({ id }) => id === parent.snapshotId);
+  return origin?.kind === 'e2d' ? { ...parent, lineage: origin.record.lineage } : parent;
 }
 
 /** A lineage and those it descends from, as far as the store knows them. */

@@ -25,7 +25,11 @@ export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKi
 }
 
 /** Has most clusters with a store keep their changes there, and draws what strikes these. */
-function drawChanges(random: SeededRandom, scenario: Scenario, drawn: readonly FaultKind[]): Scenario {
+function drawChanges(
+  random: SeededRandom,
+  scenario: Scenario,
+  drawn: readonly FaultKind[],
+): Scenario {
   const { seed, draft } = scenario;
   const { size, snapshots } = draft;
   if (snapshots === null || random.chance(0.4)) return scenario;

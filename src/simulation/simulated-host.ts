@@ -16,19 +16,15 @@ import type {
   UnheardMemory,
   VitalSigns,
 } from '../node/host.ts';
+import { seenByRestore } from '../node/snapshots/read-store.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
 import { lastIndex, termAt } from './etcd/disk.ts';
 import type { EtcdProcess as SimulatedEtcd } from './etcd/process.ts';
 import { restoredData } from './etcd/restored-data.ts';
 import type { E2dProcess, Machine } from './machine.ts';
 import { SimulatedSnapshotManager } from './store/simulated-manager.ts';
-import {
-  choose,
-  fetchAhead,
-  fetchPlanned,
-} from './store/simulated-restore.ts';
+import { choose, fetchAhead, fetchPlanned } from './store/simulated-restore.ts';
 import { simulatedEtcdVersion } from './store/stored-snapshot.ts';
-import { seenByRestore } from '../node/snapshots/read-store.ts';
 
 /** No simulated etcd starts with it. */
 export const unknownFlag = 'unknown-flag';

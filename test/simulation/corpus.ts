@@ -19,7 +19,9 @@ const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
         verifyIntervalMs: z.int().positive().nullable(),
         keepAllMs: z.int().positive(),
         keepCount: z.int().positive().nullable(),
-        changes: z.object({ delayMs: z.int().positive(), fullIntervalMs: z.int().positive() }).exactOptional(),
+        changes: z
+          .object({ delayMs: z.int().positive(), fullIntervalMs: z.int().positive() })
+          .exactOptional(),
       })
       .nullable()
       .default(null),

@@ -53,6 +53,8 @@ export class ChangeKeeper {
   #following: Promise<unknown> = Promise.resolve();
   #storing: Promise<unknown> = Promise.resolve();
   #stored: StoredChanges | null = null;
+  /** Where the store ended when this node last began to follow. */
+  #found: Omit<StoredChanges, 'atMs'> | null = null;
   #abandonedId: string | null = null;
   /** Since when, by the wall clock, nothing is known of the changes; null while they are followed. */
   #stuckSinceMs: number | null = null;
@@ -109,12 +111,19 @@ export class ChangeKeeper {
     const { objects } = catalogue.store;
     for (;;) {
       const segment = await this.#spool.storeFirst(objects, { signal });
-      if (segment === null) return this.#stored;
+      if (segment === null) return this.#furthestStored();
       this.#use.note(segment.sizeBytes);
       const atMs = this.#parts.clock.nowMs();
       const { name, start } = segment;
       this.#stored = { snapshotId: start.snapshotId, revision: name.last, atMs };
     }
+  }
+
+  /** Another node may have stored more since than was left here: none of that is still to come. */
+  #furthestStored(): StoredChanges | null {
+    const [stored, found] = [this.#stored, this.#found];
+    if (stored === null || stored.snapshotId !== found?.snapshotId) return stored;
+    return { ...stored, revision: Math.max(stored.revision, found.revision) };
   }
 
   /** The snapshot behind which changes are followed now; null while none are. */
@@ -177,6 +186,7 @@ export class ChangeKeeper {
       throw new ChainEnd('the store has two histories of them');
     }
     const anchor = await anchorOf(chain, record, { objects, files, signal });
+    this.#found = { snapshotId, revision: chain.end.revision };
     const { start, key } = chain;
     let { storedBytes } = chain;
     const storedRevision = () =>
@@ -206,13 +216,21 @@ type Tell = (news: Partial<Omit<FollowedChanges, 'snapshotId' | 'waits'>>) => vo
 async function anchorOf(
   { segments, start, key, end }: StoredChain,
   { takenAt }: SnapshotRecord,
-  { objects, files, signal }: Bounds & { readonly objects: ObjectStore; readonly files: SegmentFiles },
+  {
+    objects,
+    files,
+    signal,
+  }: Bounds & { readonly objects: ObjectStore; readonly files: SegmentFiles },
 ): Promise<Anchor> {
   const last = segments.at(-1);
   if (last === undefined) {
     const { revision, digest } = RunningHash.from(start, key);
     return { before: { revision, digest }, after: end, seenMs: Date.parse(takenAt) };
   }
-  const before = await files.pointBefore(last, { objects, keys: key === null ? [] : [key], signal });
+  const before = await files.pointBefore(last, {
+    objects,
+    keys: key === null ? [] : [key],
+    signal,
+  });
   return { before, after: end, seenMs: last.seenMs };
 }

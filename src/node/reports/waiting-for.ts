@@ -51,6 +51,17 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
     const sentence = `a step of the restore failed, and ${next}: ${fault?.message ?? 'nothing is known of why'}`;
     return { rule: 'S4', sentence, command: null };
   }
+  const isFetching = (['choosing', 'fetchingAhead'] as const).some((step) =>
+    snapshot.matches({ active: { restoringFromSnapshot: step } }),
+  );
+  // With many segments to list, a node that waits for a missing one spends much of its time here.
+  if (isFetching && fault?.code === 'E2D_CHAIN_BROKEN') {
+    return {
+      rule: 'S1',
+      sentence: `the store is looked at again: ${fault.message}`,
+      command: null,
+    };
+  }
   const isAgreeing = snapshot.matches({ active: { restoringFromSnapshot: 'agreeing' } });
   if (!isAgreeing || planStep?.kind !== 'wait') return null;
   return { rule: 'S4', sentence: planStep.reason, command: wayOut(snapshot.context) };

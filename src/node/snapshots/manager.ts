@@ -3,13 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import type { Observable } from 'rxjs';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
-import {
-  newestIfCurrent,
-  newestToContinue,
-  type Past,
-  pastOf,
-  revisionsOf,
-} from '../../../machines/snapshots/past.ts';
+import { newestIfCurrent, pastOf, revisionsOf } from '../../../machines/snapshots/past.ts';
 import type {
   FollowedChanges,
   ProofStatus,
@@ -33,6 +27,7 @@ import { markStore } from '../../snapshots/catalogue/store-mark.ts';
 import { readControl } from '../../snapshots/control/read-control.ts';
 import type { ObjectStore } from '../../snapshots/store/object-store.ts';
 import { ChangeKeeper, type StoringReport } from '../changes/change-keeper.ts';
+import { continueBehind } from '../changes/continue-behind.ts';
 import { segmentFilesIn } from '../changes/segment-files.ts';
 import type { MarkPlace, SeenSnapshot } from '../disk/machine-mark.ts';
 import type { SnapshotManager, SnapshotRequest } from '../host.ts';
@@ -262,14 +257,16 @@ export class StoreManager implements SnapshotManager {
     const now = { ...status, raftIndex, members, encryptionKeyId };
     const current = newestIfCurrent(past, now);
     if (current !== null) return { kind: 'skipped', ...this.#taken(current) };
-    const continued = request.mayContinue ? this.#toContinue(past, now) : null;
-    if (continued !== null) return continued;
+    const { clock } = this.#parts;
+    const behind =
+      request.mayContinue && (await continueBehind(past, now, { snapshots, clock, signal }));
+    if (behind) return { kind: 'continued', ...this.#taken(behind.record), atMs: behind.atMs };
     const withHashKv = this.#wantsHash(own, request);
     const record = await takeInto(snapshots, {
       ...request,
       seen: listing,
       abandonedId: this.#changes.abandonedId,
-      clock: this.#parts.clock,
+      clock,
       withHashKv,
       onProblem: this.#parts.onProblem,
       signal,
@@ -280,15 +277,6 @@ export class StoreManager implements SnapshotManager {
     const most = (this.#parts.config.retention.count ?? Number.POSITIVE_INFINITY) + alwaysKept;
     const tooMany = own.length - this.#lockedCount >= most ? { isOneTooMany: true as const } : {};
     return { kind: 'taken', ...this.#taken(record), ...tooMany };
-  }
-
-  #toContinue(past: Past, now: Parameters<typeof newestToContinue>[1]): TakenSnapshot | null {
-    const { clock, config } = this.#parts;
-    const nowMs = clock.wallTime().getTime();
-    const record = newestToContinue(past, now, { nowMs, withinMs: config.fullIntervalMs });
-    if (record === null) return null;
-    const ageMs = Math.max(0, nowMs - Date.parse(record.takenAt));
-    return { kind: 'continued', ...this.#taken(record), atMs: clock.nowMs() - ageMs };
   }
 
   followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges> {

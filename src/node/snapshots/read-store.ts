@@ -1,14 +1,14 @@
 import { digestOf } from '../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import { revisionJump } from '../../../machines/snapshots/past.ts';
-import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
 import {
   type Candidates,
   candidatesFor,
   type PassedOver,
 } from '../../../machines/snapshots/candidates.ts';
+import { revisionJump } from '../../../machines/snapshots/past.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StoreReading } from '../../../machines/snapshots/snapshot-facts.ts';
+import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
 import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';

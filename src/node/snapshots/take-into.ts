@@ -73,7 +73,13 @@ export async function takeInto(
 /** Looks how far changes are stored, before etcd is asked: one that is behind was rolled back. */
 export async function changesIn(
   { config, catalogue }: StoreView & Pick<OpenSnapshots, 'config'>,
-  { seen, lineage, trigger, abandonedId, signal }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
+  {
+    seen,
+    lineage,
+    trigger,
+    abandonedId,
+    signal,
+  }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
 ): Promise<Pick<Past, 'changes'>> {
   // What a person calls does not know whether the nodes store changes.
   if (config.backupDelayMs === null && trigger !== 'request') return {};

@@ -53,7 +53,10 @@ export class AcknowledgedWrites implements Checker {
     const kept = new Set(heir.writes);
     // A cluster that is lost just after a roll-back has stored only what was undone by it.
     const undoneAtMs = world.etcd.acknowledged.find(
-      (write) => write.clusterId === heir.clusterId && world.isForgotten(write) && kept.has(writeName(write.key, write.value ?? '')),
+      (write) =>
+        write.clusterId === heir.clusterId &&
+        world.isForgotten(write) &&
+        kept.has(writeName(write.key, write.value ?? '')),
     )?.atMs;
     const before = writes.filter(
       ({ revision, atMs }) => Number(revision) <= heir.revision && atMs <= (undoneAtMs ?? atMs),

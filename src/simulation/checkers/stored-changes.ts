@@ -5,8 +5,8 @@ import { chainOf, lineageFolder } from '../../snapshots/chain/stored-chain.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { WorldEvent } from '../events.ts';
 import { writesOf } from '../store/make-again.ts';
-import { simulatedEtcdVersion } from '../store/stored-snapshot.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
+import { simulatedEtcdVersion } from '../store/stored-snapshot.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { isClusterWell } from './liveness.ts';
@@ -82,7 +82,9 @@ function soundIn(store: SimulatedStore): readonly E2dEntry[] {
     const { encryptionKeyId } = entry.record;
     const data = store.objects.get(dataKey(entry.id));
     const isWhole = data?.kind === 'data' && data.damage === null && defectOf(entry) === null;
-    return isWhole && encryptionKeyId === null && versionObstacle(entry, simulatedEtcdVersion) === null;
+    return (
+      isWhole && encryptionKeyId === null && versionObstacle(entry, simulatedEtcdVersion) === null
+    );
   });
 }
 

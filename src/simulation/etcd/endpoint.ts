@@ -161,7 +161,11 @@ function keys({ call, nextLeaseId }: Calls) {
     },
     renewLease: (leaseId, options) => call(renewLease(leaseId), options),
     timeToLive: (leaseId, options) => call(timeToLive(leaseId), options),
-    grantedTime: (leaseId, options) => call(local(({ machine }) => machine.leases.get(leaseId)?.ttlSeconds ?? null), options),
+    grantedTime: (leaseId, options) =>
+      call(
+        local(({ machine }) => machine.leases.get(leaseId)?.ttlSeconds ?? null),
+        options,
+      ),
     revokeLease: (leaseId, options) =>
       call(
         write({ kind: 'revokeLease', leaseId }, () => undefined),

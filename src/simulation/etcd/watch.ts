@@ -4,7 +4,10 @@ import type { WatchAnswer } from '../../etcd/client/watch-messages.ts';
 import type { RaftMember } from './member.ts';
 import { local, type Service } from './requests.ts';
 
-type Call = <T>(service: Service<T>, options: { signal: AbortSignal; timeoutMs?: number }) => Promise<T>;
+type Call = <T>(
+  service: Service<T>,
+  options: { signal: AbortSignal; timeoutMs?: number },
+) => Promise<T>;
 
 /** Longer than any run: a watch waits for as long as its member lives. */
 const timeoutMs = 3_600_000;
@@ -32,7 +35,9 @@ function eventsFrom(from: number, watched: RaftMember): Service<WatchAnswer> {
       const { revision, history } = member.machine;
       if (revision < from) return member.whenApplied(member.applied + 1, look);
       const events = history.since(from);
-      reply(events instanceof EtcdFault ? events : { value: { revision, events, isPartial: false } });
+      reply(
+        events instanceof EtcdFault ? events : { value: { revision, events, isPartial: false } },
+      );
     };
     look();
   };

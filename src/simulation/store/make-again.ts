@@ -20,7 +20,8 @@ export async function changesAlong(
   const bodies = await Promise.all(wanted.map(({ key }) => read(key)));
   const changes = wanted.flatMap((segment, at) => {
     const body = bodies[at];
-    if (body?.kind !== 'segment' || body.isCut || body.before !== hash.digest) throw broken(segment);
+    if (body?.kind !== 'segment' || body.isCut || body.before !== hash.digest)
+      throw broken(segment);
     for (const { revision, events } of body.changes) {
       for (const event of events) hash.add(revision, eventLine(event));
       hash.seal();

@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs';
 import type { MemberStatus } from '../../../machines/facts.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
-import { newestIfCurrent, newestToContinue, ordinalAfter, type Past, pastOf } from '../../../machines/snapshots/past.ts';
+import { newestIfCurrent, ordinalAfter, pastOf } from '../../../machines/snapshots/past.ts';
 import { planRetention } from '../../../machines/snapshots/retention.ts';
 import type {
   FollowedChanges,
@@ -22,9 +22,14 @@ import {
 import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
+import { ChangeKeeper } from '../../node/changes/change-keeper.ts';
+import { continueBehind } from '../../node/changes/continue-behind.ts';
 import type { SnapshotManager, SnapshotRequest } from '../../node/host.ts';
 import { candidatesIn, readingOf } from '../../node/snapshots/read-store.ts';
+import { StoreWatch } from '../../node/snapshots/store-watch.ts';
+import { changesIn } from '../../node/snapshots/take-into.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import {
   begunKey,
@@ -34,16 +39,12 @@ import {
   recordKey,
 } from '../../snapshots/catalogue/layout.ts';
 import { listChainFolders, removeChain } from '../../snapshots/chain/chain-folders.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { ChangeKeeper } from '../../node/changes/change-keeper.ts';
-import { changesIn } from '../../node/snapshots/take-into.ts';
-import { SimulatedSegments } from './simulated-segments.ts';
-import { StoreAccess } from './store-access.ts';
 import { type Keyspace, sizeOf } from '../etcd/keyspace.ts';
 import type { KeyspaceStream } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
-import { StoreWatch } from '../../node/snapshots/store-watch.ts';
+import { SimulatedSegments } from './simulated-segments.ts';
 import type { SimulatedStore } from './simulated-store.ts';
+import { StoreAccess } from './store-access.ts';
 import { folderOf, type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
 
 interface ManagerParts {
@@ -66,7 +67,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     this.#config = config;
     this.#access = new StoreAccess(life, store);
     const parts = { clock: life.time, config, onProblem: () => undefined };
-    const open = async () => this.#access.view;
+    const open = () => life.reach(async () => this.#access.view, false);
     const files = new SimulatedSegments(life, this.#access);
     this.#changes = new ChangeKeeper({ ...parts, files, open });
     if (!this.#access.hasChanges) return;
@@ -97,17 +98,19 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   async take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
     const { endpoint, lineage } = request;
     const seen = await this.#access.list({ signal });
+    const listed = pastOf(seen, lineage);
     const before = await endpoint.status({ signal });
     const { members: voters } = await endpoint.memberList({ signal });
     const now = { ...positionOf(before), members: voters, encryptionKeyId: null };
-    const current = newestIfCurrent(pastOf(seen, lineage), now);
+    const current = newestIfCurrent(listed, now);
     if (current !== null) return this.#taken('skipped', current);
-    const continued = request.mayContinue ? this.#toContinue(pastOf(seen, lineage), now) : null;
-    if (continued !== null) return continued;
-    const { abandonedId } = this.#changes;
     const snapshots = { ...this.#access.view, config: this.#config };
+    const continuing = { snapshots, clock: this.#life.time, signal };
+    const behind = request.mayContinue && (await continueBehind(listed, now, continuing));
+    if (behind) return { ...this.#taken('continued', behind.record), atMs: behind.atMs };
+    const { abandonedId } = this.#changes;
     const changes = await changesIn(snapshots, { ...request, seen, abandonedId, signal });
-    const past = { ...pastOf(seen, lineage), ...changes };
+    const past = { ...listed, ...changes };
     const cluster = await readClusterRecord(endpoint, { signal });
     if (cluster?.lineage !== lineage) {
       throw new E2dError(`The cluster is of lineage ${cluster?.lineage}, not ${lineage}.`, {
@@ -154,21 +157,14 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     this.#life.machine.lastSeen = { id, lineage, revision };
   }
 
-  #toContinue(past: Past, now: Parameters<typeof newestToContinue>[1]): TakenSnapshot | null {
-    const nowMs = this.#nowMs();
-    const record = newestToContinue(past, now, { nowMs, withinMs: this.#config.fullIntervalMs });
-    if (record === null) return null;
-    const ageMs = Math.max(0, nowMs - Date.parse(record.takenAt));
-    return { ...this.#taken('continued', record), atMs: this.#life.time.nowMs() - ageMs };
-  }
-
   /**
    * Uploads the objects in the order of the real manager: the one that makes them a snapshot comes
    * last.
    */
   async #upload(record: SnapshotRecord, keyspace: Keyspace, signal: AbortSignal): Promise<void> {
     const { id, lineage, stored } = record;
-    const create = (key: string, body: StoredBody) => this.#access.create(key, body, { lineage, signal });
+    const create = (key: string, body: StoredBody) =>
+      this.#access.create(key, body, { lineage, signal });
     await create(begunKey(id), { kind: 'begun' });
     const { sizeBytes } = stored;
     await create(dataKey(id), { kind: 'data', keyspace, sizeBytes, damage: null });
@@ -182,7 +178,10 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     return this.#changes.follow({ snapshotId, endpoint });
   }
 
-  storeChanges(signal: AbortSignal, { areLast }: { readonly areLast: boolean }): Promise<StoredChanges | null> {
+  storeChanges(
+    signal: AbortSignal,
+    { areLast }: { readonly areLast: boolean },
+  ): Promise<StoredChanges | null> {
     return areLast ? this.#changes.storeLast(signal) : this.#changes.store(signal);
   }
 
@@ -247,7 +246,11 @@ export class SimulatedSnapshotManager implements SnapshotManager {
       rtoMs: isSound ? 1_000 : null,
       etcdVersion: simulatedEtcdVersion,
     };
-    await this.#access.create(proofKey(entry.id, nowMs), { kind: 'proof', proof }, { lineage, signal });
+    await this.#access.create(
+      proofKey(entry.id, nowMs),
+      { kind: 'proof', proof },
+      { lineage, signal },
+    );
     const { outcome, sentence, provenAt, rtoMs } = proof;
     return { snapshotId, outcome, sentence, provenAt, rtoMs };
   }

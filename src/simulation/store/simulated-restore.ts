@@ -10,15 +10,15 @@ import {
 } from '../../node/restore/choose-from-listing.ts';
 import { type Target, targetOf, wayFrom } from '../../node/restore/fetch-into-staging.ts';
 import { furthestFirst } from '../../node/restore/furthest-first.ts';
-import { changesAlong, withChanges } from './make-again.ts';
-import { StoreAccess } from './store-access.ts';
 import type { Mate } from '../../node/restore/living-mates.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { dataKey } from '../../snapshots/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOn } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
+import { changesAlong, withChanges } from './make-again.ts';
 import type { SimulatedStore } from './simulated-store.ts';
+import { StoreAccess } from './store-access.ts';
 
 interface RestoreParts {
   readonly life: E2dProcess;
@@ -69,7 +69,10 @@ export async function fetchAhead(
 }
 
 /** Lists the store; `contents` has what was opened, by the ids of the snapshots. */
-async function listed({ lineages, order }: Pick<ChoiceRequest, 'lineages' | 'order'>, parts: RestoreParts) {
+async function listed(
+  { lineages, order }: Pick<ChoiceRequest, 'lineages' | 'order'>,
+  parts: RestoreParts,
+) {
   const { signal } = parts;
   const access = accessOf(parts);
   const contents = new Map<string, Keyspace>();
@@ -115,7 +118,11 @@ export async function fetchPlanned(
   });
 }
 
-async function fetchContent(entry: SnapshotEntry, target: Target, parts: RestoreParts): Promise<Keyspace> {
+async function fetchContent(
+  entry: SnapshotEntry,
+  target: Target,
+  parts: RestoreParts,
+): Promise<Keyspace> {
   const { signal } = parts;
   const access = accessOf(parts);
   const read = (key: string) => access.read(key, { signal });

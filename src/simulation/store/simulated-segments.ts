@@ -8,7 +8,7 @@ import { segmentKey } from '../../snapshots/chain/stored-chain.ts';
 import type { Bounds } from '../../snapshots/store/object-store.ts';
 import type { E2dProcess } from '../machine.ts';
 import type { StoreAccess } from './store-access.ts';
-import { segmentBytes, type StoredSegment } from './stored-snapshot.ts';
+import { type StoredSegment, segmentBytes } from './stored-snapshot.ts';
 
 /** The segments of one run of e2d: their changes are kept as they are, and never become bytes. */
 export class SimulatedSegments implements SegmentFiles {
@@ -56,9 +56,11 @@ export class SimulatedSegments implements SegmentFiles {
     const body = this.#closed.get(path);
     if (body === undefined) throw new Error(`ENOENT: ${path}.gz`);
     const { lineage } = start;
-    await this.#access.create(segmentKey(start, name), body, { lineage, signal }).catch((problem) => {
-      if (!(problem instanceof E2dError) || problem.code !== 'E2D_STORE_EXISTS') throw problem;
-    });
+    await this.#access
+      .create(segmentKey(start, name), body, { lineage, signal })
+      .catch((problem) => {
+        if (!(problem instanceof E2dError) || problem.code !== 'E2D_STORE_EXISTS') throw problem;
+      });
   }
 
   async remove(path: string): Promise<void> {

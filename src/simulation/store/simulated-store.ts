@@ -4,7 +4,13 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import type { StoredObject } from '../../snapshots/store/object-store.ts';
 import type { SeededRandom } from '../seeded-random.ts';
-import { entriesOf, type Objects, type StoredBody, type StoredSegment, segmentBytes } from './stored-snapshot.ts';
+import {
+  entriesOf,
+  type Objects,
+  type StoredBody,
+  type StoredSegment,
+  segmentBytes,
+} from './stored-snapshot.ts';
 
 interface StoreOptions {
   readonly passed: (delayMs: number) => Promise<void>;
@@ -120,7 +126,9 @@ export class SimulatedStore {
 
   /** The segments that are really there, in the order in which they came. */
   get segments(): readonly (readonly [key: string, segment: StoredSegment])[] {
-    return [...this.#objects].flatMap(([key, body]) => (body.kind === 'segment' ? [[key, body] as const] : []));
+    return [...this.#objects].flatMap(([key, body]) =>
+      body.kind === 'segment' ? [[key, body] as const] : [],
+    );
   }
 
   /** The keys of the segments that a listing shows now. */

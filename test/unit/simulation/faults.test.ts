@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { changeKinds } from '../../../src/simulation/change-faults.ts';
 import { diskKinds } from '../../../src/simulation/disk-faults.ts';
 import { type Fault, type FaultKind, faultKinds, inject } from '../../../src/simulation/faults.ts';
 import { lastingKinds } from '../../../src/simulation/lasting-faults.ts';
@@ -34,7 +35,7 @@ const grave: readonly FaultKind[] = [
 ];
 /** These have tests of their own. */
 const elsewhere: readonly FaultKind[] = [
-  ...[...diskKinds, ...neighbourKinds, ...lastingKinds, ...orderKinds],
+  ...[...diskKinds, ...neighbourKinds, ...lastingKinds, ...orderKinds, ...changeKinds],
   'authority-change',
   'tls-migration',
 ];

@@ -6,6 +6,7 @@ import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-rec
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
 import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
 import { ChangeKeeper } from '../../../../src/node/changes/change-keeper.ts';
+import { segmentFilesIn } from '../../../../src/node/changes/segment-files.ts';
 import { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
 import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
 import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';
@@ -45,7 +46,7 @@ async function followed() {
   const catalogue = new Catalogue(openFileStore(folder));
   const keeper = new ChangeKeeper({
     clock: hurried,
-    stateDir: await mkdtemp(join(cluster.folder, 'state-')),
+    files: segmentFilesIn(stateDir), 'state-')),
     config: { backupDelayMs: 60_000 },
     open: async () => ({ catalogue, keys: [] }),
     onProblem: () => undefined,

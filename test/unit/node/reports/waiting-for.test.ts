@@ -51,6 +51,9 @@ describe('a node that waits says by which rule', () => {
       rule: 'S4',
       sentence: expect.stringContaining('0 is to propose the plan'),
     });
+    const again = lost('0').fails('fetchAhead', 'E2D_CHAIN_BROKEN').elapse('planRetry');
+    expect(again.running).toContain('fetchAhead');
+    expect(waitingFor(again.snapshot)).toMatchObject({ rule: 'S1' });
   });
 
   test('for a change that fails', () => {

@@ -1,0 +1,98 @@
+import { describe, expect, test } from 'vitest';
+import { currentLineage } from '../../../machines/snapshots/lineages.ts';
+import type { DriverEntry } from '../../../src/node/driver.ts';
+import { keepersIn } from '../../../src/simulation/change-faults.ts';
+import type { Life } from '../../../src/simulation/life.ts';
+import { changingWorld } from './changing-world.ts';
+import { answerOf, clientOf, machineAt, memberIdOf, storeOf } from './checkers/run-world.ts';
+
+describe('a lost cluster goes on from its last change', () => {
+  test.each(['keeper-killed', 'watch-overtaken', 'store-full', 'segment-doubled'] as const)(
+    'after %s',
+    async (kind) => {
+      const { run, write, strike, lose, said } = await changingWorld();
+      await write(3);
+      await write(1, 100);
+      const end = strike(kind);
+      await write(3, 100);
+      await run.pass(1_000);
+      end();
+      await run.pass(8_000);
+      const last = await write();
+      expect(storeOf(run.world).snapshots).toHaveLength(kind === 'watch-overtaken' ? 2 : 1);
+      expect([await lose(), said()]).toEqual([last, []]);
+    },
+  );
+
+  test('once a segment that was missing is there', async () => {
+    const { run, write, strike, lose, chosen } = await changingWorld();
+    const last = await write(4);
+    const end = strike('segment-missing', 0.61);
+    expect(await lose()).toBeNull();
+    end();
+    await run.pass(15_000);
+    expect(chosen[0]?.keyspace.revision).toBe(last);
+  });
+
+  test('also where that has deleted all keys: the store still tells what it came of', async () => {
+    const { run, write, strike, lose } = await changingWorld();
+    await write();
+    strike('keys-deleted');
+    await run.pass(1_200);
+    await lose();
+    const { snapshots } = storeOf(run.world);
+    expect(snapshots[0]?.record.parent?.lineage).toBeNull();
+    expect(currentLineage(snapshots, null)).toMatchObject({ kind: 'one' });
+  });
+});
+
+test.each([
+  ['segment-truncated', 0.01],
+  ['segment-foreign', 0.01],
+  ['segment-foreign', 0.61],
+] as const)('a lost cluster waits after %s (%d)', async (kind, strength) => {
+  const { write, strike, lose } = await changingWorld();
+  await write(4);
+  strike(kind, strength);
+  expect(await lose()).toBeNull();
+});
+
+test('changes do not go on behind a snapshot of a history that was rolled back', async () => {
+  const { run, write, strike, lose, said } = await changingWorld();
+  const putBack = strike('cluster-rolled-back');
+  await write(2);
+  const start = machineAt(run.world, 0).stopService(false);
+  await run.pass(2_000);
+  expect(storeOf(run.world).snapshots).toHaveLength(2);
+  // The cluster has come further than that snapshot before e2d can compare them.
+  const endOutage = strike('store-down');
+  putBack();
+  start();
+  await run.pass(4_000);
+  await write(5, 100);
+  endOutage();
+  await run.pass(8_000);
+  const last = await write();
+  expect([await lose(), said()]).toEqual([last, []]);
+});
+
+test('a node that takes the changes over again stores what it had left, and rests', async () => {
+  const storings: string[] = [];
+  const stepped = ({ machine }: Life, { event }: DriverEntry) => {
+    if (!event.type.endsWith('.storeChanges')) return;
+    // Where one step follows the other at once, no time passes, and the test would never end.
+    if (storings.push(machine.name) === 50) machine.killE2d();
+  };
+  const { run, write } = await changingWorld({ size: 3, delayMs: 5_000, stepped });
+  const { world } = run;
+  const [first] = keepersIn(world);
+  const other = world.machines.find((one) => one !== first);
+  if (first === undefined || other === undefined) throw new Error('nobody stores the changes');
+  await write(1, 100);
+  await answerOf(run, clientOf(world, first).moveLeader(memberIdOf(other)), 3_000);
+  await write(2, 5_000);
+  expect(keepersIn(world)).toEqual([other]);
+  await answerOf(run, clientOf(world, other).moveLeader(memberIdOf(first)), 3_000);
+  expect(keepersIn(world)).toEqual([first]);
+  expect(storings.length).toBeLessThan(10);
+});

@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest';
+import { withChanges } from '../../../../src/simulation/store/make-again.ts';
+import { dataKey } from '../../../../src/snapshots/catalogue/layout.ts';
+import { changingWorld } from '../changing-world.ts';
+import { storeOf } from './run-world.ts';
+
+/** A cluster with four segments, and a way to have a restore make only some of them again. */
+async function watched() {
+  const world = await changingWorld();
+  const { run, write, state, stored } = world;
+  await write(4);
+  state.look(run.world);
+  const store = storeOf(run.world);
+  const snapshotId = store.snapshots[0]?.id ?? '';
+  const data = store.objects.get(dataKey(snapshotId));
+  if (data?.kind !== 'data') throw new Error('no snapshot was taken');
+  const changes = store.segments.flatMap(([, segment]) => segment.changes);
+  const choose = (taken: typeof changes) => {
+    const keyspace = withChanges(data.keyspace, taken);
+    const choice = { machine: 'n1', snapshotId, keyspace, shown: store.shownSegments };
+    for (const one of [state, stored]) one.happened({ kind: 'chosen', ...choice, order: null });
+  };
+  return { ...world, store, changes, choose };
+}
+
+test('all changes are stored, and a restore of all of them is clean', async () => {
+  const { run, stored, changes, choose, said } = await watched();
+  await run.pass(3_000);
+  choose(changes);
+  stored.finish(run.world);
+  expect(said()).toEqual([]);
+});
+
+test('a restore that leaves out a change in the middle has keys that never were', async () => {
+  const { changes, choose, said } = await watched();
+  choose(changes.toSpliced(1, 1));
+  expect(said()).toContainEqual(expect.stringMatching(/^n1 chose keys that the cluster never had/));
+});
+
+test('a restore that ends early is reported, also where it ends at a gap', async () => {
+  const { changes, choose, said, strike } = await watched();
+  choose(changes.slice(0, -1));
+  strike('segment-missing', 0.02);
+  choose(changes.slice(0, -2));
+  const without = expect.stringContaining(`without revision ${changes.at(-1)?.revision},`);
+  expect(said()).toEqual([without, without]);
+});
+
+test('a write that is not stored in time is reported, and so is one behind a gap', async () => {
+  const { run, store, stored, write, said } = await watched();
+  store.isFull = true;
+  await write(1, 3_500);
+  stored.finish(run.world);
+  store.isFull = false;
+  await run.pass(10_000);
+  stored.finish(run.world);
+  expect(said()).toEqual([expect.stringMatching(/its store does not lead to revision \d+/)]);
+  await write(2, 3_500);
+  store.lose(store.shownSegments.at(-2) ?? '');
+  stored.finish(run.world);
+  expect(said()).toHaveLength(2);
+});
