@@ -31,7 +31,7 @@ export interface Seeker {
   readonly etcdVersion: string;
 }
 
-/** Returns what a machine remembers once it has restored by a plan; null where no store was used. */
+/** Returns what a machine remembers of a restore by this plan; null where it used no store. */
 export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
   if (snapshot === undefined || isOwnData(snapshot.id)) return null;
   const { id, isOrdered, jumps = 1 } = snapshot;

@@ -19,8 +19,8 @@ type Chosen = Extract<WorldEvent, { readonly kind: 'chosen' }>;
 
 /**
  * Checks that changes get into the store, and out of it: a calm cluster has all its writes there
- * after the delay; and by itself e2d restores nothing that lacks a stored write, whether that can be
- * reached, or lies behind a gap and has to be waited for (S1).
+ * after the delay; and by itself e2d restores nothing that lacks a stored write, whether that can
+ * be reached, or lies behind a gap and has to be waited for (S1).
  */
 export class StoredChanges implements Checker {
   readonly violations: Violation[] = [];

@@ -46,7 +46,7 @@ async function followed() {
   const catalogue = new Catalogue(openFileStore(folder));
   const keeper = new ChangeKeeper({
     clock: hurried,
-    files: segmentFilesIn(stateDir), 'state-')),
+    files: segmentFilesIn(await mkdtemp(join(cluster.folder, 'state-'))),
     config: { backupDelayMs: 60_000 },
     open: async () => ({ catalogue, keys: [] }),
     onProblem: () => undefined,
