@@ -1,6 +1,6 @@
 /**
- * What it costs e2d to store the changes of a cluster that writes 10,000 keys a second: with a store
- * that takes them, and with one that is away.
+ * What it costs e2d to store the changes of a cluster that writes 10,000 keys a second: with a
+ * store that takes them, and with one that is away.
  */
 import { rename } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -47,7 +47,7 @@ function takingBack<Next extends '#node.stopped' | '#node.stopping.leavingGossip
 
 /**
  * An orderly end: leadership is handed over, etcd stopped, gossip left; each step is bounded. Where
- * quorum ends with it, a last snapshot comes first; where changes were followed, the last of them do.
+ * quorum ends with it, a last snapshot comes first; where changes were followed, their last do.
  */
 export const stopping = nodeSetup.createStateConfig({
   description: 'An operator asked for an orderly end; every step is bounded in time.',

@@ -72,8 +72,8 @@ const usualIntervalMs = 60_000;
 const usualDelayMs = 5_000;
 
 /**
- * Changes make snapshots rare. So they are not stored unasked for whoever says when snapshots are to
- * be taken, or shares the store with etcd-manager's tools, which read nothing else.
+ * Changes make snapshots rare. So they are not stored unasked for whoever says when snapshots are
+ * to be taken, or shares the store with etcd-manager's tools, which read nothing else.
  */
 function decideDelay(values: SnapshotValues): number | null {
   const isTimed = (values['snapshot-interval'] ?? values['snapshot-schedule']) !== undefined;

@@ -32,11 +32,11 @@ function drawChanges(
 ): Scenario {
   const { seed, draft } = scenario;
   const { size, snapshots } = draft;
-  if (snapshots === null || random.chance(0.4)) return scenario;
   const changes = {
     delayMs: random.pick([1_000, 5_000]),
     fullIntervalMs: random.pick([40_000, 86_400_000]),
   };
+  if (snapshots === null || random.chance(0.4)) return scenario;
   const kinds = ofChanges.filter((kind) => drawn.includes(kind));
   const count = kinds.length === 0 ? 0 : random.integer(1, 4);
   const own = Array.from({ length: count }, () =>

@@ -56,7 +56,7 @@ export class ChangeKeeper {
   /** Where the store ended when this node last began to follow. */
   #found: Omit<StoredChanges, 'atMs'> | null = null;
   #abandonedId: string | null = null;
-  /** Since when, by the wall clock, nothing is known of the changes; null while they are followed. */
+  /** Since when, by the wall clock, nothing is known of the changes; null while followed. */
   #stuckSinceMs: number | null = null;
 
   constructor(parts: KeeperParts) {
