@@ -16,18 +16,15 @@ import type {
   UnheardMemory,
   VitalSigns,
 } from '../node/host.ts';
+import { seenByRestore } from '../node/snapshots/read-store.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
 import { lastIndex, termAt } from './etcd/disk.ts';
 import type { EtcdProcess as SimulatedEtcd } from './etcd/process.ts';
 import { restoredData } from './etcd/restored-data.ts';
 import type { E2dProcess, Machine } from './machine.ts';
 import { SimulatedSnapshotManager } from './store/simulated-manager.ts';
-import {
-  choose,
-  fetchAhead,
-  fetchPlanned,
-  simulatedEtcdVersion,
-} from './store/simulated-restore.ts';
+import { choose, fetchAhead, fetchPlanned } from './store/simulated-restore.ts';
+import { simulatedEtcdVersion } from './store/stored-snapshot.ts';
 
 /** No simulated etcd starts with it. */
 export const unknownFlag = 'unknown-flag';
@@ -157,13 +154,14 @@ export class SimulatedHost implements Host {
 
   async chooseSnapshot(request: ChoiceRequest, signal: AbortSignal): Promise<ChosenSnapshot> {
     const { store } = this.#life.machine.world;
+    const shown = store?.shownSegments ?? [];
     const { choice, keyspace } = await choose(request, { life: this.#life, store, signal });
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));
     const { machine } = this.#life;
     const { order } = request;
     const snapshotId = choice.choice.id;
     const told = { kind: 'chosen', machine: machine.name, snapshotId, keyspace } as const;
-    machine.world.happened({ ...told, order });
+    machine.world.happened({ ...told, order, shown });
     return choice;
   }
 
@@ -212,6 +210,7 @@ export class SimulatedHost implements Host {
     await this.#write((machine) => {
       const { disk, world, name } = machine;
       disk.placeStaged(plan.id);
+      machine.lastSeen = seenByRestore(plan) ?? machine.lastSeen;
       world.happened({ kind: 'installed', machine: name, plan });
     });
     await this.#write(({ disk }) => disk.discardStaged(null));

@@ -1,11 +1,14 @@
 import { digestOf } from '../../../machines/digest.ts';
+import type { BootstrapPlan } from '../../../machines/facts.ts';
 import {
   type Candidates,
   candidatesFor,
   type PassedOver,
 } from '../../../machines/snapshots/candidates.ts';
+import { revisionJump } from '../../../machines/snapshots/past.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StoreReading } from '../../../machines/snapshots/snapshot-facts.ts';
+import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
 import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
@@ -26,6 +29,14 @@ export interface Seeker {
   readonly lastSeen?: SeenSnapshot | undefined;
   /** The version of the etcd that is installed here. */
   readonly etcdVersion: string;
+}
+
+/** Returns what a machine remembers of a restore by this plan; null where it used no store. */
+export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
+  if (snapshot === undefined || isOwnData(snapshot.id)) return null;
+  const { id, isOrdered, jumps = 1 } = snapshot;
+  const revision = snapshot.revision + jumps * revisionJump;
+  return { id, lineage, revision, ...(isOrdered ? { isChosen: true as const } : {}) };
 }
 
 export function candidatesIn(
