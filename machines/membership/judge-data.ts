@@ -7,8 +7,8 @@ export type DataVerdict =
   /** Most members have the same data, and these another. */
   | { readonly kind: 'differing'; readonly names: readonly string[] }
   /**
-   * They differ, and no majority has the same data: nobody can tell which is right. `copies` are the
-   * members that would make one, but have their data from the leader.
+   * They differ, and no majority has the same data: nobody can tell which is right. `copies` are
+   * the members that would make one, but have their data from the leader.
    */
   | { readonly kind: 'disputed'; readonly copies?: readonly string[] }
   /** Those that could be compared have the same data, and not all could be. */

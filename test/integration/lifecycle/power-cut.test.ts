@@ -6,9 +6,9 @@ import { precious, spoil } from '../../support/spoiled-data.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /**
- * Three nodes lose power, and the data of one is damaged; it and a second one serve again. The third
- * is still away: it has all that was written before, or is so far behind that it will be sent the
- * database of the leader.
+ * Three nodes lose power, and the data of one is damaged; it and a second one serve again. The
+ * third is still away: it has all that was written before, or is so far behind that it will be sent
+ * the database of the leader.
  */
 async function twoOfThree({ isThirdBehind }: { readonly isThirdBehind: boolean }) {
   // Before its first snapshot of the log, etcd knows nobody yet with whom to compare its data.
