@@ -26,7 +26,8 @@ export class Liveness implements Checker {
   finish(world: World): void {
     const { machines, time } = world;
     this.isWell = isClusterWell(world);
-    if (this.isWell) return;
+    // Whether it was right to come to two clusters is for `OneLineage` to say.
+    if (this.isWell || isContested(machines)) return;
     const unwell = machines.filter(
       (machine) => isExpected(machine) && !isWell(machine) && !isTurnedAway(machine),
     );
@@ -46,6 +47,14 @@ export class Liveness implements Checker {
       blame(`a quorum of disks is there, and whose they are does not serve: ${sayings}`);
     }
   }
+}
+
+/** S15: tells whether there are two clusters, and all nodes call for a person to choose. */
+export function isContested(machines: readonly SimulatedMachine[]): boolean {
+  const contested = { active: { running: { succession: 'contested' } } } as const;
+  const expected = machines.filter(isExpected);
+  const calls = ({ life }: SimulatedMachine) => life?.node.driver.snapshot.matches(contested);
+  return expected.length > 0 && expected.every(calls);
 }
 
 /**
@@ -115,7 +124,7 @@ export function isClusterWell({ machines, etcd }: World): boolean {
     members.length >= expected.length &&
     members.length <= machines.length &&
     members.every(({ learner }) => !learner) &&
-    expected.every(isWell)
+    expected.every((machine) => isWell(machine) && machine.disk.data?.clusterId === clusterId)
   );
 }
 

@@ -2,6 +2,7 @@ import type { ClusterId } from '../../../machines/facts.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
+import { isContested } from './liveness.ts';
 
 /**
  * The time in which an old cluster has to give way: gossip finds the others again, and the new
@@ -24,9 +25,12 @@ export class OneLineage implements Checker {
   readonly #births = new Map<ClusterId, Birth>();
   /** Clusters that began empty when nothing was left that could tell of an earlier cluster. */
   readonly #anew = new Set<ClusterId>();
+  /** True once the network was split after an operator had taken a majority for lost. */
+  #wasSplit = false;
 
   /** To be called at short intervals: the first data of a cluster tells what it came from. */
   look(world: World): void {
+    this.#wasSplit ||= world.replaced.size > 0 && world.links.areCut;
     for (const { disk } of world.machines) {
       const { data } = disk;
       if (data === null || data.log.length === 0 || this.#births.has(data.clusterId)) continue;
@@ -63,9 +67,11 @@ export class OneLineage implements Checker {
   /**
    * Checks that a cluster acknowledges nothing more once another one has followed it. The exception
    * is a majority that was taken for lost: when it comes back, it has a moment to hear of the new
-   * cluster.
+   * cluster. Where a split of the network kept it from that, both have writes, and each node must
+   * call for a person to choose (S15).
    */
-  #checkTurns({ acknowledged, replaced }: World): void {
+  #checkTurns({ acknowledged, replaced, machines }: World): void {
+    const isToChoose = this.#wasSplit && isContested(machines);
     const over = new Set<ClusterId>();
     const backAtMs = new Map<ClusterId, number>();
     let current: ClusterId | null = null;
@@ -74,7 +80,7 @@ export class OneLineage implements Checker {
       if (over.has(clusterId)) {
         const sinceMs = backAtMs.get(clusterId) ?? atMs;
         backAtMs.set(clusterId, sinceMs);
-        if (replaced.has(clusterId) && atMs - sinceMs <= giveWayMs) continue;
+        if (replaced.has(clusterId) && (isToChoose || atMs - sinceMs <= giveWayMs)) continue;
         const sentence = `cluster ${clusterId} acknowledges writes beside ${current}, which follows it`;
         this.violations.push({ rule: 'S7', sentence, atMs });
         return;
