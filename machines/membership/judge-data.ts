@@ -4,13 +4,17 @@ import { quorumOf } from '../quorum.ts';
 export type DataVerdict =
   /** All have the same data. */
   | { readonly kind: 'same' }
-  /** Most members have the same data, and these another. */
-  | { readonly kind: 'differing'; readonly names: readonly string[] }
   /**
-   * They differ, and no majority has the same data: nobody can tell which is right. `copies` are
-   * the members that would make one, but have their data from the leader.
+   * Most members have the same data, and these another. With `copies` that does not tell which is
+   * right: without these members there is no majority.
    */
-  | { readonly kind: 'disputed'; readonly copies?: readonly string[] }
+  | {
+      readonly kind: 'differing';
+      readonly names: readonly string[];
+      readonly copies?: readonly string[];
+    }
+  /** They differ, and no majority has the same data: nobody can tell which is right. */
+  | { readonly kind: 'disputed' }
   /** Those that could be compared have the same data, and not all could be. */
   | { readonly kind: 'unknown' };
 
@@ -18,6 +22,11 @@ export interface HashedMember {
   readonly name: string;
   /** Null where it could not be had. */
   readonly hash: number | null;
+  /**
+   * S2: it may have been sent the database of the leader, which may be the damaged one. That it has
+   * the same data then says nothing.
+   */
+  readonly mayBeCopy?: true;
 }
 
 /** Compares the members of a cluster, the silent ones included: a majority is one of them all. */
@@ -30,21 +39,15 @@ export function judgeData(members: readonly HashedMember[]): DataVerdict {
   const most = hashOfMost(members);
   if (most === undefined) return { kind: 'disputed' };
   const differing = members.filter(({ hash }) => hash !== null && hash !== most);
-  return { kind: 'differing', names: differing.map(({ name }) => name) };
+  const names = differing.map(({ name }) => name);
+  if (provenHash(members) !== undefined) return { kind: 'differing', names };
+  const copies = members.filter(({ hash, mayBeCopy }) => mayBeCopy && hash === most);
+  return { kind: 'differing', names, copies: copies.map(({ name }) => name) };
 }
 
-/**
- * S2: judges as `judgeData` does, without the word of these members. They were given the database
- * of the leader, which may be the damaged one: that it has the same says nothing.
- */
-export function judgeWithout(
-  copies: readonly string[],
-  members: readonly HashedMember[],
-): DataVerdict {
-  const verdict = judgeData(members);
-  if (verdict.kind !== 'differing') return verdict;
-  const own = members.map((one) => (copies.includes(one.name) ? { ...one, hash: null } : one));
-  return hashOfMost(own) === undefined ? { kind: 'disputed', copies } : verdict;
+/** Tells whether the members differ, and nobody can tell which of them are right. */
+export function isUndecided(verdict: DataVerdict): boolean {
+  return verdict.kind === 'disputed' || (verdict.kind === 'differing' && 'copies' in verdict);
 }
 
 /**
@@ -53,14 +56,21 @@ export function judgeWithout(
  */
 export function isSuspect(name: string, members: readonly HashedMember[]): boolean {
   const own = members.find((one) => one.name === name)?.hash ?? null;
-  const most = hashOfMost(members);
-  return most === undefined ? judgeData(members).kind === 'disputed' : own !== most;
+  const most = provenHash(members);
+  return most === undefined ? isUndecided(judgeData(members)) : own !== most;
 }
 
 /** Tells whether a majority of all members has the same data as this one. */
 export function isOfMost(name: string, members: readonly HashedMember[]): boolean {
   const own = members.find((one) => one.name === name)?.hash ?? null;
-  return own !== null && own === hashOfMost(members);
+  return own !== null && own === provenHash(members);
+}
+
+/** Returns the hash of most members; where any has another one, copies do not count. */
+function provenHash(members: readonly HashedMember[]): number | undefined {
+  const most = hashOfMost(members);
+  if (members.every(({ hash }) => hash === null || hash === most)) return most;
+  return hashOfMost(members.map((one) => (one.mayBeCopy ? { ...one, hash: null } : one)));
 }
 
 function hashOfMost(members: readonly HashedMember[]): number | undefined {

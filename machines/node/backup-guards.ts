@@ -1,7 +1,7 @@
 import type { Peer } from '../facts.ts';
 import { electorateOf, healthyVoters, isBeside, quorumOf, votersOf } from '../quorum.ts';
 import type { FollowedChanges } from '../snapshots/snapshot-facts.ts';
-import { changesSuffice } from './change-readings.ts';
+import { changesAreWanted, changesSuffice } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
 import { isSettled, ownStatus, tendsCluster } from './readings.ts';
 
@@ -73,9 +73,12 @@ export function changeIsToBeSecured({ settings, failedChanges }: NodeContext): b
 export function snapshotIsDue(context: NodeContext): boolean {
   const { last } = context.backup;
   if (last === null) return true;
-  const { isScheduled, backupDelayMs } = context.settings.snapshots ?? {};
-  const isItsTime = (context.probe?.scheduledAtMs ?? 0) > last.atMs;
-  if (isScheduled && (isItsTime || backupDelayMs === undefined)) return isItsTime;
+  if (context.settings.snapshots?.isScheduled) {
+    if ((context.probe?.scheduledAtMs ?? 0) > last.atMs) return true;
+    // Out of turn, one only stands in for changes that fail.
+    const ageMs = (context.observedAtMs ?? 0) - last.atMs;
+    if (!changesAreWanted(context) || ageMs < leastOutOfTurnMs) return false;
+  }
   if (changesSuffice(context)) return false;
   const now = ownStatus(context);
   if (now && now.revision !== last.revision) return true;
@@ -85,6 +88,7 @@ export function snapshotIsDue(context: NodeContext): boolean {
   return (context.observedAtMs ?? 0) - last.atMs >= patienceMs;
 }
 
+const leastOutOfTurnMs = 60_000;
 const restingIntervals = 10;
 const longestRestMs = 3_600_000;
 

@@ -7,6 +7,7 @@ import type {
 } from '../snapshots/snapshot-facts.ts';
 import type { BackupFacts } from './backup-facts.ts';
 import { storeIsFull } from './backup-guards.ts';
+import { chainIsRipe } from './change-readings.ts';
 import type { NodeContext, Update } from './context.ts';
 
 /** Returns an update that changes only the given facts about snapshots. */
@@ -28,11 +29,17 @@ export function takePruned(context: NodeContext, thinning: PruneResult): Update 
   return known(context, { thinning, thinnedAtMs: thinning.atMs, ...news });
 }
 
-/** The newest snapshot is to be proven once the latest proof is older than it may become. */
+/**
+ * The newest snapshot is to be proven once the latest proof is older than it may become. Or sooner,
+ * with all changes behind it: at its time the proof would find only the first behind the next one.
+ */
 export function takeProofs(context: NodeContext, status: ProofStatus): Update {
   const { latest, ageMs, newestId } = status;
-  const allowedMs = context.settings.snapshots?.verifyIntervalMs ?? null;
-  const isDue = allowedMs !== null && (ageMs === null || ageMs >= allowedMs);
+  const { verifyIntervalMs: allowedMs = null, fullIntervalMs = 0 } =
+    context.settings.snapshots ?? {};
+  const isEarly = chainIsRipe(context) && (ageMs ?? 0) >= fullIntervalMs / 2;
+  const soonerMs = isEarly ? fullIntervalMs : 0;
+  const isDue = allowedMs !== null && (ageMs === null || ageMs + soonerMs >= allowedMs);
   return known(context, { proof: latest, toProve: isDue ? newestId : null, proofFault: null });
 }
 

@@ -1,14 +1,13 @@
 import { snapshotsAreOurs } from './backup-guards.ts';
-import { endOfChain, olderMates } from './change-readings.ts';
+import { changesAreWanted, endOfChain } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
 
 /** The guards of the changes since a full snapshot. */
 
 export function changesAreToFollow(context: NodeContext): boolean {
-  const isWanted = context.settings.snapshots?.backupDelayMs !== undefined;
   const { last } = context.backup;
   const isThere = last !== null && endOfChain(context) === null;
-  return isWanted && isThere && snapshotsAreOurs(context) && olderMates(context).length === 0;
+  return changesAreWanted(context) && isThere && snapshotsAreOurs(context);
 }
 
 /** Also true once there is another full snapshot: changes are then followed from there. */

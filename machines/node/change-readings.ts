@@ -4,6 +4,7 @@ import type { NodeContext } from './context.ts';
 const mostChanges = 1_000_000;
 /** The same for their size, or twice the snapshot's where that is more. */
 const mostBytes = 1024 ** 3;
+const ripeShare = 23 / 24;
 
 /** Says why the changes since the latest full snapshot cannot be followed; null while they can. */
 export function endOfChain({ changes, backup }: NodeContext): string | null {
@@ -20,6 +21,18 @@ export function olderMates({ peers, identity }: NodeContext): readonly string[] 
     .filter(({ liveness, status }) => liveness === 'alive' && status === 'running')
     .filter(({ lineage, readsChanges }) => lineage === identity.lineage && readsChanges !== true)
     .map(({ name }) => name);
+}
+
+export function changesAreWanted(context: NodeContext): boolean {
+  const { backupDelayMs } = context.settings.snapshots ?? {};
+  return backupDelayMs !== undefined && olderMates(context).length === 0;
+}
+
+/** Tells whether the next snapshot will soon end the changes: they are as many as they become. */
+export function chainIsRipe(context: NodeContext): boolean {
+  const { settings, backup, observedAtMs } = context;
+  const ageMs = (observedAtMs ?? 0) - (backup.last?.atMs ?? 0);
+  return changesSuffice(context) && ageMs >= ripeShare * (settings.snapshots?.fullIntervalMs ?? 0);
 }
 
 /** Tells whether the changes that are stored make another full snapshot needless for now. */

@@ -379,5 +379,5 @@ export function gossipKeysAreNew(
 export function ownDataDiffers({ probe, identity }: NodeContext): boolean {
   const { dataVerdict, alarms = [] } = probe ?? {};
   const isNamed = dataVerdict?.kind === 'differing' && dataVerdict.names.includes(identity.name);
-  return isNamed && !alarms.includes('corrupt');
+  return isNamed && dataVerdict.copies === undefined && !alarms.includes('corrupt');
 }

@@ -1,4 +1,5 @@
 import type { SnapshotEntry } from './snapshot-entry.ts';
+import type { ProofRecord } from './snapshot-record.ts';
 
 /** Returns a sentence on what the catalogue knows to be wrong with a snapshot; null for nothing. */
 export function defectOf(entry: SnapshotEntry): string | null {
@@ -47,4 +48,12 @@ export function isOfNewerEtcd(entry: SnapshotEntry, installed: string): boolean 
 function minorOf(version: string): { major: number; minor: number } | null {
   const [, major, minor] = /^v?(\d+)\.(\d+)(?:[.+-]|$)/.exec(version) ?? [];
   return major === undefined ? null : { major: Number(major), minor: Number(minor) };
+}
+
+/**
+ * Returns the outcome of a proof as it is told: it failed, too, where the changes after a sound
+ * snapshot are of no use, though that itself may still be restored.
+ */
+export function outcomeTold({ outcome, withoutChanges }: ProofRecord): ProofRecord['outcome'] {
+  return withoutChanges === undefined ? outcome : 'failed';
 }

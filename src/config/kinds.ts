@@ -82,7 +82,7 @@ export function integerOf<const T extends number>(...values: readonly T[]): Kind
 export function duration(leastMs: number): Kind<number> {
   const range = `from ${formatDuration(leastMs)} to ${formatDuration(longestMs)}`;
   return {
-    allowed: `a duration ${range}, such as 500ms, 30s, 5m or 1h30m`,
+    allowed: `a duration ${range}, such as ${leastMs <= 500 ? '500ms, ' : ''}30s, 5m or 1h30m`,
     placeholder: 'DURATION',
     parse: (given) => {
       const value = parseDurationMs(given);

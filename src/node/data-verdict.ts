@@ -1,11 +1,12 @@
 import {
   type DataVerdict,
   isOfMost,
+  isUndecided,
   judgeData,
-  judgeWithout,
 } from '../../machines/membership/judge-data.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
-import { compareMembers, type MemberView } from './reports/compare-members.ts';
+import type { Host } from './host.ts';
+import { compareMembers } from './reports/compare-members.ts';
 import type { NodeResources } from './resources.ts';
 
 /** Comparing reads all keys of all members. */
@@ -14,7 +15,9 @@ const againAfterMs = 60_000;
 const lateLookAfterMs = 3_000;
 const longestPauseMs = 3_600_000;
 
-type Compared = Pick<NodeResources, 'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare'>;
+type Compared = Pick<NodeResources, 'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare'> & {
+  readonly host: Pick<Host, 'dispute'>;
+};
 
 /**
  * Returns a function that adds to each probe whose data differs: while etcd's alarm says that some
@@ -24,41 +27,37 @@ type Compared = Pick<NodeResources, 'own' | 'endpoints' | 'clock' | 'etcd' | 'ha
 export function dataVerdicts(
   resources: Compared,
 ): (probe: OwnProbe) => Pick<OwnProbe, 'dataVerdict'> {
-  const { own, endpoints, clock } = resources;
+  const { own, endpoints, clock, host } = resources;
   let verdict: DataVerdict | null = null;
   let dueMs: number | null = null;
   let lateLooks = 0;
-  /** By name. An etcd that is started anew does not tell any more that it was given a copy. */
+  /** By name: an etcd that is started anew does not tell any more that it was sent a copy. */
   const copies = new Set<string>();
-  const judgeLate = async (members: readonly MemberView[]) => {
-    if (judgeData(members).kind !== 'differing') return judgeData(members);
-    const untold: string[] = [];
-    for (const { name, clientUrl, hash } of members) {
-      if (hash === null || clientUrl === null) continue;
-      const isCopy = await endpoints
-        .at(clientUrl)
-        .isCopy()
-        .catch(() => null);
-      if (isCopy === null) untold.push(name);
-      else if (isCopy) copies.add(name);
-    }
-    return judgeWithout([...new Set([...copies, ...untold])], members);
-  };
   const compare = async () => {
     // Where nobody can be asked now, the next look may tell.
     const compared = await compareMembers(endpoints, [own.url]).catch(() => null);
-    const { members = [] } = compared ?? {};
-    const judged = resources.hasYetToCompare ? await judgeLate(members) : judgeData(members);
+    for (const name of (await host.dispute?.read()) ?? []) copies.add(name);
     // The alarm may have ended meanwhile.
     if (dueMs === null) return;
+    const members = (compared?.members ?? []).map((one) =>
+      copies.has(one.name) ? { ...one, mayBeCopy: true as const } : one,
+    );
+    const judged = judgeData(members);
+    const isOpen = isUndecided(judged);
+    if (isOpen && judged.kind === 'differing')
+      for (const one of judged.copies ?? []) copies.add(one);
     const name = members.find(({ clientUrl }) => clientUrl === own.url)?.name ?? '';
-    if (resources.hasYetToCompare && isOfMost(name, members)) {
+    const isSound = isOfMost(name, members);
+    if (isSound) copies.clear();
+    // Where that cannot be written down, it is known until this e2d ends.
+    if (isOpen || isSound) await host.dispute?.write(isOpen ? [...copies] : null).catch(() => null);
+    if (resources.hasYetToCompare && isSound) {
       resources.hasYetToCompare = false;
       // Where that cannot be written down, the next e2d compares once more.
       await resources.etcd?.noteCompared?.().catch(() => null);
     }
     verdict = compared && judged;
-    const atMostMs = judged.kind === 'disputed' ? againAfterMs : longestPauseMs;
+    const atMostMs = isOpen ? againAfterMs : longestPauseMs;
     const latePauseMs = Math.min(lateLookAfterMs * 2 ** lateLooks, atMostMs);
     dueMs = clock.nowMs() + (resources.hasYetToCompare ? latePauseMs : againAfterMs);
     lateLooks += 1;

@@ -103,6 +103,13 @@ export interface SnapshotManager {
   openControl(signal: AbortSignal): Promise<ObjectStore>;
 }
 
+/** That the data of this member differs from another's, and nobody can tell which is right. */
+export interface DisputeMemory {
+  /** Returns the members that were seen with a copy of the leader's data; null for no dispute. */
+  read(): Promise<readonly string[] | null>;
+  write(copies: readonly string[] | null): Promise<void>;
+}
+
 export type OwnMember = NodeEffects['publishCertificates']['input']['member'];
 
 /** The certificates of this node, and the authorities that its etcd trusts. */
@@ -147,7 +154,7 @@ export type ChoiceRequest = Pick<
 >;
 
 /** What a node sees of its host without changing anything there. A shadow's host has no more. */
-export interface HostSight extends Pick<Host, 'surveyData' | 'readOwner' | 'unheard'> {
+export interface HostSight extends Pick<Host, 'surveyData' | 'readOwner' | 'unheard' | 'dispute'> {
   readonly snapshots: Pick<
     SnapshotManager,
     'areMissed' | 'scheduledAtMs' | 'read' | 'followChanges' | 'openControl'
@@ -170,6 +177,8 @@ export interface Host {
   readListing(): Promise<TlsListing | null>;
   writeListing(listing: TlsListing | null): Promise<void>;
   readonly unheard: UnheardMemory;
+  /** Absent where no data is ever compared. */
+  readonly dispute?: DisputeMemory;
   /** Returns a new random node id: 12 hexadecimal digits. */
   newNodeId(): string;
   /**

@@ -26,8 +26,12 @@ export async function launchOwnEtcd(
   if (survey.abandonedStart) await resources.host.clearAbandonedStart();
   await noteMember(resources, survey);
   if (joins !== undefined) await openToNewcomer(resources, joins, signal);
+  if (premise === 'no-data') await resources.host.dispute?.write(null);
+  // S2: etcd's own comparison would take a damaged leader and its copy for a majority.
+  const isDisputed = ((await resources.host.dispute?.read()) ?? null) !== null;
   resources.hasYetToCompare =
-    premise === 'data' && (spec.isRestored === true || !(await othersServe(resources, survey)));
+    premise === 'data' &&
+    (spec.isRestored === true || isDisputed || !(await othersServe(resources, survey)));
   const launch = resources.hasYetToCompare ? { ...spec, isRestored: true as const } : spec;
   const etcd = await resources.host.launchEtcd(launch, name, signal);
   resources.etcd = etcd;

@@ -31,6 +31,7 @@ import { etcdTlsFlags } from './certificates/tls.ts';
 import { readAuthorities } from './certificates/trusted-authorities.ts';
 import { ChosenEtcd } from './chosen-etcd.ts';
 import { adopted, discreet } from './discreet-etcd.ts';
+import { disputeFile } from './disk/dispute-file.ts';
 import { withTwin } from './disk/find-twin.ts';
 import { type MarkPlace, markPlaceOf } from './disk/machine-mark.ts';
 import { rememberDisk } from './disk/missing-disk.ts';
@@ -78,6 +79,7 @@ export class RealHost implements Host {
   readonly certificates: FileCertificateManager | null;
   readonly receipts: ReceiptManager;
   readonly unheard: UnheardMemory;
+  readonly dispute: NonNullable<Host['dispute']>;
   readonly #endpoints: EndpointPool;
   readonly #etcd: ChosenEtcd;
   readonly #staging: RestoreStaging;
@@ -97,6 +99,7 @@ export class RealHost implements Host {
     this.certificates = certificates;
     this.#config = config;
     this.unheard = unheardFile(config.stateDir);
+    this.dispute = disputeFile(config.stateDir);
     this.#markPlace = markPlaceOf(config);
     this.#memory = new ReachMemory(config, { place: this.#markPlace, log });
     this.#surveyDisk = diskSurvey(config, this.#markPlace);

@@ -3,7 +3,7 @@ import { knownOn } from '../../../machines/versions/hazards.ts';
 import { type Finding, knownAgainst, soundVersionAfter } from '../../../machines/versions/known.ts';
 import { harmless, inSeries } from '../../errors/shown.ts';
 import type { Alarm } from '../../etcd/client/endpoint.ts';
-import type { MemberComparison } from '../../node/reports/compare-members.ts';
+import { copiesInWords, type MemberComparison } from '../../node/reports/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** What `--json` prints. */
@@ -107,8 +107,12 @@ function dataInWords({ data, members }: CheckReport): string {
       return members.length === 1
         ? 'There is no other member to compare its data with.'
         : `All members have the same data, ${at}.`;
-    case 'differing':
-      return `The data of ${inSeries(data.names)} differs from that of most members, ${at}: "e2d node replace ${data.names[0]}" has that member join anew.`;
+    case 'differing': {
+      const whose = `The data of ${inSeries(data.names)} differs from that of most members, ${at}`;
+      return data.copies === undefined
+        ? `${whose}: "e2d node replace ${data.names[0]}" has that member join anew.`
+        : `${whose}, ${copiesInWords(data.copies)}.`;
+    }
     case 'disputed':
       return `The members' data differs ${at}, and no majority has the same: nobody can tell which is right.`;
     case 'unknown':

@@ -71,7 +71,7 @@ function refuseWrongLeader(
   const verdict = judgeData(hashed);
   if (leader === undefined || leader.id === member.id || verdict.kind !== 'differing') return;
   const name = memberName(leader);
-  if (!verdict.names.includes(name)) return;
+  if (!verdict.names.includes(name) || verdict.copies !== undefined) return;
   throw refused(
     `${memberName(member)} would join anew with the data of the leader, ${name}, which differs from that of most members, too.`,
     `Replace that one first: "e2d node replace ${name}".`,

@@ -3,7 +3,7 @@ import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.t
 import { nameOfMoment, parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { OpenSnapshots } from '../../node/snapshots/open-snapshots.ts';
-import { type Way, waysTo } from '../../node/snapshots/ways-to-moment.ts';
+import { bestWay, unreachable, type Way } from '../../node/snapshots/ways-to-moment.ts';
 import { findEntry, historyAt, historyIn } from '../../snapshots/catalogue/find.ts';
 import { readChain } from '../../snapshots/chain/read-chain.ts';
 import type { Invocation } from '../command.ts';
@@ -25,6 +25,8 @@ interface ChosenMoment {
   readonly shown: SnapshotEntry;
   /** When the last of these changes was seen, to a few seconds; absent where there are none. */
   readonly changedAtMs?: number;
+  /** The last revision of all that are stored after the snapshot; absent where it is not known. */
+  readonly storedUpTo?: number;
 }
 
 /**
@@ -68,22 +70,28 @@ export async function chosenMoment(
   }
   const { entry, moment, history } = namedIn(entries, argument, { flagged, lineage });
   if (moment === null) return { entry, shown: entry };
-  return momentIn(moment, history, { snapshots, signal });
+  const way = await bestWay(moment, history, { snapshots, signal });
+  // S1: the store may still be being copied. Whoever gives up what lies behind a gap says so.
+  if (way.obstacles !== undefined) throw unreachable(moment, way, { breaks: way.obstacles });
+  if (moment.kind === 'time' && way.chain.segments.length === 0) {
+    const { id, takenAt } = way.entry;
+    invocation.terminal.err(
+      `Warning: no changes are stored after snapshot ${id}: whatever was written between ${takenAt} and that time is not in it.\n`,
+    );
+  }
+  return momentOn(way, { snapshots, signal });
 }
 
-async function momentIn(
-  moment: Moment,
-  history: History,
+async function momentOn(
+  way: Way,
   parts: Pick<Content, 'snapshots' | 'signal'>,
 ): Promise<ChosenMoment> {
-  for await (const way of waysTo(moment, history, parts)) {
-    const { entry, to } = way;
-    if (to <= entry.record.revision) return { entry, shown: entry };
-    const record = { ...entry.record, revision: to };
-    const shown = { ...entry, id: nameOfMoment(entry.id, to), record };
-    return { entry, shown, changedAtMs: await changedAt(way, parts) };
-  }
-  throw new Error('the ways to a moment end with an error');
+  const { entry, to, chain } = way;
+  const storedUpTo = chain.last;
+  if (to <= entry.record.revision) return { entry, shown: entry, storedUpTo };
+  const record = { ...entry.record, revision: to };
+  const shown = { ...entry, id: nameOfMoment(entry.id, to), record };
+  return { entry, shown, storedUpTo, changedAtMs: await changedAt(way, parts) };
 }
 
 /** Returns when the last wanted change was seen: a segment's name tells that of its own last. */
@@ -110,7 +118,8 @@ export async function withLastChanges(
 ): Promise<readonly SnapshotEntry[]> {
   if (!entries.some(({ kind }) => kind === 'e2d')) return entries;
   try {
-    const newest = await momentIn({ kind: 'latest' }, historyIn(entries, lineage), parts);
+    const way = await bestWay({ kind: 'latest' }, historyIn(entries, lineage), parts);
+    const newest = await momentOn(way, parts);
     return entries.map((entry) => (entry === newest.entry ? newest.shown : entry));
   } catch (problem) {
     parts.signal.throwIfAborted();

@@ -1,4 +1,5 @@
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
+import { outcomeTold } from '../../../machines/snapshots/defects.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import { isBehind, type LogPosition } from '../../../machines/snapshots/snapshot-order.ts';
@@ -130,7 +131,7 @@ function snapshotFacts({
   const proven =
     proof === null
       ? 'never'
-      : `${{ proven: 'yes', inconclusive: 'not compared', failed: 'FAILED' }[proof.outcome]}, ${age(proof.provenAt)} ago`;
+      : `${{ proven: 'yes', inconclusive: 'not compared', failed: 'FAILED' }[outcomeTold(proof)]}, ${age(proof.provenAt)} ago`;
   return [
     ['lineage', record?.lineage ?? '?'],
     ['revision', String(record?.revision ?? '?')],

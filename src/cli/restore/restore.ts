@@ -94,9 +94,9 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
     tellProblems(problems, invocation);
     const { lineage } = report.cluster;
     const content = { entries, lineage, snapshots, signal };
-    const { entry, shown, ...changes } = await chosenMoment(invocation, content);
+    const { entry, shown, storedUpTo = 0, ...changes } = await chosenMoment(invocation, content);
     const position = mode === 'goBack' ? await askLogPosition(node, { timeoutMs, signal }) : null;
-    const reached = revisionReached(listing, lineageOf(entry) ?? '');
+    const reached = Math.max(revisionReached(listing, lineageOf(entry) ?? ''), storedUpTo);
     const isOfPast = isBefore(entry, entries, lineage);
     const undoesRestore = wasReplaced(entry, entries, lineage);
     const past = { isOfPast, undoesRestore };

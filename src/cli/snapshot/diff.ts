@@ -4,7 +4,7 @@ import { badConfig } from '../../config/bad-config.ts';
 import { harmless } from '../../errors/shown.ts';
 import { changesSince } from '../../node/snapshots/changes-since.ts';
 import { keysAt } from '../../node/snapshots/keys-at.ts';
-import { type Way, waysTo } from '../../node/snapshots/ways-to-moment.ts';
+import { bestWay, type Way } from '../../node/snapshots/ways-to-moment.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn } from '../own-flags.ts';
 import { moment } from './moment-flags.ts';
@@ -43,6 +43,9 @@ export async function run(invocation: Invocation): Promise<number> {
       terminal.out(`${JSON.stringify({ keys }, null, 2)}\n`);
       return 0;
     }
+    if (rows.length === 0) {
+      terminal.err(`No key differs between revisions ${from.way.to} and ${to.way.to}.\n`);
+    }
     for (const { key, ...fate } of rows) {
       terminal.out(`${signOf(fate)} ${harmless(key.toString())}\n`);
     }
@@ -60,10 +63,7 @@ function momentArgument(text: string, { command }: Invocation): Moment {
 async function pointAt({ moment: at, place }: Beginning, past: Past): Promise<Point> {
   const { lived, snapshots, signal } = past;
   const history = lived[place] ?? { lineage: null, order: [] };
-  for await (const way of waysTo(at, history, { snapshots, signal, flag: 'revision' })) {
-    return { place, way };
-  }
-  throw new Error('the ways to a moment end with an error');
+  return { place, way: await bestWay(at, history, { snapshots, signal, flag: 'revision' }) };
 }
 
 /** Reads the changes alone; null where they do not lead from one moment to the other. */

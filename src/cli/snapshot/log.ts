@@ -20,6 +20,7 @@ export async function run(invocation: Invocation): Promise<number> {
       timeMs === null ? ({ kind: 'latest' } as const) : ({ kind: 'time', timeMs } as const);
     const { moment, place } = beginningIn(past, since, invocation);
     const oldestFirst = past.lived.slice(0, place + 1).reverse();
+    let isEmpty = true;
     for await (const step of changesThrough(moment, oldestFirst, past)) {
       if (step.kind === 'return') {
         invocation.terminal.out(isJson ? returnAsJson(step.heir) : returnAsLine(step.heir));
@@ -28,7 +29,7 @@ export async function run(invocation: Invocation): Promise<number> {
       if (step.kind === 'gap') {
         const { from, to } = step;
         invocation.terminal.err(
-          `Warning: what revisions ${from} to ${to} changed is not stored.\n`,
+          `Warning: what revisions ${from} to ${to} changed cannot be told: changes are missing in the store.\n`,
         );
         continue;
       }
@@ -37,6 +38,11 @@ export async function run(invocation: Invocation): Promise<number> {
         prefix.equals(key.subarray(0, prefix.length)),
       );
       if (events.length > 0) invocation.terminal.out(render({ ...change, events }));
+      isEmpty &&= events.length === 0;
+    }
+    if (isEmpty) {
+      const when = timeMs === null ? 'the newest snapshot; --since looks further back' : 'then';
+      invocation.terminal.err(`The store has no such changes since ${when}.\n`);
     }
     return 0;
   });

@@ -21,9 +21,12 @@ export const time: Kind<GivenTime> = {
 
 /** A moment in one word. */
 export const moment: Kind<GivenTime | { readonly revision: number }> = {
-  allowed: 'a revision, a time such as 2026-12-22T11:36:00Z, or how long ago, such as 10m',
+  allowed: 'a revision, a time such as 2026-12-22T11:36:00Z, or how long ago, such as 10m, or now',
   placeholder: 'MOMENT',
-  parse: (given) => (/^\d{1,15}$/.test(given) ? { revision: Number(given) } : time.parse(given)),
+  parse(given) {
+    if (given === 'now' || given === 'latest') return { agoMs: 0 };
+    return /^\d{1,15}$/.test(given) ? { revision: Number(given) } : time.parse(given);
+  },
 };
 
 /** The flags that name a moment. */

@@ -5,6 +5,9 @@ import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 import type { GivenTime } from './moment-flags.ts';
 
+/** The clocks of the nodes may be ahead of this one. */
+const clockSlackMs = 5 * 60_000;
+
 /** Returns the time that a flag names, in milliseconds; null when it is not given. */
 export function timeOf(name: string, invocation: Invocation): number | null {
   const given = ownFlag(name, invocation) as GivenTime | undefined;
@@ -27,6 +30,10 @@ export function momentOf(invocation: Invocation): Moment | null {
   const timeMs = timeOf('to-time', invocation);
   if (revision !== undefined && timeMs !== null) {
     const problems = ['Give --to-revision or --to-time, not both.'];
+    throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
+  }
+  if (timeMs !== null && timeMs > systemClock.wallTime().getTime() + clockSlackMs) {
+    const problems = [`--to-time ${new Date(timeMs).toISOString()} has not come yet.`];
     throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
   }
   if (revision !== undefined) return { kind: 'revision', revision };

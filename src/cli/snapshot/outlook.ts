@@ -52,7 +52,7 @@ function changesInWords(changes: ChangesReport | undefined): readonly string[] {
   const from = reachableFrom === null ? '' : `; any moment since ${reachableFrom} can be restored`;
   const { requests, bytes } = monthly;
   const cost = `${requests.toLocaleString('en')} requests and ${sizeInWords(bytes)}`;
-  return [`${last}, ${behind}${from}`, `at this rate that takes ${cost} a month`];
+  return [`${last}, ${behind}${from}`, `at the rate of the last hour that takes ${cost} a month`];
 }
 
 /** The time after which the store should have been read again. */

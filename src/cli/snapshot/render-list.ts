@@ -1,3 +1,4 @@
+import { outcomeTold } from '../../../machines/snapshots/defects.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { ProofRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import { harmlessLines } from '../../errors/shown.ts';
@@ -66,6 +67,6 @@ function proofInWords(proof: ProofRecord | null, nowMs: number): string {
   if (proof === null) return '-';
   const age = `${ageInWords(nowMs - Date.parse(proof.provenAt))} ago`;
   return { proven: age, inconclusive: `not compared ${age}`, failed: `FAILED ${age}` }[
-    proof.outcome
+    outcomeTold(proof)
   ];
 }

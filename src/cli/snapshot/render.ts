@@ -1,11 +1,14 @@
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { ProofRecord, SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { proofTold } from '../../node/snapshots/proof-status.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 
 export interface SnapshotView {
   readonly place: string;
   readonly nowMs: number;
   readonly chances: { readonly sentence: string };
+  /** How far the changes after it lead; null or absent where none are known. */
+  readonly changes?: string | null;
 }
 
 export type Row = readonly [name: string, value: string];
@@ -23,6 +26,7 @@ export function renderSnapshot(entry: SnapshotEntry, view: SnapshotView): string
     ],
     ...(entry.kind === 'e2d' ? ownRows(entry.record) : foreignRows(entry)),
     ['in the store', `${storedBytes} bytes now`],
+    ...(view.changes ? [['changes', view.changes] as const] : []),
     ['proof', entry.kind === 'e2d' ? proofInWords(entry.proof, view.nowMs) : 'none is kept of it'],
     ['restored?', view.chances.sentence],
   ];
@@ -92,7 +96,8 @@ function foreignRows(entry: Exclude<SnapshotEntry, { kind: 'e2d' }>): Row[] {
 
 function proofInWords(proof: ProofRecord | null, nowMs: number): string {
   if (proof === null) return 'none yet; it was read back when it was taken';
-  const { outcome, provenAt, sentence, rtoMs, etcdVersion } = proof;
+  const { etcdVersion } = proof;
+  const { outcome, provenAt, sentence, rtoMs } = proofTold('', proof);
   const took = rtoMs === null ? '' : ` in ${(rtoMs / 1000).toFixed(1)} s`;
   const age = ageInWords(nowMs - Date.parse(provenAt));
   return `${outcome} ${age} ago (${provenAt}) with etcd ${etcdVersion}${took}: ${sentence}`;

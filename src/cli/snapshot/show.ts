@@ -1,16 +1,21 @@
 import type { Candidates } from '../../../machines/snapshots/candidates.ts';
+import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { findEtcd } from '../../etcd/binaries/find.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { candidatesIn } from '../../node/snapshots/read-store.ts';
+import { breaksInWords } from '../../node/snapshots/ways-to-moment.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
+import { listChain } from '../../snapshots/chain/stored-chain.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
+import { sizeInWords } from '../output/amounts.ts';
 import { isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { renderSnapshot } from './render.ts';
-import { inStore, tellProblems } from './session.ts';
+import { inStore, type StoreSession, tellProblems } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async ({ snapshots, ...session }) => {
@@ -33,10 +38,28 @@ export async function run(invocation: Invocation): Promise<number> {
       return 0;
     }
     const nowMs = systemClock.wallTime().getTime();
-    terminal.out(renderSnapshot(entry, { place, nowMs, chances }));
+    const changes = await changesInWords(entry, { snapshots, signal: session.signal });
+    terminal.out(renderSnapshot(entry, { place, nowMs, chances, changes }));
     tellProblems(listing.problems, invocation);
     return 0;
   });
+}
+
+/** Says how far the changes after a snapshot lead; null where there are none, or no key. */
+async function changesInWords(
+  entry: SnapshotEntry,
+  { snapshots: { catalogue, keys }, signal }: Pick<StoreSession, 'snapshots' | 'signal'>,
+): Promise<string | null> {
+  if (entry.kind !== 'e2d') return null;
+  const { encryptionKeyId } = entry.record;
+  if (encryptionKeyId !== null && !keys.some(({ id }) => id === encryptionKeyId)) return null;
+  const chain = await listChain(catalogue.store.objects, entry.record, { keys, signal });
+  const { segments, end, breaks, storedBytes } = chain;
+  if (storedBytes === 0) return null;
+  const seenMs = segments.at(-1)?.seenMs ?? Date.parse(entry.takenAt);
+  const reach = `any moment up to revision ${end.revision}, ${utcSeconds(seenMs)}`;
+  const further = breaks.length === 0 ? '' : `; NOT FURTHER: ${breaksInWords(breaks)}`;
+  return `${reach} (${sizeInWords(storedBytes)})${further}`;
 }
 
 /** The version to assume when there is no etcd here: the newest, which e2d would install. */

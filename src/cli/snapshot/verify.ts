@@ -100,7 +100,7 @@ async function withComparison(
       await verifyStored(entry, snapshots, { signal, onProgress });
       const sentence =
         kind === 'e2d'
-          ? 'It has the size and the SHA-256 that it was taken with.'
+          ? 'It has the size and the SHA-256 that it was taken with; --restore checks changes after it, too.'
           : 'It can be read; nothing is known to compare it with, but for --restore.';
       return { id, sound: true, sentence, rtoMs: null };
     } catch (problem) {

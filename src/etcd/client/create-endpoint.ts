@@ -14,7 +14,14 @@ import { keepAlive } from './keep-alive.ts';
 import { readRaftProgress } from './raft-progress.ts';
 import { openSnapshot } from './snapshot-stream.ts';
 import { foundFromWire, transactionToWire } from './transaction.ts';
-import { readIsCopy, readRoom, readTransfers, readVersions, rolesOf, upkeepOf } from './upkeep.ts';
+import {
+  readRoom,
+  readTransfers,
+  readVersions,
+  readWasSentDatabase,
+  rolesOf,
+  upkeepOf,
+} from './upkeep.ts';
 import { watchAllKeys } from './watch-stream.ts';
 
 /**
@@ -51,7 +58,7 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
     ...rolesOf(connection),
     room: (bounds) => readRoom(place.url, shown(), bounds),
     transfers: (bounds) => readTransfers(place.url, shown(), bounds),
-    isCopy: (bounds) => readIsCopy(place.url, shown(), bounds),
+    wasSentDatabase: (bounds) => readWasSentDatabase(place.url, shown(), bounds),
     versions: (bounds) => readVersions(place.url, shown(), bounds),
     raftProgress: (bounds) => readRaftProgress(place.url, shown(), bounds),
     hashKv: (revision, { signal, ...bounds } = {}) =>

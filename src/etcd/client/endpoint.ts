@@ -203,7 +203,7 @@ export interface EtcdEndpoint {
    */
   transfers(options?: CallOptions): Promise<number>;
   /** Tells whether the member was given the leader's database for its own since it was started. */
-  isCopy(options?: CallOptions): Promise<boolean>;
+  wasSentDatabase(options?: CallOptions): Promise<boolean>;
   /** Forgets all history before a revision, in all members; resolves when this one has. */
   compact(revision: number, options?: CallOptions): Promise<void>;
   /** Gives what compaction freed back to the disk. The member serves nobody meanwhile. */

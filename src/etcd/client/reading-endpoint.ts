@@ -19,7 +19,7 @@ const onlyAsks: Readonly<Record<Method, boolean>> = {
   timeToLive: true,
   grantedTime: true,
   room: true,
-  isCopy: true,
+  wasSentDatabase: true,
   transfers: true,
   versions: true,
   roles: true,

@@ -91,7 +91,7 @@ export async function readTransfers(
 }
 
 /** Tells whether a member has been sent the leader's database since its start, by its metrics. */
-export async function readIsCopy(
+export async function readWasSentDatabase(
   url: string,
   tls: EndpointTls | undefined,
   options: CallOptions = {},

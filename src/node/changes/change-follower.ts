@@ -196,6 +196,7 @@ export class ChangeFollower {
       throw new ChainAbandoned(`what etcd has as revision ${after.revision} is not what is stored`);
     }
     const { spool, start } = this.#parts;
+    if (spool.lost.has(start.snapshotId)) throw new ChainEnd('some were lost from the state dir');
     const before = { revision, digest: this.#hash.digest };
     const writer = await spool.files.begin(start, this.#hash);
     const open = { writer, before, sinceMs: this.#nowMs() };

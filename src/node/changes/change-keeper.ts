@@ -191,7 +191,7 @@ export class ChangeKeeper {
     let { storedBytes } = chain;
     const storedRevision = () =>
       this.#stored?.snapshotId === snapshotId ? this.#stored.revision : chain.end.revision;
-    const watched = { catalogue, keys, snapshotId, storedRevision };
+    const watched = { catalogue, keys, snapshotId, storedRevision, listedMs: clock.nowMs() };
     return new ChangeFollower(
       {
         ...{ endpoint, clock, start, key, spool: this.#spool },

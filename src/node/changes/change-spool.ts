@@ -17,6 +17,8 @@ export interface SpooledSegment extends WrittenSegment {
  */
 export class ChangeSpool {
   readonly files: SegmentFiles;
+  /** The snapshots of whose segments one was gone from the disk before it could be stored. */
+  readonly lost = new Set<string>();
   readonly #taken = new EventEmitter();
   #waiting: readonly SpooledSegment[] = [];
 
@@ -46,7 +48,17 @@ export class ChangeSpool {
   async storeFirst(objects: ObjectStore, bounds: Bounds): Promise<SpooledSegment | null> {
     const [first] = this.#waiting;
     if (first === undefined) return null;
-    await this.files.store(objects, first, bounds);
+    try {
+      await this.files.store(objects, first, bounds);
+    } catch (problem) {
+      if ((problem as NodeJS.ErrnoException).code !== 'ENOENT') throw problem;
+      // Those behind it would lie behind a gap.
+      for (const { path } of this.#waiting) await this.files.remove(path);
+      this.#waiting = [];
+      this.lost.add(first.start.snapshotId);
+      this.#taken.emit('taken');
+      return null;
+    }
     this.#waiting = this.#waiting.filter((one) => one !== first);
     await this.files.remove(first.path);
     this.#taken.emit('taken');

@@ -23,11 +23,12 @@ export function segmentFilesIn(stateDir: string): SegmentFiles {
   const folder = join(stateDir, 'changes');
   let count = 0;
   return {
-    async clear() {
-      await rm(folder, { recursive: true, force: true });
-      await mkdir(folder, { recursive: true, mode: 0o700 });
-    },
-    begin(start, hash) {
+    clear: () => rm(folder, { recursive: true, force: true }),
+    async begin(start, hash) {
+      // Not its parent: a state dir that is gone may be a disk that is not mounted.
+      await mkdir(folder, { mode: 0o700 }).catch((problem: NodeJS.ErrnoException) => {
+        if (problem.code !== 'EEXIST') throw problem;
+      });
       count += 1;
       return SegmentWriter.create(join(folder, `${count}.gz`), start, hash);
     },

@@ -11,12 +11,14 @@ import { ChainEnd } from './chain-end.ts';
 
 const lookEveryMs = 60_000;
 /** The names of a day of segments take some twenty requests. */
-const looksPerListing = 60;
+const listEveryMs = 3_600_000;
 
 interface WatchedChain extends StoreView {
   readonly snapshotId: string;
   /** Returns the last revision that is known to have been stored behind the snapshot. */
   readonly storedRevision: () => number;
+  /** When its segments were last listed, on the monotonic clock: it outlasts each watch. */
+  listedMs: number;
 }
 
 /**
@@ -24,17 +26,19 @@ interface WatchedChain extends StoreView {
  * snapshot is gone from the store or has failed its proof, or segments behind it are gone.
  */
 export async function watchChain(
-  { catalogue, keys, snapshotId, storedRevision }: WatchedChain,
+  chain: WatchedChain,
   { clock, signal }: Bounds & { readonly clock: Clock },
 ): Promise<never> {
-  for (let look = 1; ; look += 1) {
+  const { catalogue, keys, snapshotId, storedRevision } = chain;
+  for (;;) {
     // A listing may show only later what has just been stored.
     const stored = storedRevision();
     await pause(lookEveryMs, clock, signal);
     try {
       const record = baseIn(await catalogue.list({ signal, isLatestEnough: true }), snapshotId);
-      if (look % looksPerListing !== 0) continue;
+      if (clock.nowMs() - chain.listedMs < listEveryMs) continue;
       const { end } = await listChain(catalogue.store.objects, record, { keys, signal });
+      chain.listedMs = clock.nowMs();
       if (end.revision >= stored) continue;
       throw new ChainEnd(`those after revision ${end.revision} are gone from the store`);
     } catch (problem) {

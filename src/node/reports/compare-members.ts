@@ -19,6 +19,8 @@ export interface MemberView {
   readonly revision: number | null;
   /** The hash of its keys at the revision that all members have. */
   readonly hash: number | null;
+  /** As `judgeData` takes it; only asked where the hashes differ. */
+  readonly mayBeCopy?: true;
 }
 
 /** The members of a cluster side by side, each asked at its own address. */
@@ -63,7 +65,12 @@ export async function compareMembers(
       const bounds = { timeoutMs, linearizable: false };
       const known = await endpoint.memberList(bounds).catch(() => null);
       const { clusterId, leaderId, version } = status;
+      // After the hash, for the copy may come at any moment. One that does not tell may be one.
+      const differ = new Set((await hashes).values()).size > 1;
+      const mayBeCopy =
+        differ && (await endpoint.wasSentDatabase({ timeoutMs: hashTimeoutMs }).catch(() => true));
       return {
+        ...(mayBeCopy && { mayBeCopy }),
         ...{ ...own, clusterId, version, revision: status.revision },
         leader: leaderId && nameOf(leaderId),
         members: known === null ? null : namesIn(known.members, nameOf),
@@ -168,7 +175,13 @@ function againstMost(verdict: DataVerdict): readonly string[] {
       'no majority of the members has the same keys, so that nobody can tell which are right',
     ];
   }
-  return verdict.kind === 'differing'
-    ? [`most members have the same keys, and ${inSeries(verdict.names)} other ones`]
-    : [];
+  if (verdict.kind !== 'differing') return [];
+  const { names, copies } = verdict;
+  const doubt = copies === undefined ? '' : `, ${copiesInWords(copies)}`;
+  return [`most members have the same keys, and ${inSeries(names)} other ones${doubt}`];
+}
+
+/** Says why the data of most members need not be the right one: a clause. */
+export function copiesInWords(copies: readonly string[]): string {
+  return `but ${inSeries(copies)} may have a copy of the leader's, so nobody can tell which is right`;
 }

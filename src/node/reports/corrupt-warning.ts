@@ -1,7 +1,8 @@
-import type { DataVerdict } from '../../../machines/membership/judge-data.ts';
+import { type DataVerdict, isUndecided } from '../../../machines/membership/judge-data.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { clientsAreShutOut } from '../../../machines/node/space-readings.ts';
 import { inSeries } from '../../errors/shown.ts';
+import { copiesInWords } from './compare-members.ts';
 
 const findOut = 'Find out whose is right, and replace the other members by "e2d node replace NAME"';
 
@@ -15,7 +16,7 @@ export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | 
   if (!probe.alarms.includes('corrupt')) {
     // e2d has compared it by itself, after a start at which nobody served.
     if (dataVerdict === undefined) return null;
-    const remedy = dataVerdict.kind === 'disputed' ? `. ${findOut}` : '';
+    const remedy = isUndecided(dataVerdict) ? `. ${findOut}` : '';
     return `${inWords(dataVerdict).whose}: etcd serves it${remedy}`;
   }
   const { whose, remedy } = inWords(dataVerdict ?? { kind: 'unknown' });
@@ -32,18 +33,17 @@ export function shutOutWarning(context: NodeContext): string | null {
 
 function inWords(verdict: DataVerdict): { readonly whose: string; readonly remedy: string } {
   switch (verdict.kind) {
-    case 'differing':
-      return {
-        whose: `the data of ${inSeries(verdict.names)} differs from that of most members`,
-        remedy: `"e2d node replace ${verdict.names[0]}" ends the alarm, and has that member join anew with the data of the others`,
-      };
+    case 'differing': {
+      const { names, copies } = verdict;
+      const whose = `the data of ${inSeries(names)} differs from that of most members`;
+      if (copies !== undefined)
+        return { whose: `${whose}, ${copiesInWords(copies)}`, remedy: findOut };
+      const remedy = `"e2d node replace ${names[0]}" ends the alarm, and has that member join anew with the data of the others`;
+      return { whose, remedy };
+    }
     case 'disputed':
       return {
-        whose: `the data of the members differs, and no majority has the same${
-          verdict.copies === undefined
-            ? ''
-            : ` but by ${inSeries(verdict.copies)}, whose data may be a copy of the leader's`
-        }`,
+        whose: 'the data of the members differs, and no majority has the same',
         remedy: `${findOut}, which ends the alarm first`,
       };
     case 'same':

@@ -39,6 +39,6 @@ function lastChangesNews({ event, snapshot }: Step): News | null {
   const hasFailed = event.type === 'xstate.error.actor.storeLastChanges';
   if (!hasFailed && !event.type.startsWith('xstate.after.lastChangesDeadline')) return null;
   const why = hasFailed && fault !== undefined ? fault.message : 'It took too long.';
-  const sentence = `this node stops without having stored the last changes; one that goes on will do that. ${why}`;
+  const sentence = `this node stops without having stored the last changes: until a node runs that does, they are on the disks of the members alone. ${why}`;
   return { level: 'warn', news: 'snapshot.last', rule: 'S19', sentence };
 }

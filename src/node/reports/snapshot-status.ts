@@ -2,6 +2,7 @@ import type { BackupFacts } from '../../../machines/node/backup-facts.ts';
 import { changesSuffice, endOfChain, olderMates } from '../../../machines/node/change-readings.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
+import { timeOfName, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import type { ProofReport, SnapshotReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
@@ -76,9 +77,15 @@ function changesReport(
       failures: changes?.failures ?? 0,
       fault: changes?.fault?.message ?? null,
       ended,
-      reachableFrom: backup.thinning?.reachableFrom ?? null,
+      reachableFrom: backup.thinning?.reachableFrom ?? followedFrom(context),
     },
   };
+}
+
+/** Retention tells of changes only once it has seen some: until then, these are the first. */
+function followedFrom({ changes }: NodeContext): string | null {
+  const takenAtMs = timeOfName(changes?.followed?.snapshotId ?? '');
+  return takenAtMs === null ? null : utcSeconds(takenAtMs);
 }
 
 function proofReport({ proof }: BackupFacts, clock: AgeClock): ProofReport | null {
@@ -126,7 +133,10 @@ function changesWarnings({ changes }: SnapshotReport): readonly string[] {
 /** Says why changes are not stored though they are wanted; null while they are. */
 export function changesWarning(context: NodeContext): string | null {
   const ended = endOfChain(context);
-  if (ended !== null) return endedWarning(ended);
+  return ended === null ? olderMatesWarning(context) : endedWarning(ended);
+}
+
+export function olderMatesWarning(context: NodeContext): string | null {
   const older = olderMates(context);
   if (older.length === 0 || context.settings.snapshots?.backupDelayMs === undefined) return null;
   return `snapshots are taken in place of changes: the e2d of ${older.join(', ')} is too old to restore those`;

@@ -33,7 +33,12 @@ import { memberReports, namesOf } from './member-reports.ts';
 import { isStuck, outlookOf, type Reported } from './outlook.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
-import { snapshotReport, snapshotWarnings, wholeSeconds } from './snapshot-status.ts';
+import {
+  olderMatesWarning,
+  snapshotReport,
+  snapshotWarnings,
+  wholeSeconds,
+} from './snapshot-status.ts';
 import { storeWarning } from './store-warning.ts';
 import { strangersWarning } from './strangers-warning.ts';
 import { tlsObstacle, tlsProgress } from './tls-migration.ts';
@@ -332,7 +337,8 @@ function mildWarnings(context: NodeContext, { faultAgeMs }: StatusInputs): reado
     context.fault === null || faultAgeMs > faultCountsMs
       ? []
       : [`last failure, ${wholeSeconds(faultAgeMs)} ago: ${context.fault.message}`];
-  return [...(progress === null ? [] : [progress]), ...strangersWarning(context), ...fault];
+  const passing = [progress, olderMatesWarning(context)].filter((one) => one !== null);
+  return [...passing, ...strangersWarning(context), ...fault];
 }
 
 function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly string[] {

@@ -9,7 +9,7 @@ import { readChain } from '../../snapshots/chain/read-chain.ts';
 import { RunningHash } from '../../snapshots/chain/running-hash.ts';
 import { type FetchRequest, fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { type Way, waysTo } from '../snapshots/ways-to-moment.ts';
+import { breaksInWords, type Way, waysTo } from '../snapshots/ways-to-moment.ts';
 import { replayChanges } from './offline/replay-changes.ts';
 import { refuseNewer } from './refuse-newer.ts';
 
@@ -57,7 +57,7 @@ export async function fetchMoment(
   for await (const way of waysTo(moment, history, { snapshots, signal })) {
     const made = await fetchAlong(way, request);
     if (made.revision === way.to || moment.kind === 'latest') {
-      return { ...made, obstacles: way.obstacles ?? null };
+      return { ...made, obstacles: way.obstacles ? breaksInWords(way.obstacles) : null };
     }
     // The database is a little newer than its record says: here it is too new.
     await rm(request.to);

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LiveHash } from '../../../machines/snapshots/chain.ts';
-import { isOfNewerEtcd } from '../../../machines/snapshots/defects.ts';
+import { defectOf, isOfNewerEtcd } from '../../../machines/snapshots/defects.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import type { ProofRecord } from '../../../machines/snapshots/snapshot-record.ts';
@@ -45,7 +45,9 @@ export async function proveEntry(entry: SnapshotEntry, parts: ProofParts): Promi
   await requireRoomToProve(entry, parts.workDir);
   const begunMs = clock.nowMs();
   const proof = await outcomeOf(entry, parts, begunMs);
-  if (entry.kind === 'e2d') {
+  // The latest proof counts, and one that compared nothing must not clear a snapshot that failed.
+  const isMoot = proof.outcome === 'inconclusive' && defectOf(entry) !== null;
+  if (entry.kind === 'e2d' && !isMoot) {
     const key = proofKey(entry.id, clock.wallTime().getTime());
     const body = Buffer.from(`${JSON.stringify(storedProof(proof), null, 2)}\n`);
     await snapshots.catalogue.store.objects.create(key, one(body), { signal });

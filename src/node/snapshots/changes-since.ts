@@ -7,7 +7,7 @@ import type { Bounds } from '../../snapshots/store/object-store.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import { unreachable } from './ways-to-moment.ts';
 
-/** A stored change, or the revisions that are not stored. */
+/** A stored change, or the revisions that are not stored, or lie behind such ones. */
 type Step =
   | { readonly kind: 'change'; readonly change: StoredRevision }
   | { readonly kind: 'gap'; readonly from: number; readonly to: number };
@@ -81,6 +81,8 @@ export async function* changesSince(
       yield { kind: 'gap', from: last + 1, to: next.record.revision };
       last = next.record.revision;
     }
+    if (next === undefined && chain.last > last)
+      yield { kind: 'gap', from: last + 1, to: chain.last };
     later = next === undefined ? [] : later.slice(later.indexOf(next) + 1);
     base = next;
   }

@@ -261,7 +261,7 @@ export class StoreManager implements SnapshotManager {
     const behind =
       request.mayContinue && (await continueBehind(past, now, { snapshots, clock, signal }));
     if (behind) return { kind: 'continued', ...this.#taken(behind.record), atMs: behind.atMs };
-    const withHashKv = this.#wantsHash(own, request);
+    const withHashKv = this.#wantsHash(own);
     const record = await takeInto(snapshots, {
       ...request,
       seen: listing,
@@ -361,11 +361,9 @@ export class StoreManager implements SnapshotManager {
     };
   }
 
-  #wantsHash(own: readonly E2dEntry[], { trigger }: SnapshotRequest): boolean {
+  #wantsHash(own: readonly E2dEntry[]): boolean {
     const missedMs = this.#hashMissedMs;
     if (missedMs !== null && this.#parts.clock.nowMs() - missedMs < hashEveryMs) return false;
-    // Changes go on from it for a day. No change of members is kept waiting for that.
-    if (this.#parts.config.backupDelayMs !== null && trigger !== 'before-change') return true;
     const hashed = own.find(({ record }) => record.hashKv !== null);
     const nowMs = this.#parts.clock.wallTime().getTime();
     // One of the future was dated by a clock that was wrong.

@@ -1,3 +1,4 @@
+import { outcomeTold } from '../../../machines/snapshots/defects.ts';
 import type { ProofStatus, SnapshotProof } from '../../../machines/snapshots/snapshot-facts.ts';
 import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import type { ProofRecord } from '../../../machines/snapshots/snapshot-record.ts';
@@ -20,19 +21,12 @@ export function proofStatus(own: readonly E2dEntry[], now: Date): ProofStatus {
   };
 }
 
-/**
- * Returns a proof as it is told: it failed, too, where the changes after a sound snapshot are of no
- * use, though that itself may still be restored.
- */
+/** Returns a proof as it is told, of the snapshot and the changes after it together. */
 export function proofTold(snapshotId: string, proof: ProofRecord): SnapshotProof {
-  const { outcome, sentence, provenAt, rtoMs, withoutChanges } = proof;
-  const told = { snapshotId, outcome, sentence, provenAt, rtoMs };
-  if (withoutChanges === undefined) return told;
-  return {
-    ...told,
-    outcome: 'failed',
-    sentence: `${withoutChanges} The snapshot alone: ${sentence}`,
-  };
+  const { provenAt, rtoMs, withoutChanges } = proof;
+  const before = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
+  const sentence = `${before}${proof.sentence}`;
+  return { snapshotId, outcome: outcomeTold(proof), sentence, provenAt, rtoMs };
 }
 
 /** Returns the warning that the latest proof failed; null while there is none that did. */

@@ -1,3 +1,4 @@
+import { outcomeTold } from '../../../machines/snapshots/defects.ts';
 import { type CurrentLineage, currentLineage } from '../../../machines/snapshots/lineages.ts';
 import { pastOf } from '../../../machines/snapshots/past.ts';
 import { type RollBack, recentRollBack } from '../../../machines/snapshots/roll-back.ts';
@@ -179,7 +180,7 @@ export function agesOf(
     entry === undefined ? null : Math.max(0, clock.wallTime().getTime() - takenAtMs(entry));
   return {
     newestAgeMs: ageOf(own[0]),
-    provenAgeMs: ageOf(own.find(({ proof }) => proof?.outcome === 'proven')),
+    provenAgeMs: ageOf(own.find(({ proof }) => proof && outcomeTold(proof) === 'proven')),
     storeReadMs: clock.nowMs() - atMs,
     ...(changes && { storedRevision: changes.revision }),
   };

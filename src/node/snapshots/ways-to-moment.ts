@@ -20,8 +20,8 @@ export interface Way {
   readonly chain: StoredChain;
   /** The last revision that is wanted. */
   readonly to: number;
-  /** What is stored beyond the latest moment, and cannot be reached: a clause; else absent. */
-  readonly obstacles?: string;
+  /** What is stored beyond the latest moment, and cannot be reached; else absent. */
+  readonly obstacles?: readonly ChainBreak[];
 }
 
 interface Searching extends Bounds {
@@ -63,6 +63,16 @@ export async function* waysTo(
   throw unreachable(moment, furthest[0], { breaks, flag: searching.flag });
 }
 
+/** Returns the first of `waysTo`, and throws as that does. */
+export async function bestWay(
+  moment: Moment,
+  history: History,
+  searching: Searching,
+): Promise<Way> {
+  for await (const way of waysTo(moment, history, searching)) return way;
+  throw new Error('the ways to a moment end with an error');
+}
+
 /**
  * Throws `E2D_CHAIN_BROKEN` for a time after all that is stored of a history, when the cluster may
  * have gone back already: then it was in one state or the other. A lost cluster that went on from
@@ -96,7 +106,7 @@ function toItsEnd(way: Way, ways: readonly Way[], { lineage }: History): Way {
   // A cluster that was restored has left the rest of the lineage before it behind.
   if (record.lineage !== lineage) return { ...way, to: record.revision };
   const ahead = breaksAfter(way.to, ways);
-  return ahead.length === 0 ? way : { ...way, obstacles: ahead.map(breakInWords).join(', ') };
+  return ahead.length === 0 ? way : { ...way, obstacles: ahead };
 }
 
 /**
@@ -179,7 +189,7 @@ export function unreachable(
     });
   }
   const { entry, to } = furthest;
-  const why = breaks.map(breakInWords).join(', ');
+  const why = breaksInWords(breaks);
   return new E2dError(
     `What is stored does not lead to ${what}${why === '' ? '' : `: ${why}`}. ` +
       `From snapshot ${entry.id} it leads to revision ${to}.`,
@@ -197,6 +207,10 @@ export function breaksAfter(end: number, ways: readonly Way[]): readonly ChainBr
     const ahead = breaks.filter(({ to }) => to > end);
     return ahead.length > 0 ? ahead : [{ kind: 'missing', from: end + 1, to: last }];
   });
+}
+
+export function breaksInWords(breaks: readonly ChainBreak[]): string {
+  return breaks.map(breakInWords).join(', ');
 }
 
 function breakInWords({ kind, from, to }: ChainBreak): string {

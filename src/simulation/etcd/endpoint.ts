@@ -97,7 +97,7 @@ function upkeep({ call }: Calls) {
         options,
       ),
     compact: (_revision, options) => call(write({ kind: 'compact' }, done), options),
-    isCopy: () => Promise.reject(unsupported('isCopy')),
+    wasSentDatabase: () => Promise.reject(unsupported('wasSentDatabase')),
     transfers: () => Promise.resolve(0),
     defragment: (options) => call(defragment, options),
     disarm: ({ memberId }, options) => call(write({ kind: 'disarm', memberId }, done), options),

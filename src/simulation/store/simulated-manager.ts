@@ -27,6 +27,7 @@ import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import { ChangeKeeper } from '../../node/changes/change-keeper.ts';
 import { continueBehind } from '../../node/changes/continue-behind.ts';
 import type { SnapshotManager, SnapshotRequest } from '../../node/host.ts';
+import { proofStatus } from '../../node/snapshots/proof-status.ts';
 import { candidatesIn, readingOf } from '../../node/snapshots/read-store.ts';
 import { StoreWatch } from '../../node/snapshots/store-watch.ts';
 import { changesIn } from '../../node/snapshots/take-into.ts';
@@ -216,17 +217,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
 
   async proofs(lineage: string, signal: AbortSignal): Promise<ProofStatus> {
     const own = await this.#ownEntries(lineage, signal);
-    const newestId = own[0]?.id ?? null;
-    const proven = own
-      .flatMap(({ id, proof }) => (proof === null ? [] : [{ id, proof }]))
-      .sort((a, b) => (a.proof.provenAt < b.proof.provenAt ? 1 : -1))[0];
-    if (proven === undefined) return { latest: null, ageMs: null, newestId };
-    const { outcome, sentence, provenAt, rtoMs } = proven.proof;
-    return {
-      latest: { snapshotId: proven.id, outcome, sentence, provenAt, rtoMs },
-      ageMs: Math.max(0, this.#nowMs() - Date.parse(provenAt)),
-      newestId,
-    };
+    return proofStatus(own, this.#life.time.wallTime());
   }
 
   async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotProof> {

@@ -61,6 +61,14 @@ longTest('S2: a damaged leader and its copy do not outvote the sound member', as
     (await callE2d('switchover', '--to', odd.name ?? '', '--data-dir', odd.dataDir)).exit === 0;
   await waitUntil(leads, { what: 'the damaged one leads', withinMs: 30_000 });
   third.start();
-  await second.hasLogged(/but by n3, whose data may be a copy of the leader's/, 90_000);
+  const doubt = /but n3 may have a copy of the leader's/;
+  await second.hasLogged(doubt, 90_000);
+  expect((await callE2d('etcd', 'check', '--data-dir', odd.dataDir)).out).toMatch(doubt);
+  for (const node of [third, second]) await node.stop();
+  third.start();
+  await third.isSettled();
+  const { length } = second.log;
+  second.start();
+  await second.hasLogged(doubt, 90_000, length);
   await staysTrue(async () => expect(await second.movedAside()).toEqual([]), { forMs: 5_000 });
 });

@@ -11,6 +11,7 @@ import { hasLeft } from '../../support/recovery.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import { segmentsIn, storeChanges } from '../../support/stored-history.ts';
 import { newLineage } from '../../support/total-loss.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 
 /** A cluster of one that wrote, and a store with a full snapshot of it and all changes after it. */
 let cluster: TestCluster;
@@ -20,6 +21,8 @@ let record: SnapshotRecord;
 /** The folder of a snapshot that somebody took meanwhile: the changes do not begin with it. */
 let another: string;
 const moments: { readonly revision: number; readonly pairs: readonly Pair[] }[] = [];
+
+const noText = Buffer.of(0x61, 0, 0xff);
 
 const shelf = () => ['--snapshot-backup-url', `file://${store}`];
 
@@ -38,6 +41,10 @@ beforeAll(async () => {
   };
   record = await saveInto(store);
   await history.follow(record.revision + 1);
+  const gone = { key: Buffer.from('gone').toString('base64') };
+  const put = { ...gone, value: noText.toString('base64') };
+  await fetch(`${url}/v3/kv/put`, { method: 'POST', body: JSON.stringify(put) });
+  await fetch(`${url}/v3/kv/deleterange`, { method: 'POST', body: JSON.stringify(gone) });
   for (let part = 0; part < 3; part += 1) {
     await history.steps(60);
     const revision = await history.revision();
@@ -93,6 +100,20 @@ test('the store alone tells what was changed, and has each value', async () => {
   const log = await ask('log', '--prefix', 'key-1');
   expect(log).toMatch(/^\S+Z {2}\d+ {2}put {5}key-1/m);
   expect(log).not.toContain('key-2');
+  expect(await ask('show', record.id)).toContain(`any moment up to revision ${last?.revision},`);
+});
+
+test('a value is given as it was or not at all, whatever snapshots came since', async () => {
+  const getKey = (...args: readonly string[]) =>
+    callE2d('snapshot', 'get-key', ...args, ...shelf());
+  const later = join(store, basename(another));
+  await cp(another, later, { recursive: true });
+  onTestFinished(() => rm(later, { recursive: true }));
+  expect(await getKey('gone')).toMatchObject({ out: '', err: expect.stringContaining('no text') });
+  const output = join(cluster.folder, 'value');
+  expect(await getKey('gone', '--output', output)).toMatchObject({ exit: 0 });
+  expect(await readFile(output)).toEqual(noText);
+  expect((await getKey('gone', '--output', output)).err).toContain('a file that is not there yet');
 });
 
 test('missing, cut and foreign changes are told before anything is changed', async () => {
@@ -115,6 +136,10 @@ test('missing, cut and foreign changes are told before anything is changed', asy
     expect(err).toMatch(
       new RegExp(`^NOT FURTHER +revisions ${firstOf(third)} to \\d+ missing`, 'm'),
     );
+    for (const command of [['log'], ['get-key', 'gone']]) {
+      const told = await callE2d('snapshot', ...command, ...shelf());
+      expect(told.err).toMatch(new RegExp(`revisions ${firstOf(third)} to \\d+ .*missing`));
+    }
   });
   await damaged(third, (path) => truncate(path, 100), refused);
   await damaged(third, async (path) => writeFile(path, await readFile(fourth)), refused);
@@ -140,7 +165,18 @@ test('a lost cluster goes on from the last change, and back to any moment by a w
   const flags = [...shelf(), '--snapshot-interval', '1h', '--snapshot-verify-interval', 'off'];
   const heirs = new TestCluster({ size: 3, flags: [...flags, ...presumeLost] });
   onTestFinished(() => heirs.destroy());
-  await heirs.startHealthy();
+  const { dataDir } = heirs.node(0);
+  await damaged((await segmentsIn(store, record)).at(-2) ?? '', rm, async () => {
+    heirs.start();
+    // S1: not even a person gives up what lies behind a gap without saying so.
+    const refusal = async () =>
+      (await callE2d('restore', 'latest', '--dry-run', '--data-dir', dataDir, ...shelf())).err;
+    await waitUntil(async () => /does not lead to the latest moment/.test(await refusal()), {
+      ...{ what: '"latest" is refused', withinMs: 30_000 },
+      explain: refusal,
+    });
+  });
+  await heirs.isHealthy();
   const expectPairsOf = async (moment: (typeof moments)[number] | undefined) => {
     for (const { endpoint } of heirs.nodes) {
       expect(await lastingPairs(`http://${endpoint}`)).toEqual(moment?.pairs);
@@ -154,7 +190,6 @@ test('a lost cluster goes on from the last change, and back to any moment by a w
   await expectPairsOf(moments.at(-1));
   await Promise.all(heirs.nodes.map((node) => node.isSettled()));
   const wanted = ['--to-revision', String(moments[1]?.revision), '--yes', '--lineage', lineage];
-  const { dataDir } = heirs.node(0);
   const { exit, out, err } = await callE2d('restore', ...wanted, '--data-dir', dataDir, ...shelf());
   expect({ exit, err: exit === 0 ? '' : err, out }).toMatchObject({ exit: 0, err: '' });
   await hasLeft(heirs, lineage);

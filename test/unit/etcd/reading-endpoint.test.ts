@@ -10,7 +10,7 @@ const names = Object.keys(createEtcdEndpoint('http://127.0.0.1:1')).filter(
 const asking = [
   ...['memberList', 'status', 'raftProgress', 'linearizableRead', 'serializableRead', 'get'],
   ...['keySizes', 'countKeys', 'timeToLive', 'room', 'transfers', 'versions', 'roles', 'hashKv'],
-  'isCopy',
+  'wasSentDatabase',
   ...['snapshot', 'watch', 'grantedTime', 'usersMark'],
 ];
 

@@ -15,7 +15,7 @@ export function scriptedEndpoint(
     raftProgress: refuse,
     hashKv: refuse,
     room: refuse,
-    isCopy: refuse,
+    wasSentDatabase: refuse,
     transfers: refuse,
     compact: refuse,
     defragment: refuse,

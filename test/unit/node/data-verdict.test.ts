@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { dataVerdicts } from '../../../src/node/data-verdict.ts';
+import type { DisputeMemory } from '../../../src/node/host.ts';
 import { clientUrlOf, member, status } from '../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
 import { runningEtcd } from './scripted-host.ts';
@@ -11,13 +12,14 @@ const serving = { linearizable: 'ok', alarms: [] } as unknown as OwnProbe;
 function lateComparison(
   hashes: Record<string, number | null>,
   copies: Record<string, boolean | null> = {},
+  dispute = memory(),
 ) {
   const members = Object.keys(hashes).map((name) => member(name));
   const endpoints = members.map(({ name }) =>
     scriptedEndpoint(clientUrlOf(name), {
       memberList: async () => ({ clusterId: 'c1', members }),
       status: async () => ({ ...status(name), alarms: [] }),
-      isCopy: async () => {
+      wasSentDatabase: async () => {
         if (copies[name] === null) throw new Error('it does not tell');
         return copies[name] ?? false;
       },
@@ -36,6 +38,7 @@ function lateComparison(
     clock: { nowMs: () => nowMs } as never,
     etcd: { ...runningEtcd, noteCompared },
     hasYetToCompare: true,
+    host: { dispute },
   };
   const verdictAt = dataVerdicts(resources);
   const look = async (afterMs: number) => {
@@ -44,7 +47,7 @@ function lateComparison(
     await new Promise((done) => setImmediate(done));
     return { ...verdictAt(serving), goesOn: resources.hasYetToCompare };
   };
-  return { look, hashes, noteCompared };
+  return { look, hashes, noteCompared, dispute };
 }
 
 test('S2: a late comparison is done once most members have told the same', async () => {
@@ -64,14 +67,30 @@ test('S2: a member that was given the data of the leader outvotes nobody with it
   const hashes = { a: 7, b: 8, c: 8 };
   const outvoted = { kind: 'differing', names: ['a'] };
   expect((await lateComparison(hashes).look(0)).dataVerdict).toEqual(outvoted);
-  const disputed = { kind: 'disputed', copies: ['c'] };
-  const copies: Record<string, boolean | null> = { c: null };
-  const { look } = lateComparison(hashes, copies);
-  // It does not tell, it tells, and it has forgotten by a restart.
-  for (const told of [null, true, false]) {
-    copies['c'] = told;
-    expect((await look(60_000)).dataVerdict, String(told)).toEqual(disputed);
-  }
   const five = lateComparison({ ...hashes, d: 8, e: 8 }, { c: true });
   expect((await five.look(0)).dataVerdict).toEqual(outvoted);
+  const doubted = { dataVerdict: { ...outvoted, copies: ['c'] }, goesOn: true };
+  expect(await lateComparison(hashes, { c: null }).look(0), 'untold').toEqual(doubted);
+  const { look, dispute } = lateComparison(hashes, { c: true });
+  expect(await look(0)).toEqual(doubted);
+  const restarted = lateComparison({ ...hashes }, {}, dispute);
+  expect(await restarted.look(0), 'after all have been started anew').toEqual(doubted);
+  Object.assign(restarted.hashes, { b: 7, c: 7 });
+  expect(await restarted.look(60_000)).toEqual({ goesOn: false });
+  expect(await dispute.read()).toBeNull();
 });
+
+test('S2: nor does it bear out the leader', async () => {
+  const { look } = lateComparison({ a: 8, b: 7, c: 8 }, { c: true });
+  expect(await look(0)).toMatchObject({ dataVerdict: { copies: ['c'] }, goesOn: true });
+});
+
+function memory(): DisputeMemory {
+  let known: readonly string[] | null = null;
+  return {
+    read: async () => known,
+    write: async (copies) => {
+      known = copies;
+    },
+  };
+}

@@ -1,5 +1,6 @@
-import { mkdtemp, rm, truncate } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
@@ -44,9 +45,10 @@ async function followed() {
   const saved = await askE2d('snapshot', 'save', '--to', `file://${folder}`, '--host', node.host);
   const record = saved['record'] as SnapshotRecord;
   const catalogue = new Catalogue(openFileStore(folder));
+  const stateDir = await mkdtemp(join(cluster.folder, 'state-'));
   const keeper = new ChangeKeeper({
     clock: hurried,
-    files: segmentFilesIn(await mkdtemp(join(cluster.folder, 'state-'))),
+    files: segmentFilesIn(stateDir),
     config: { backupDelayMs: 60_000 },
     open: async () => ({ catalogue, keys: [] }),
     onProblem: () => undefined,
@@ -74,9 +76,10 @@ async function followed() {
   const writeUntil = (what: string, isSo: (found: Awaited<ReturnType<typeof write>>) => boolean) =>
     waitUntil(async () => isSo(await write()), { what, withinMs: 30_000, everyMs: 20 });
   return {
-    ...{ folder, record, keeper, following, endpoint, write, writeUntil },
+    ...{ folder, stateDir, record, keeper, following, endpoint, write, writeUntil },
     prove: () =>
       callE2d('snapshot', 'verify', '--restore', '--snapshot-backup-url', `file://${folder}`),
+    endedNow: () => told?.ended,
     ended: () => waitUntil(() => told?.ended, { what: 'the chain ends', withinMs: 30_000 }),
   };
 }
@@ -113,6 +116,7 @@ test('S24: nor behind a segment that failed its proof', async () => {
   const [first = ''] = await segmentsIn(folder, record);
   await truncate(first, 30);
   expect(await prove()).toMatchObject({ exit: 1 });
+  expect(await listed(folder)).toContain('FAILED');
   expect(await ended()).toBe('they failed their proof');
 });
 
@@ -124,3 +128,45 @@ test('the last changes are those of etcd, whatever has been seen of them', async
   const { revision } = await endpoint.status();
   expect((await keeper.storeLast(signal))?.revision).toBeGreaterThanOrEqual(revision);
 });
+
+test('changes that are lost from the state dir end their chain', async () => {
+  const { stateDir, keeper, endpoint, writeUntil, endedNow } = await followed();
+  await writeUntil('something is stored', ({ segments }) => segments > 0);
+  const spool = join(stateDir, 'changes');
+  await endpoint.put('/waits', 'for the store');
+  const isReady = async () => (await readdir(spool)).some((name) => /^\d+\.gz$/.test(name));
+  await waitUntil(isReady, { what: 'a segment lies ready', withinMs: 30_000 });
+  await rm(spool, { recursive: true });
+  const hasEnded = async () => {
+    await keeper.store(signal);
+    await endpoint.put('/after', 'it');
+    return endedNow();
+  };
+  const why = await waitUntil(hasEnded, { what: 'the chain ends', withinMs: 30_000 });
+  expect(why).toBe('some were lost from the state dir');
+});
+
+test('a hash that cannot be compared proves no snapshot, and clears none that failed', async () => {
+  const { folder, record, following, prove } = await followed();
+  following.unsubscribe();
+  const hashKv = { ...record.hashKv, hash: 1 };
+  const recordAs = (etcdVersion: string) =>
+    writeFile(
+      join(folder, record.id, 'e2d.json'),
+      JSON.stringify({ ...record, hashKv, etcdVersion }),
+    );
+  const proveAs = async (etcdVersion: string) => {
+    await recordAs(etcdVersion);
+    // Proofs are named by the second.
+    await pause(1_000 - (Date.now() % 1_000));
+    expect(await prove()).toMatchObject({ exit: 1 });
+    return listed(folder);
+  };
+  expect(await proveAs('3.4.1')).toContain('not compared');
+  expect(await proveAs(record.etcdVersion)).toContain('FAILED');
+  expect(await proveAs('3.4.1')).toContain('FAILED');
+});
+
+async function listed(folder: string): Promise<string> {
+  return (await callE2d('snapshot', 'list', '--snapshot-backup-url', `file://${folder}`)).out;
+}

@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { snapshotIsDue } from '../../../../machines/node/backup-guards.ts';
+import { takeProofs } from '../../../../machines/node/backup-updates.ts';
 import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
 import { changesWarning } from '../../../../src/node/reports/snapshot-status.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
@@ -117,6 +119,28 @@ describe('changes', () => {
       stopped(followed().send(probed({ status: status('a', { leaderId: 'mb' }) }))),
     ];
     for (const one of [run, ...others]) expect(one.state).toContain('stopping.handingOver');
+  });
+
+  test('that fail bring a snapshot out of its schedule, but not at every look', () => {
+    const scheduled = { ...snapshots, isScheduled: true } as const;
+    const { context } = wrote(followed({ isStuck: true }), 950).snapshot;
+    const own = { ...context, settings: settings('a', { snapshots: scheduled }) };
+    expect(snapshotIsDue({ ...own, observedAtMs: 10_000 })).toBe(false);
+    expect(snapshotIsDue({ ...own, observedAtMs: 60_000 })).toBe(true);
+    const peers = [peer('b', { status: 'running', lineage: 'l1' })];
+    expect(snapshotIsDue({ ...own, observedAtMs: 60_000, peers })).toBe(false);
+  });
+
+  test.each([
+    [12, 12, null],
+    [23.5, 23.3, 's1'],
+    [23.9, 0.4, null],
+    [0.5, 24, 's1'],
+  ])('of %d hours, %d after the last proof, have %s proven', (hours, sinceProof, toProve) => {
+    const daily = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 24 * hourMs } });
+    const now = { ...followed().snapshot.context, settings: daily, observedAtMs: hours * hourMs };
+    const proofs = { latest: null, ageMs: sinceProof * hourMs, newestId: 's1' };
+    expect(takeProofs(now, proofs)).toMatchObject({ backup: { toProve } });
   });
 
   test('that cannot be followed on leave it to full snapshots, and begin anew with the next', () => {
