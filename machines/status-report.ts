@@ -244,7 +244,7 @@ export interface ChangesReport {
   readonly fault: string | null;
   /** A clause on why changes cannot be stored until the next snapshot; null while they can. */
   readonly ended: string | null;
-  /** The time from which on any moment can be restored; null while it is not known. */
+  /** The time of the oldest moment that changes lead to; null while it is not known. */
   readonly reachableFrom: string | null;
   /** What this node would send to the store in a month, at the rate of the last hour. */
   readonly monthly: { readonly requests: number; readonly bytes: number };

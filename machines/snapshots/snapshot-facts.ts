@@ -115,7 +115,7 @@ export interface PruneResult {
   readonly atMs: number;
   readonly kept: number;
   readonly removed: number;
-  /** The time from which on any moment can be restored; absent where no changes are stored. */
+  /** The time of the oldest moment that changes lead to; absent where no changes are stored. */
   readonly reachableFrom?: string;
   /** A sentence on why nothing was removed although something is due; else null. */
   readonly refusal: string | null;

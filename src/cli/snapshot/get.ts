@@ -11,6 +11,7 @@ import { fetchMoment } from '../../node/restore/fetch-moment.ts';
 import { type FetchRequest, fetchSnapshot } from '../../node/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../node/snapshots/fetch-stored.ts';
 import type { OpenSnapshots } from '../../node/snapshots/open-snapshots.ts';
+import { bestWay, unreachable } from '../../node/snapshots/ways-to-moment.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { PassingBytes } from '../../snapshots/formats/passing-bytes.ts';
 import type { Invocation } from '../command.ts';
@@ -21,7 +22,7 @@ import { helpOf, isOn, ownFlag } from '../own-flags.ts';
 import { namedIn } from '../restore/chosen-moment.ts';
 import { momentOf } from './moment-of.ts';
 import { lineageHere } from './past.ts';
-import { inStore, tellProblems } from './session.ts';
+import { inStore, type StoreSession, tellProblems } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const output = ownFlag('output', invocation) as string | undefined;
@@ -41,8 +42,9 @@ export async function run(invocation: Invocation): Promise<number> {
     const asStored = isOn('as-stored', invocation);
     const path = resolve(environment.cwd, output);
     const named = namedIn(entries, argument, { flagged, lineage });
-    const isMoment = flagged !== null || parseMomentName(argument).revision !== null;
-    if (isMoment && asStored) throw badUse('A moment is stored nowhere as such.', invocation);
+    const isNamed = flagged !== null || parseMomentName(argument).revision !== null;
+    if (isNamed && asStored) throw badUse('A moment is stored nowhere as such.', invocation);
+    const isMoment = isNamed || (!asStored && (await hasLaterChanges(named, session)));
     const fetch = isMoment ? getMoment(named, invocation) : asStored ? getStored : getContent;
     const written: Written = await fetch(entry, snapshots, {
       to: path,
@@ -61,6 +63,17 @@ export async function run(invocation: Invocation): Promise<number> {
     );
     return 0;
   });
+}
+
+/** `latest` is the last change that is stored. Throws `E2D_CHAIN_BROKEN` where some are missing. */
+async function hasLaterChanges(
+  { entry, moment, history }: ReturnType<typeof namedIn>,
+  { snapshots, signal }: StoreSession,
+): Promise<boolean> {
+  if (moment === null || entry.kind !== 'e2d') return false;
+  const way = await bestWay(moment, history, { snapshots, signal });
+  if (way.obstacles) throw unreachable(moment, way, { breaks: way.obstacles });
+  return way.to > entry.record.revision;
 }
 
 function badUse(problem: string, { command }: Invocation): E2dError {

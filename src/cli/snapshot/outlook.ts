@@ -49,7 +49,8 @@ function changesInWords(changes: ChangesReport | undefined): readonly string[] {
   if (ended !== null) return [`changes are stored again after the next snapshot: ${ended}`];
   const last = revision === null ? 'changes are followed' : `changes are stored up to ${revision}`;
   const behind = behindMs === 0 ? 'all of them' : `but for the last ${ageInWords(behindMs)}`;
-  const from = reachableFrom === null ? '' : `; any moment since ${reachableFrom} can be restored`;
+  const from =
+    reachableFrom === null ? '' : `; the oldest moment that they lead to is ${reachableFrom}`;
   const { requests, bytes } = monthly;
   const cost = `${requests.toLocaleString('en')} requests and ${sizeInWords(bytes)}`;
   return [`${last}, ${behind}${from}`, `at the rate of the last hour that takes ${cost} a month`];

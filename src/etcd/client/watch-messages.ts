@@ -29,15 +29,18 @@ const deletion = 1;
 const nothing = Buffer.alloc(0);
 const pairFields = { key: 1, create: 2, modified: 3, version: 4, value: 5, lease: 6 };
 
-/** Asks for all events of all keys from a revision on, in fragments where they are long. */
-export function encodeWatch(from: number): Buffer {
+/** Asks for all events of all keys from a revision on. */
+export function encodeWatch(
+  from: number,
+  { inFragments }: { readonly inFragments: boolean },
+): Buffer {
   const allKeys = Buffer.of(0);
   const create = Buffer.concat([
     bytesField(createFields.key, allKeys),
     bytesField(createFields.rangeEnd, allKeys),
     numberField(createFields.startRevision, from),
     numberField(createFields.progress, 1),
-    numberField(createFields.fragment, 1),
+    numberField(createFields.fragment, Number(inFragments)),
   ]);
   return bytesField(requestFields.create, create);
 }

@@ -69,6 +69,8 @@ export class ChangeFollower {
   #past = 0;
   /** When all changes were last known to have come. */
   #caughtUpMs: number;
+  /** A revision that etcd was seen to have, and when. */
+  #ahead = { revision: 0, sinceMs: 0 };
   /** The work on the segment: one thing at a time. */
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -81,9 +83,15 @@ export class ChangeFollower {
     this.#hashes = new LiveHashes(parts.endpoint, parts.clock);
   }
 
-  /** When the oldest change was seen that no complete segment holds; null for none. */
+  /** When the oldest change was known of that no complete segment holds; null for none. */
   get openSinceMs(): number | null {
-    return this.#open?.sinceMs ?? null;
+    const isAhead = this.#ahead.revision > this.#last;
+    return this.#open?.sinceMs ?? (isAhead ? this.#ahead.sinceMs : null);
+  }
+
+  /** S24: a watch that is silent does not say that nothing was written; etcd's revision does. */
+  noteRevision(revision: number): void {
+    if (this.#ahead.revision <= this.#last) this.#ahead = { revision, sinceMs: this.#nowMs() };
   }
 
   /**

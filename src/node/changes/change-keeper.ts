@@ -191,6 +191,7 @@ export class ChangeKeeper {
     let { storedBytes } = chain;
     const storedRevision = () =>
       this.#stored?.snapshotId === snapshotId ? this.#stored.revision : chain.end.revision;
+    const onRevision = (revision: number) => this.#follower?.noteRevision(revision);
     const watched = { catalogue, keys, snapshotId, storedRevision, listedMs: clock.nowMs() };
     return new ChangeFollower(
       {
@@ -198,7 +199,7 @@ export class ChangeKeeper {
         delayMs: config.backupDelayMs ?? defaultDelayMs,
         watchForEnd: (signal) =>
           Promise.race([
-            watchUsers(endpoint, record.usersMark, { clock, signal }),
+            watchUsers(endpoint, record.usersMark, { clock, signal, onRevision }),
             watchChain(watched, { clock, signal }),
           ]),
         onProgress: (revision, sizeBytes) => {

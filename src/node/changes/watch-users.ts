@@ -3,7 +3,14 @@ import { keepLooking } from '../../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { ChainEnd } from './chain-end.ts';
 
-const lookEveryMs = 60_000;
+const lookEveryMs = 5_000;
+
+interface Looking {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** Called with the revision that etcd has at each look. */
+  readonly onRevision?: (revision: number) => void;
+}
 
 /**
  * Throws `ChainEnd` once etcd's users or roles are not those of the full snapshot any more: no
@@ -13,12 +20,13 @@ const lookEveryMs = 60_000;
 export async function watchUsers(
   endpoint: Pick<EtcdEndpoint, 'status' | 'usersMark'>,
   known: string | undefined,
-  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
+  { clock, signal, onRevision }: Looking,
 ): Promise<never> {
   let mark = known;
   let others: number | null = null;
   const look = async () => {
     const before = await endpoint.status({ signal }).catch(() => null);
+    if (before !== null) onRevision?.(before.revision);
     if (before === null || before.raftAppliedIndex - before.revision === others) return lookEveryMs;
     const now = await endpoint.usersMark({ signal }).catch(() => undefined);
     if (now === undefined) return lookEveryMs;

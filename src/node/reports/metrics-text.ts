@@ -244,7 +244,7 @@ function changesGauges({ changes }: SnapshotReport): readonly Gauge[] {
     ),
     gauge(
       'e2d_changes_reachable_from_seconds',
-      'Unix time from which on any moment can be restored.',
+      'Unix time of the oldest moment that stored changes lead to.',
       from,
     ),
     gauge(

@@ -45,7 +45,7 @@ export interface PruneReport {
   readonly locked: readonly Removal[];
   /** The problems of the listing: what was left out of it, and so stays. */
   readonly problems: readonly string[];
-  /** The time from which on any moment can be restored; absent where no changes are stored. */
+  /** The time of the oldest moment that changes lead to; absent where no changes are stored. */
   readonly reachableFrom?: string;
 }
 

@@ -100,6 +100,8 @@ test('the store alone tells what was changed, and has each value', async () => {
   const log = await ask('log', '--prefix', 'key-1');
   expect(log).toMatch(/^\S+Z {2}\d+ {2}put {5}key-1/m);
   expect(log).not.toContain('key-2');
+  const got = await ask('get', 'latest', '--output', join(cluster.folder, 'latest.db'));
+  expect(got).toContain(`${record.id}@${last?.revision} is in`);
   expect(await ask('show', record.id)).toContain(`any moment up to revision ${last?.revision},`);
 });
 

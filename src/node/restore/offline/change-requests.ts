@@ -39,12 +39,17 @@ function grantOf({ id, grantedSeconds }: StoredLease): Buffer {
 /**
  * The conditions `Compare` {result = 1, target = 2, key = 3, version = 4} of a `TxnRequest`: each
  * key was written as often as it had been before. So a change that does not fit makes no revision,
- * and all of them are known to have fitted once the last one is there.
+ * and all of them are known to have fitted once the last one is there. A transaction may delete a
+ * key and write it anew: that says nothing of how often it was written before.
  */
 function conditionsOf(events: readonly StoredEvent[]): readonly Field[] {
-  return events.flatMap((event) =>
-    event.kind === 'put' ? [[1, message([3, event.key], [4, event.version - 1])] as const] : [],
-  );
+  const deleted = new Set<string>();
+  return events.flatMap((event) => {
+    const name = Buffer.from(event.key).toString('latin1');
+    if (event.kind === 'delete') deleted.add(name);
+    if (event.kind === 'delete' || deleted.has(name)) return [];
+    return [[1, message([3, event.key], [4, event.version - 1])] as const];
+  });
 }
 
 /**

@@ -125,6 +125,10 @@ test('so do transactions and values of any size, in several portions', async () 
   await history.call('kv/put', { key: base64('large'), value: base64('x'.repeat(1_500_000)) });
   await history.steps(20);
   await history.call('kv/deleterange', { key: base64('/many/'), range_end: base64('/many/9') });
+  // etcd lets one transaction touch a key twice only by a range without an end.
+  const all = { request_delete_range: { key: base64('zz'), range_end: 'AA==' } };
+  const put = { request_put: { key: base64('zz'), value: base64('x') } };
+  for (const success of [[put], [all, put], [put, all]]) await history.call('kv/txn', { success });
   await history.note();
   await history.close();
   for (const hash of history.hashes) {

@@ -151,7 +151,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
       },
     };
     expect(lines({ state: 'resting', changes }).slice(-2)).toEqual([
-      '  changes are stored up to 4711, but for the last 3s; any moment since 2026-11-14T00:00:00Z can be restored',
+      '  changes are stored up to 4711, but for the last 3s; the oldest moment that they lead to is 2026-11-14T00:00:00Z',
       '  at the rate of the last hour that takes 518,400 requests and 4.8 MiB a month',
     ]);
     const proof = degraded.snapshots?.proof && {

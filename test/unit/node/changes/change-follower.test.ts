@@ -76,7 +76,7 @@ async function follow(...watches: (readonly WatchAnswer[])[]) {
   const problems: unknown[] = [];
   for (const _ of watches) await follower.follow(ending.signal).catch((one) => problems.push(one));
   const segments = spool.waiting.map(({ name }) => `${name.first}-${name.last}`);
-  return { asked, leases, segments, ended: problems.map(whyEnded) };
+  return { follower, asked, leases, segments, ended: problems.map(whyEnded) };
 }
 
 test.each<[string, WatchAnswer[][], object]>([
@@ -124,6 +124,14 @@ test.each<[string, WatchAnswer[][], object]>([
   ],
 ])('a follower %s', async (_, watches, expected) => {
   expect(await follow(...watches)).toMatchObject(expected);
+});
+
+test('S24: a follower is behind while etcd has more than its watch has told', async () => {
+  const { follower } = await follow([told([]), told([11, 12])]);
+  follower.noteRevision(12);
+  expect(follower.openSinceMs).toBeNull();
+  follower.noteRevision(13);
+  expect(follower.openSinceMs).toBeGreaterThan(0);
 });
 
 test('other users end a chain, and are asked for only when something was written to the log', async () => {
