@@ -299,6 +299,7 @@ const walkedByChartTests: readonly string[] = [
   'node.active.running.backup.resting #0 ',
   'node.active.running.backup.resting #2 ',
   'node.active.running.certificates.proving #1 ',
+  'node.active.running.certificates.proving #2 ',
   'node.active.running.certificates.resuming #0 ',
   'node.active.running.changes',
   'node.active.running.controlStore',
