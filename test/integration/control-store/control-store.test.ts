@@ -81,9 +81,12 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
 
   test('is told its size by the file, and tells the file what it was told elsewhere', async () => {
     // Before both have said the same once, nobody could tell which of them has changed.
-    await waitUntil(async () => (await node.gateway.list(controlKey)).length === 1, {
-      ...{ what: 'the file and the cluster have agreed', withinMs: 15_000 },
-    });
+    await waitUntil(
+      async () => (await node.gateway.list(controlKey))[0]?.value.includes('memberCount'),
+      {
+        ...{ what: 'the file and the cluster have agreed', withinMs: 15_000 },
+      },
+    );
     await ctl('-member-count=3', 'configure-cluster');
     await waitUntil(async () => (await node.report()).cluster.wantedSize === 3, {
       ...{ what: 'three members are ordered', withinMs: 15_000 },
