@@ -124,18 +124,11 @@ interface Fed {
 async function feed(target: Target, input: Uint8Array, random: SeededRandom): Promise<Fed> {
   const startedMs = performance.now();
   const cpuMs = cpuTimer();
-  let waits = false;
-  // Others may have the processor meanwhile: a reader that waits for nothing is not to blame.
-  const elapsed = () => {
-    const passedMs = performance.now() - startedMs;
-    return waits ? passedMs : Math.min(passedMs, cpuMs());
-  };
+  // Others may have the processor or the disk meanwhile. A reader that hangs is noticed apart.
+  const elapsed = () => Math.min(performance.now() - startedMs, cpuMs());
   try {
     const work = target.feed(input, random);
-    if (work instanceof Promise) {
-      waits = true;
-      await unlessItHangs(work);
-    }
+    if (work instanceof Promise) await unlessItHangs(work);
     return { taken: true, elapsedMs: elapsed() };
   } catch (error) {
     const problem = problemOf(target, error);
