@@ -2,7 +2,7 @@ import { ordersIn } from '../cluster-orders.ts';
 import { isOutdated } from '../lifecycle/cluster-record.ts';
 import { leaderIsToLeave } from '../membership/size.ts';
 import type { OwnProbe } from '../probe-facts.ts';
-import { learnersOf } from '../quorum.ts';
+import { leaderStatus, learnersOf } from '../quorum.ts';
 import type { NodeContext } from './context.ts';
 import type { ChangeOutcome } from './effects.ts';
 import { hasEnded, ownDueRemoval, ownStatus, pauseSeen, tendsCluster } from './readings.ts';
@@ -70,7 +70,9 @@ export function settingsAreReached(context: NodeContext): boolean {
 export function ownLeaderIsToLeave(context: NodeContext): boolean {
   const { identity, observation, peers } = context;
   if (observation === null || pauseSeen(context) !== null) return false;
-  const isLeader = ownStatus(context)?.leaderId === identity.memberId;
+  // The members may last have been seen under the leader before, who has handed over to ours.
+  const leaders = [ownStatus(context)?.leaderId, leaderStatus(observation.statuses)?.memberId];
+  const isLeader = leaders.every((id) => id === identity.memberId);
   return isLeader && leaderIsToLeave({ ...identity, ...observation, peers });
 }
 

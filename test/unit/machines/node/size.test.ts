@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity } from '../../../../machines/facts.ts';
+import { ownLeaderIsToLeave } from '../../../../machines/node/membership-guards.ts';
 import { refuseOrder } from '../../../../machines/node/restore-order.ts';
 import type { RecordedOrders } from '../../../../machines/probe-facts.ts';
-import { member, peer, settings, statuses } from '../../../support/builders.ts';
+import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const names = ['a', 'b', 'c'];
@@ -162,6 +163,18 @@ describe('S25: an order for another size', () => {
       probed({ pause, size: { lineage: 'l1', requiredSize: 3, leaving } }),
     );
     expect(paused.running).not.toContain('handOverBeforeLeaving');
+  });
+
+  test('to leave has no successor hand over again, though it last saw the other one lead', () => {
+    const run = leaderOf(names, { leaving: [{ id: 'mb', name: 'b' }] });
+    const before = names.map((name) => [`m${name}`, status(name, { leaderId: 'mb' })] as const);
+    const members = names.map((name) => member(name));
+    const observation = {
+      progress: null,
+      members,
+      statuses: Object.fromEntries(before),
+    };
+    expect(ownLeaderIsToLeave({ ...run.context, observation })).toBe(false);
   });
 
   test('has a node that is alone meet the others first', () => {
