@@ -3,7 +3,7 @@ import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.t
 import { nameOfMoment, parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { OpenSnapshots } from '../../node/snapshots/open-snapshots.ts';
-import { bestWay, unreachable, type Way } from '../../node/snapshots/ways-to-moment.ts';
+import { bestWay, type Way, wholeWay } from '../../node/snapshots/ways-to-moment.ts';
 import { findEntry, historyAt, historyIn } from '../../snapshots/catalogue/find.ts';
 import { readChain } from '../../snapshots/chain/read-chain.ts';
 import type { Invocation } from '../command.ts';
@@ -70,9 +70,7 @@ export async function chosenMoment(
   }
   const { entry, moment, history } = namedIn(entries, argument, { flagged, lineage });
   if (moment === null) return { entry, shown: entry };
-  const way = await bestWay(moment, history, { snapshots, signal });
-  // S1: the store may still be being copied. Whoever gives up what lies behind a gap says so.
-  if (way.obstacles !== undefined) throw unreachable(moment, way, { breaks: way.obstacles });
+  const way = await wholeWay(moment, history, { snapshots, signal });
   if (moment.kind === 'time' && way.chain.segments.length === 0) {
     const { id, takenAt } = way.entry;
     invocation.terminal.err(

@@ -8,7 +8,7 @@ import { harmless } from '../../errors/shown.ts';
 import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
 import { changesSince } from '../../node/snapshots/changes-since.ts';
 import { fetchSnapshot } from '../../node/snapshots/fetch-snapshot.ts';
-import { bestWay, unreachable, type Way } from '../../node/snapshots/ways-to-moment.ts';
+import { type Way, wholeWay } from '../../node/snapshots/ways-to-moment.ts';
 import { placeAt } from '../../snapshots/catalogue/find.ts';
 import { readChain } from '../../snapshots/chain/read-chain.ts';
 import type { Invocation } from '../command.ts';
@@ -50,8 +50,7 @@ async function valueAt(name: string, at: Moment | null, asking: Asking): Promise
   const key = Buffer.from(name);
   const moment = at ?? { kind: 'latest' };
   const history = lived[placeAt(moment, lived, entries)] ?? { lineage: null, order: [] };
-  const way = await bestWay(moment, history, { snapshots, signal, flag: '--at' });
-  if (way.obstacles) throw unreachable(moment, way, { breaks: way.obstacles, flag: '--at' });
+  const way = await wholeWay(moment, history, { snapshots, signal, flag: '--at' });
   let value: Buffer | null | undefined;
   const { objects } = snapshots.catalogue.store;
   for await (const { events } of readChain(objects, way.chain, { signal, to: way.to })) {

@@ -11,7 +11,7 @@ import { fetchMoment } from '../../node/restore/fetch-moment.ts';
 import { type FetchRequest, fetchSnapshot } from '../../node/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../node/snapshots/fetch-stored.ts';
 import type { OpenSnapshots } from '../../node/snapshots/open-snapshots.ts';
-import { bestWay, unreachable } from '../../node/snapshots/ways-to-moment.ts';
+import { wholeWay } from '../../node/snapshots/ways-to-moment.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { PassingBytes } from '../../snapshots/formats/passing-bytes.ts';
 import type { Invocation } from '../command.ts';
@@ -71,8 +71,7 @@ async function hasLaterChanges(
   { snapshots, signal }: StoreSession,
 ): Promise<boolean> {
   if (moment === null || entry.kind !== 'e2d') return false;
-  const way = await bestWay(moment, history, { snapshots, signal });
-  if (way.obstacles) throw unreachable(moment, way, { breaks: way.obstacles });
+  const way = await wholeWay(moment, history, { snapshots, signal });
   return way.to > entry.record.revision;
 }
 

@@ -74,6 +74,20 @@ export async function bestWay(
 }
 
 /**
+ * As `bestWay`, and throws `E2D_CHAIN_BROKEN` where the latest moment lies behind a gap. S1: the
+ * store may still be being copied, and whoever gives up what lies there says so.
+ */
+export async function wholeWay(
+  moment: Moment,
+  history: History,
+  searching: Searching,
+): Promise<Way> {
+  const way = await bestWay(moment, history, searching);
+  if (way.obstacles === undefined) return way;
+  throw unreachable(moment, way, { breaks: way.obstacles, flag: searching.flag });
+}
+
+/**
  * Throws `E2D_CHAIN_BROKEN` for a time after all that is stored of a history, when the cluster may
  * have gone back already: then it was in one state or the other. A lost cluster that went on from
  * its last change was in the same state all the time.
