@@ -11,9 +11,9 @@ const unitTests = { testTimeout: 120_000, maxWorkers: 2, sequence: { groupOrder:
 export default defineConfig({
   test: {
     reporters: ['default', './test/support/count-reporter.ts'],
+    globalSetup: ['test/support/isolation.ts'],
     projects: [
       {
-        extends: true,
         test: {
           ...unitTests,
           name: 'pure',
@@ -22,7 +22,6 @@ export default defineConfig({
         },
       },
       {
-        extends: true,
         test: {
           ...unitTests,
           name: 'pure-machines',
@@ -32,7 +31,6 @@ export default defineConfig({
         },
       },
       {
-        extends: true,
         test: {
           name: 'real',
           include: ['test/integration/**/*.test.ts'],

@@ -3,9 +3,7 @@ import { textOf } from '../../src/errors/e2d-error.ts';
 import { cacheDirOf } from '../../src/etcd/binaries/cache.ts';
 import { locateEtcd } from '../../src/etcd/binaries/locate.ts';
 
-const env = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !name.startsWith('E2D_')),
-);
+const { E2D_ETCD_BIN_DIR: _, ...env } = process.env;
 
 /** The cache of those who run the tests, which nodes and commands share. */
 export const cacheDir = cacheDirOf({ env });

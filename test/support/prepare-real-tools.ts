@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { textOf } from '../../src/errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../src/etcd/binaries/etcd-binaries.ts';
 import { supportOf } from '../../src/etcd/binaries/etcd-version.ts';
@@ -7,6 +8,7 @@ import { findEtcd } from '../../src/etcd/binaries/find.ts';
 import { installEtcd } from '../../src/etcd/binaries/install.ts';
 import { progressLines } from '../../src/etcd/binaries/progress-lines.ts';
 import { provideChromium } from './chromium.ts';
+import { testCacheHome } from './isolation.ts';
 
 const installTimeoutMs = 10 * 60_000;
 
@@ -25,7 +27,14 @@ export default async function prepareRealTools(): Promise<void> {
 }
 
 async function provideEtcd(): Promise<EtcdBinaries> {
-  const search = { env: process.env, signal: AbortSignal.timeout(installTimeoutMs) };
+  // The run blocks etcd's download site, so etcd comes from apt. Without apt, allow the download.
+  const releases = existsSync('/usr/bin/apt-get') ? {} : { E2D_ETCD_RELEASES_URL: '' };
+  const search = {
+    env: { ...process.env, ...releases },
+    // A cache of its own: the versions that upgrade tests install must not become the default.
+    cacheDir: join(testCacheHome(), 'default-etcd'),
+    signal: AbortSignal.timeout(installTimeoutMs),
+  };
   const { binaries, passedOver } = await findEtcd(search);
   if (binaries?.origin === 'bin-dir') return binaries;
   if (binaries !== null && supportOf(binaries.version) === 'supported') return binaries;

@@ -297,7 +297,8 @@ function runProgram([command = '', ...args]: readonly string[]): Promise<Output>
 export function childEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) =>
-      name === 'E2D_ETCD_BIN_DIR' || !/^(E2D|ETCD|ETCDCTL|VITEST|NODE_OPTIONS)/.test(name),
+      /^E2D_ETCD_(BIN_DIR|RELEASES_URL)$/.test(name) ||
+      !/^(E2D|ETCD|ETCDCTL|VITEST|NODE_OPTIONS)/.test(name),
   );
   return Object.fromEntries(kept);
 }

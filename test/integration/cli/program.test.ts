@@ -9,6 +9,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ownChartHash } from '../../../src/node/chart-hash.ts';
+import { minimalEnvironment } from '../../support/isolation.ts';
 import { record } from '../../unit/cli/restore-example.ts';
 import { degraded } from '../../unit/cli/status-example.ts';
 
@@ -33,7 +34,7 @@ interface Called {
 async function e2d({ args, env = {}, uid, deaf }: Called) {
   const child = spawn(process.execPath, [main, ...args], {
     cwd: folder,
-    env: { PATH: process.env['PATH'] ?? '', HOME: folder, ...env },
+    env: { ...minimalEnvironment(folder), ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
     ...(uid === undefined ? {} : { uid }),
   });
@@ -54,7 +55,7 @@ test('by the name of etcd-manager-ctl it is that tool', async () => {
   await symlink(main, link);
   const child = spawn(process.execPath, [link, '-backup-store', folder, 'list-backups'], {
     cwd: folder,
-    env: { PATH: process.env['PATH'] ?? '', HOME: folder },
+    env: minimalEnvironment(folder),
   });
   const [said, [exit]] = await Promise.all([text(child.stdout), once(child, 'close')]);
   expect([exit, said]).toEqual([0, `Backup Store: ${folder}\n`]);
@@ -125,7 +126,7 @@ test('Ctrl-C at a question ends with 130, and says that nothing was done', async
   const line = `${call} --snapshot-backup-url file://${store}`;
   const script = spawn('script', ['-qec', line, '/dev/null'], {
     cwd: folder,
-    env: { PATH: process.env['PATH'] ?? '', HOME: folder, SHELL: '/bin/sh' },
+    env: { ...minimalEnvironment(folder), SHELL: '/bin/sh' },
   });
   let said = '';
   script.stdout.on('data', (chunk) => {

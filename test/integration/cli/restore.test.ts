@@ -12,6 +12,7 @@ import type { ControlParameters } from '../../../src/control/requests.ts';
 import type { RestoreReceipt } from '../../../src/node/restore/receipt.ts';
 import { renderBackupMeta } from '../../../src/snapshots/catalogue/backup-meta.ts';
 import { suspectingRun } from '../../support/inspect-example.ts';
+import { minimalEnvironment } from '../../support/isolation.ts';
 import { record } from '../../unit/cli/restore-example.ts';
 import { degraded, surveying } from '../../unit/cli/status-example.ts';
 
@@ -106,7 +107,7 @@ const restored: Partial<InspectReport> = {
 async function e2d(...args: readonly string[]) {
   const child = spawn(process.execPath, [main, ...args], {
     cwd: folder,
-    env: { PATH: process.env['PATH'] ?? '', HOME: folder },
+    env: minimalEnvironment(folder),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const said = { out: '', err: '' };

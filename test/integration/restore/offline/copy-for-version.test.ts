@@ -19,7 +19,6 @@ import { waitUntil } from '../../../support/wait-until.ts';
 import { binaries, keyCount, type Snapshot, takeSnapshot } from './snapshots.ts';
 
 const { signal } = new AbortController();
-const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] };
 let snapshot: Snapshot;
 
 beforeAll(async () => {
@@ -31,8 +30,8 @@ test.for([binaries.version, '3.4.23'])(
   'S5: etcd %s gets all keys and leases, above every revision that was seen',
   async (version, context) => {
     if (version !== binaries.version) await needEtcd(context, version);
-    const xdg = { ...env, XDG_CACHE_HOME: process.env['XDG_CACHE_HOME'] };
-    const search = { version, env: xdg, signal, onProgress: () => undefined };
+    const { E2D_ETCD_BIN_DIR: _, ...env } = process.env;
+    const search = { version, env, signal, onProgress: () => undefined };
     const to = version === binaries.version ? binaries : await locateEtcd(search);
     const seenRevision = 1_000_000_050;
     const request = { file: snapshot.file, from: binaries, to, seenRevision, signal };

@@ -1,0 +1,91 @@
+import { once } from 'node:events';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+type Environment = Record<string, string | undefined>;
+
+/** Variables that give a cloud SDK an account, an endpoint or a file of credentials. */
+const cloudVariable =
+  /^(AWS|AZURE|IDENTITY|IMDS|MSI|GOOGLE|GCE|GCLOUD|CLOUDSDK|HCLOUD|DIGITALOCEAN|KUBERNETES)_|^(KUBECONFIG|STORAGE_EMULATOR_HOST|METADATA_SERVER_DETECTION)$/i;
+/** Variables that configure the developer's own e2d or etcd, or lead to their files. */
+const personalVariable = /^(ETCD|ETCDCTL|XDG|E2D)_/;
+/** These choose what the tests run, so they stay. */
+const testSetting = /^E2D_(BIN|ETCD_BIN_DIR|GUARD_SEED|KEEP_TEST_FOLDERS|TEST_VERBOSE)$/;
+
+/** Points every cloud endpoint and metadata service, and etcd's download site, at one server. */
+export function mockEndpoints(url: string): Record<string, string> {
+  return {
+    AWS_ENDPOINT_URL: url,
+    AWS_EC2_METADATA_SERVICE_ENDPOINT: url,
+    AZURE_AUTHORITY_HOST: url.replace('http:', 'https:'),
+    AZURE_POD_IDENTITY_AUTHORITY_HOST: url,
+    // Without this, Azure's SDK also runs the `az` and `azd` commands to borrow their logins.
+    AZURE_TOKEN_CREDENTIALS: 'ManagedIdentityCredential',
+    GCE_METADATA_HOST: new URL(url).host,
+    STORAGE_EMULATOR_HOST: url,
+    E2D_ETCD_RELEASES_URL: url,
+  };
+}
+
+/** Returns the environment for the tests, given the one that the developer started them in. */
+export function isolatedEnvironment(
+  outer: Environment,
+  { url, home }: { url: string; home: string },
+): Environment {
+  const kept = Object.entries(outer).filter(
+    ([name]) =>
+      testSetting.test(name) || !(cloudVariable.test(name) || personalVariable.test(name)),
+  );
+  const outerHome = outer['HOME'] ?? homedir();
+  return {
+    // The packaging tests install from the developer's npm registry, and read the git history.
+    npm_config_userconfig: join(outerHome, '.npmrc'),
+    npm_config_cache: join(outerHome, '.npm'),
+    GIT_CONFIG_GLOBAL: join(outerHome, '.gitconfig'),
+    ...Object.fromEntries(kept),
+    ...mockEndpoints(url),
+    HOME: home,
+    XDG_CACHE_HOME: testCacheHome(outer),
+    TEST_CLOUD_MOCK: url,
+  };
+}
+
+/** Where downloaded test tools stay between runs, apart from the developer's own e2d cache. */
+export function testCacheHome(env: Environment = process.env): string {
+  const cache = env['XDG_CACHE_HOME'] ?? join(env['HOME'] ?? homedir(), '.cache');
+  return env['TEST_CLOUD_MOCK'] === undefined ? join(cache, 'e2d-test') : cache;
+}
+
+/** The smallest environment for a child process that still keeps it on this machine. */
+export function minimalEnvironment(home: string): Record<string, string> {
+  const endpoints = mockEndpoints(process.env['TEST_CLOUD_MOCK'] ?? 'http://127.0.0.1:1');
+  return { PATH: process.env['PATH'] ?? '', HOME: home, ...endpoints };
+}
+
+/**
+ * Vitest's global setup: replaces this process's environment, which every test inherits. The mock
+ * answers 404 to everything, like a machine outside any cloud. `GET /requests` lists what it got.
+ */
+export default async function isolate(): Promise<() => void> {
+  const requests = new Set<string>();
+  const mock = createServer(({ method, url }, response) => {
+    if (url === '/requests') return void response.end(JSON.stringify([...requests]));
+    requests.add(`${method} ${url}`);
+    response.writeHead(404).end();
+  });
+  await once(mock.listen(0, '127.0.0.1').unref(), 'listening');
+  const url = `http://127.0.0.1:${(mock.address() as AddressInfo).port}`;
+  const home = mkdtempSync(join(tmpdir(), 'e2d-home-'));
+  // Some tests run e2d as another user, who must be able to see that the directory is empty.
+  chmodSync(home, 0o755);
+  const isolated = isolatedEnvironment(process.env, { url, home });
+  for (const name of Object.keys(process.env)) delete process.env[name];
+  Object.assign(process.env, isolated);
+  return () => {
+    mock.close().closeAllConnections();
+    rmSync(home, { recursive: true, force: true });
+  };
+}
