@@ -9,6 +9,10 @@ export interface Acknowledged {
 }
 
 const writeTimeoutMs = 1_000;
+/** At 100 writes a second, a writer costs twice as much CPU as the idle cluster it writes to. */
+const defaultEveryMs = 50;
+/** The pace while a test is waiting for writes. */
+const awaitedEveryMs = 5;
 
 /**
  * A client that writes one key after the other, to whichever endpoint takes it, and remembers every
@@ -20,11 +24,12 @@ export class ContinuousWriter {
   readonly #everyMs: number;
   readonly #prefix: string;
   #sequence = 0;
+  #awaitedCount = 0;
   #running = true;
   readonly #loop: Promise<void>;
 
   /** Two writers of one cluster need a prefix each. */
-  constructor(endpoints: readonly string[], everyMs = 10, prefix = '/written/') {
+  constructor(endpoints: readonly string[], everyMs = defaultEveryMs, prefix = '/written/') {
     this.#gateways = endpoints.map((endpoint) => new EtcdGateway(endpoint));
     this.#everyMs = everyMs;
     this.#prefix = prefix;
@@ -34,6 +39,7 @@ export class ContinuousWriter {
   /** Resolves when `count` more writes than now are acknowledged. */
   async hasWritten(count: number, withinMs = 20_000): Promise<void> {
     const goal = this.acknowledged.length + count;
+    this.#awaitedCount = Math.max(this.#awaitedCount, goal);
     await waitUntil(() => this.acknowledged.length >= goal, {
       what: `${count} more writes are acknowledged`,
       withinMs,
@@ -88,13 +94,15 @@ export class ContinuousWriter {
       if (gateway === undefined) throw new Error('a writer needs at least one endpoint');
       this.#sequence += 1;
       const sequence = this.#sequence;
+      let pauseMs = this.#everyMs;
       try {
         const revision = await gateway.put(this.#keyOf(sequence), String(sequence), writeTimeoutMs);
         this.acknowledged.push({ sequence, revision, atMs: performance.now() });
+        if (this.acknowledged.length < this.#awaitedCount) pauseMs = awaitedEveryMs;
       } catch {
         preferred += 1;
       }
-      await pause(this.#everyMs);
+      await pause(pauseMs);
     }
   }
 

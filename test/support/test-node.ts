@@ -293,12 +293,15 @@ function runProgram([command = '', ...args]: readonly string[]): Promise<Output>
   });
 }
 
-/** This process's environment without what would configure e2d or etcd, but for the binaries. */
+/**
+ * This process's environment without what would configure e2d or etcd, but for the binaries.
+ * `NODE_EXTRA_CA_CERTS` goes too: nodes talk to loopback only, and it adds 70 ms to every start.
+ */
 export function childEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) =>
       /^E2D_ETCD_(BIN_DIR|RELEASES_URL)$/.test(name) ||
-      !/^(E2D|ETCD|ETCDCTL|VITEST|NODE_OPTIONS)/.test(name),
+      !/^(E2D|ETCD|ETCDCTL|VITEST|NODE_OPTIONS|NODE_EXTRA_CA_CERTS)/.test(name),
   );
   return Object.fromEntries(kept);
 }

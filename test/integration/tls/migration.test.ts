@@ -68,7 +68,7 @@ longTest(
 
     for (const { endpoint } of cluster.nodes) reachOverTls(endpoint, tls.client);
     const endpoints = cluster.nodes.map(({ endpoint }) => endpoint);
-    const overTls = new ContinuousWriter(endpoints, 10, '/over-tls/');
+    const overTls = new ContinuousWriter(endpoints, 50, '/over-tls/');
     onTestFinished(() => overTls.stop());
     for (const node of cluster.nodes) {
       await restartAt(node, '--tls-migration', 'switch');
