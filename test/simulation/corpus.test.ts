@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest';
 import { runScenario } from '../../src/simulation/run-scenario.ts';
-import { sampleOf } from '../support/samples.ts';
 import { readCorpus } from './corpus.ts';
 
 const corpus = readCorpus().map(({ sentence, scenario }) => [sentence, scenario] as const);
 
-test.each(sampleOf(corpus))(
+test.each(corpus)(
   'never again: %s',
   async (_, scenario) => {
     const { violations } = await runScenario(scenario);

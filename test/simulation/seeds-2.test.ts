@@ -1,4 +1,4 @@
-import { drawsOf } from '../support/samples.ts';
+import { randomRuns } from '../support/samples.ts';
 import { holdSeeds } from './hold-seeds.ts';
 
-holdSeeds(7, drawsOf(6));
+holdSeeds(7, randomRuns(6));

@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { obstacleToBoot } from '../../support/booted-machine.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { printed } from '../../support/printed-blocks.ts';
-import { longTest } from '../../support/samples.ts';
 import { AdoptingMachine } from './adopting-machine.ts';
 import { issue, startKubelet, staticPod } from './kubelet.ts';
 
@@ -62,7 +61,7 @@ describe.skipIf(obstacleToBoot() !== null)('the pages on moving to e2d', () => {
     await endEtcd();
   });
 
-  longTest('take over the data of the first e2d, and leave it to etcd alone', async ({ skip }) => {
+  test('take over the data of the first e2d, and leave it to etcd alone', async ({ skip }) => {
     const programs = join(cacheDir, '3.4.23');
     if (!existsSync(programs)) skip('there is no etcd 3.4');
     await machine.run('mkdir /opt/first');
@@ -87,7 +86,7 @@ describe.skipIf(obstacleToBoot() !== null)('the pages on moving to e2d', () => {
     await endEtcd();
   });
 
-  longTest('take over the etcd of kubeadm, and have it back', async () => {
+  test('take over the etcd of kubeadm, and have it back', async () => {
     await startKubelet(machine);
     const pki = '/etc/kubernetes/pki/etcd';
     await machine.run(`rm -f /etc/e2d.yaml; ${issue(pki, 'etcd-ca', { server: '127.0.0.6' })}`);

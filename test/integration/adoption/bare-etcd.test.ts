@@ -10,7 +10,6 @@ import {
 } from '../../support/cluster-assertions.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -21,7 +20,7 @@ const folders = [
 ];
 
 /** One life of three members of plain etcd, which nobody looks after. */
-describe.each(casesToTry(folders))('the etcd of %s', (programs) => {
+describe.each(folders)('the etcd of %s', (programs) => {
   const cluster = new TestCluster({ size: 3, flags: ['--etcd-bin-dir', programs] });
   const initialCluster = cluster.nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
   let before: HealthyView;
@@ -73,26 +72,20 @@ describe.each(casesToTry(folders))('the etcd of %s', (programs) => {
     for (const { gateway } of cluster.nodes) await witnesses.writer.assertAllAcknowledged(gateway);
   });
 
-  longTest(
-    'S11: stays a member when it dies before e2d comes to it, and goes on later',
-    async () => {
-      const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
-      await third.killEtcd();
-      await waitUntil(
-        async () => /n3 .*stays a member/.test(JSON.stringify(await first.report())),
-        {
-          what: 'a node says that the lost member stays',
-          withinMs: 40_000,
-          explain: () => cluster.explain(),
-        },
-      );
-      expect(await adopt(third)).toContain('etcd n3 does not run');
-      await expectNothingLost(cluster, witnesses);
-      expectNoMembershipChange(before, witnesses.recorder);
-    },
-  );
+  test('S11: stays a member when it dies before e2d comes to it, and goes on later', async () => {
+    const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
+    await third.killEtcd();
+    await waitUntil(async () => /n3 .*stays a member/.test(JSON.stringify(await first.report())), {
+      what: 'a node says that the lost member stays',
+      withinMs: 40_000,
+      explain: () => cluster.explain(),
+    });
+    expect(await adopt(third)).toContain('etcd n3 does not run');
+    await expectNothingLost(cluster, witnesses);
+    expectNoMembershipChange(before, witnesses.recorder);
+  });
 
-  longTest('is started again by e2d, with its data', async () => {
+  test('is started again by e2d, with its data', async () => {
     await cluster.node(0).killEtcd();
     await expectNothingLost(cluster, witnesses);
   });

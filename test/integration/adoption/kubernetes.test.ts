@@ -1,6 +1,5 @@
-import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { obstacleToBoot } from '../../support/booted-machine.ts';
-import { longTest } from '../../support/samples.ts';
 import { AdoptingMachine } from './adopting-machine.ts';
 import { issue, startKubelet, staticPod } from './kubelet.ts';
 
@@ -81,7 +80,7 @@ describe.skipIf(obstacleToBoot() !== null)('a machine of Kubernetes', () => {
     expect(status).toContain('healthy');
   };
 
-  longTest('gives the etcd of kubeadm to e2d, and has it back', async () => {
+  test('gives the etcd of kubeadm to e2d, and has it back', async () => {
     const asked = variables(2379, pki);
     await machine.run(issue(pki, 'etcd-ca', hosts));
     for (const { name, host } of nodes) {
@@ -103,7 +102,7 @@ describe.skipIf(obstacleToBoot() !== null)('a machine of Kubernetes', () => {
     );
   });
 
-  longTest('gives the etcd of etcd-manager to e2d, once its manager is named', async () => {
+  test('gives the etcd of etcd-manager to e2d, once its manager is named', async () => {
     const asked = variables(4001, '/srv/clients');
     await machine.run(
       `${issue('/srv/clients', 'etcd-clients-ca', hosts)} ${issue('/srv/peers', 'etcd-peers-ca', hosts)}`,

@@ -11,7 +11,6 @@ import { runCli } from '../../../src/cli/run-cli.ts';
 import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';
 import type { ControlMethod } from '../../../src/control/requests.ts';
 import { suspectingRun } from '../../support/inspect-example.ts';
-import { casesToTry } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 let folder = '';
@@ -222,12 +221,10 @@ describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
     return { child, exit, shows, raw: () => shown };
   }
 
-  test.each(
-    casesToTry([
-      ['Ctrl-C', '\u0003'],
-      ['q', 'q'],
-    ]),
-  )('lives through a restart of the daemon, and ends with %s', async (_, key) => {
+  test.each([
+    ['Ctrl-C', '\u0003'],
+    ['q', 'q'],
+  ])('lives through a restart of the daemon, and ends with %s', async (_, key) => {
     await mkdir(folder, { recursive: true });
     await serve({ inspect });
     const view = watching();

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
 let cluster: TestCluster;
@@ -134,7 +133,7 @@ describe('a restore by hand into one node', () => {
     expect(storedAt(node, '/app')).toBe('later');
   });
 
-  longTest('that was cut short after its pin is finished by the next start', async () => {
+  test('that was cut short after its pin is finished by the next start', async () => {
     await node.stop();
     const { plan } = (await askE2d(
       'snapshot',
@@ -172,7 +171,7 @@ describe('a restore by hand into three nodes', () => {
     return saved;
   }
 
-  longTest('brings all of them back as one cluster', async () => {
+  test('brings all of them back as one cluster', async () => {
     const { id } = await startAndLoseAll();
     const together = ['--initial-cluster', members(), '--initial-cluster-token', 'again-1'];
     for (const node of cluster.nodes) {
@@ -190,7 +189,7 @@ describe('a restore by hand into three nodes', () => {
     expect(records[0]).toMatch(/"lineage":"again-1-[0-9a-f]{12}"/);
   });
 
-  longTest('may be made of one, which the others then join empty', async () => {
+  test('may be made of one, which the others then join empty', async () => {
     const { id, lineage } = await startAndLoseAll();
     const first = cluster.node(0);
     const givingUp = ['--yes', '--lineage', lineage];
@@ -200,7 +199,7 @@ describe('a restore by hand into three nodes', () => {
     expect(storedAt(cluster.node(2), '/app')).toBe('saved');
   });
 
-  longTest('makes no second cluster beside the one that serves', async () => {
+  test('makes no second cluster beside the one that serves', async () => {
     await start(3);
     const [first, ...others] = [cluster.node(0), cluster.node(1), cluster.node(2)];
     const { id, lineage } = await save(first);

@@ -8,7 +8,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { askE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { startEtcdCluster } from '../../support/etcd-launcher.ts';
-import { casesToTry } from '../../support/samples.ts';
 
 /** The page is what a person has in the worst hour: its own lines are run here. */
 const page = resolve(import.meta.dirname, '../../../docs/snapshots.md');
@@ -93,12 +92,10 @@ describe('with nothing but the bucket, the key and stock tools', () => {
     expectRestored(work);
   });
 
-  test.each(
-    casesToTry([
-      ['encrypted with the key of the CA', caKey],
-      ['encrypted with the ECDSA key of the CA', curveKey],
-    ]),
-  )('one that is %s, by openssl', async (form, key) => {
+  test.each([
+    ['encrypted with the key of the CA', caKey],
+    ['encrypted with the ECDSA key of the CA', curveKey],
+  ])('one that is %s, by openssl', async (form, key) => {
     const work = await fetched(form);
     await copyFile(key, join(work, 'ca.key'));
     const content = String(saved.get(form)?.contentBytes);
@@ -107,13 +104,11 @@ describe('with nothing but the bucket, the key and stock tools', () => {
     expectRestored(work);
   });
 
-  test.each(
-    casesToTry([
-      ['encrypted with the key of the CA', caKey],
-      ['encrypted with the ECDSA key of the CA', curveKey],
-      ['encrypted with a key of its own', keyFile],
-    ]),
-  )('one that is %s, by the script', async (form, key) => {
+  test.each([
+    ['encrypted with the key of the CA', caKey],
+    ['encrypted with the ECDSA key of the CA', curveKey],
+    ['encrypted with a key of its own', keyFile],
+  ])('one that is %s, by the script', async (form, key) => {
     const work = await fetched(form);
     await writeFile(join(work, 'decrypt.mjs'), await block('// decrypt.mjs'));
     const run = (...args: readonly string[]) =>

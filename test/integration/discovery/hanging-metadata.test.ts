@@ -2,33 +2,29 @@ import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 
-longTest(
-  'metadata that hangs holds back neither a node with data nor the stop of a new one',
-  async () => {
-    const hanging = createServer().listen(0, '127.0.0.1');
-    await once(hanging, 'listening');
-    onTestFinished(() => void hanging.close());
-    const { port } = hanging.address() as AddressInfo;
-    vi.stubEnv('AWS_EC2_METADATA_SERVICE_ENDPOINT', `http://127.0.0.1:${port}`);
-    onTestFinished(() => void vi.unstubAllEnvs());
-    const cluster = new TestCluster({ size: 1 });
-    onTestFinished(() => cluster.destroy());
-    const [node, other] = [cluster.node(0), cluster.addNode()];
-    node.start();
-    await node.isSettled();
-    await node.stop();
-    const discovery = ['--peer-discovery', 'ec2-tags:role=etcd'];
-    node.start(...discovery);
-    await node.isInState(/standing\.voting/, 15_000);
-    // What is left of a first start is no data.
-    mkdirSync(join(other.dataDir, 'member'), { recursive: true });
-    other.start(...discovery);
-    const answer = () => other.report().catch(({ message }: Error) => message);
-    await expect.poll(answer, { timeout: 20_000 }).toMatch(/its cloud is to say/);
-    expect(await other.stop(15_000)).toMatchObject({ code: 0 });
-  },
-);
+test('metadata that hangs holds back neither a node with data nor the stop of a new one', async () => {
+  const hanging = createServer().listen(0, '127.0.0.1');
+  await once(hanging, 'listening');
+  onTestFinished(() => void hanging.close());
+  const { port } = hanging.address() as AddressInfo;
+  vi.stubEnv('AWS_EC2_METADATA_SERVICE_ENDPOINT', `http://127.0.0.1:${port}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const cluster = new TestCluster({ size: 1 });
+  onTestFinished(() => cluster.destroy());
+  const [node, other] = [cluster.node(0), cluster.addNode()];
+  node.start();
+  await node.isSettled();
+  await node.stop();
+  const discovery = ['--peer-discovery', 'ec2-tags:role=etcd'];
+  node.start(...discovery);
+  await node.isInState(/standing\.voting/, 15_000);
+  // What is left of a first start is no data.
+  mkdirSync(join(other.dataDir, 'member'), { recursive: true });
+  other.start(...discovery);
+  const answer = () => other.report().catch(({ message }: Error) => message);
+  await expect.poll(answer, { timeout: 20_000 }).toMatch(/its cloud is to say/);
+  expect(await other.stop(15_000)).toMatchObject({ code: 0 });
+});

@@ -6,7 +6,6 @@ import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { obstacleToCuts } from '../../../src/playground/network.ts';
 import { printed } from '../../support/printed-blocks.ts';
-import { longTest } from '../../support/samples.ts';
 import { childEnvironment } from '../../support/test-node.ts';
 
 const projectFolder = resolve(import.meta.dirname, '../../..');
@@ -148,182 +147,161 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
     expect(said).toContain('All 3 members agree');
   });
 
-  longTest(
-    'the pages on certificates, asking, snapshots and logs do as they say for one node',
-    async () => {
-      const start = printed('docs/tls.md: TLS');
-      expect(printed('docs/pki.md: A new cluster, 2')).toBe(start);
-      const [, fromAfar = ''] = printed('docs/control.md: From other machines').split('\n');
-      const recorded = join(projectFolder, 'test/replay/recordings/bootstrap');
-      const said = await run([
-        'cd /var/lib && mkdir snapshots node_exporter',
-        printed('docs/pki.md: A new cluster'),
-        'e2d pki issue --profile client --name vera --role viewer',
-        printed('docs/pki.md: Renewal'),
-        printed('docs/pki-rotation.md: How to'),
-        'cp db1/* .',
-        `cat > /etc/e2d.yaml <<'YAML'\n${options}YAML`,
-        `${start.trimEnd()} 2> "$folder/node.log" &`,
+  test('the pages on certificates, asking, snapshots and logs do as they say for one node', async () => {
+    const start = printed('docs/tls.md: TLS');
+    expect(printed('docs/pki.md: A new cluster, 2')).toBe(start);
+    const [, fromAfar = ''] = printed('docs/control.md: From other machines').split('\n');
+    const recorded = join(projectFolder, 'test/replay/recordings/bootstrap');
+    const said = await run([
+      'cd /var/lib && mkdir snapshots node_exporter',
+      printed('docs/pki.md: A new cluster'),
+      'e2d pki issue --profile client --name vera --role viewer',
+      printed('docs/pki.md: Renewal'),
+      printed('docs/pki-rotation.md: How to'),
+      'cp db1/* .',
+      `cat > /etc/e2d.yaml <<'YAML'\n${options}YAML`,
+      `${start.trimEnd()} 2> "$folder/node.log" &`,
+      'e2d status --wait',
+      fromAfar.replace('10.0.0.5', '10.0.0.4'),
+      // It would go on until somebody ends it.
+      printed('docs/inspect.md: Inspecting a live node').replace('e2d inspect --watch\n', ''),
+      printed('docs/metrics.md: Metrics'),
+      // The last line is for a machine on which nothing runs.
+      printed('docs/snapshots.md: Snapshots').replace(/^e2d snapshot restore .*$/m, ''),
+      'mkdir found; cp "$(ls -d snapshots/*Z-* | tail -n 1)/etcd.backup.gz" found; cd found',
+      `PATH="$E2D_ETCD_BIN_DIR:$PATH"\n${printed('docs/snapshots.md: Without e2d')}cd ..`,
+      printed('docs/runbooks.md: A snapshot encrypted with a lost key').replace('/safe/', ''),
+      ...['a', 'b', 'c'].map((to, at) => `gunzip -c ${recorded}/n${at + 1}.jsonl.gz > ${to}.jsonl`),
+      'gzip b.jsonl',
+      printed('docs/replay.md: Replaying event logs'),
+      'export E2D_CA_KEY=ca.key',
+      printed('docs/pki-rotation.md: How to, 2'),
+      printed('docs/pki-rotation.md: How to, 3'),
+    ]);
+    expect(said).toContain('e2d_up');
+  }, 300_000);
+
+  test('the runbooks take a cluster back, and rebuild it from the only member left', async () => {
+    const said = await run(
+      [
+        ...threeMachines,
+        printed('docs/runbooks.md: The path to etcdctl'),
+        printed('docs/runbooks.md: Hand over leadership before work on a machine'),
+        printed('docs/runbooks.md: A proof failed'),
+        'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
+        'cd /var/lib',
+        ofTaken(printed('docs/runbooks.md: Bad data written by a client')),
+        ofTaken(printed('docs/runbooks.md: Bad data written by a client, 3')),
+        printed('docs/runbooks.md: The database is full'),
+        printed('docs/runbooks.md: The database is full, 2'),
+        'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
+        printed('docs/runbooks.md: Majority lost for good'),
+        start(5),
+        start(6),
         'e2d status --wait',
-        fromAfar.replace('10.0.0.5', '10.0.0.4'),
-        // It would go on until somebody ends it.
-        printed('docs/inspect.md: Inspecting a live node').replace('e2d inspect --watch\n', ''),
-        printed('docs/metrics.md: Metrics'),
-        // The last line is for a machine on which nothing runs.
-        printed('docs/snapshots.md: Snapshots').replace(/^e2d snapshot restore .*$/m, ''),
-        'mkdir found; cp "$(ls -d snapshots/*Z-* | tail -n 1)/etcd.backup.gz" found; cd found',
-        `PATH="$E2D_ETCD_BIN_DIR:$PATH"\n${printed('docs/snapshots.md: Without e2d')}cd ..`,
-        printed('docs/runbooks.md: A snapshot encrypted with a lost key').replace('/safe/', ''),
-        ...['a', 'b', 'c'].map(
-          (to, at) => `gunzip -c ${recorded}/n${at + 1}.jsonl.gz > ${to}.jsonl`,
+      ],
+      join(projectFolder, 'docs/deploy'),
+    );
+    expect(said).toMatch(/^kept +data of /m);
+  });
+
+  test('the runbooks restore a cluster whose disks are all lost', async () => {
+    await run(
+      [
+        'export E2D_RESTORE_POLICY=manual',
+        ...threeMachines,
+        'e2d snapshot save',
+        ...loseAll,
+        ...start3,
+        asksBy('S4'),
+        printed('docs/runbooks.md: With your word'),
+        // The machines remember a snapshot of the new lineage, by its higher revisions.
+        'until grep Z-001 /var/lib/e2d/mark-*; do sleep 0.1; done',
+        ...loseAll,
+        'rm -r /var/lib/snapshots/e2d/*-001*',
+        'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
+        ...start3,
+        asksBy('S1'),
+        ofTaken(printed('docs/runbooks.md: The store lacks the newest snapshot')),
+        'e2d status --wait',
+        ...loseAll,
+        // All that the machines remember is gone as well: they are new ones.
+        'rm -r /var/lib/e2d',
+        ...start3,
+        asksBy('S2'),
+        printed('docs/runbooks.md: A machine of before is missing'),
+        'e2d status --wait',
+      ],
+      join(projectFolder, 'docs/deploy'),
+    );
+  }, 300_000);
+
+  test('the runbooks bring a machine back whose e2d, port, data or disk is gone', async () => {
+    const back = 'e2d status --wait';
+    const disk = '/var/lib/e2d/etcd';
+    // The service runs as root here.
+    const ofRoot = (block: string) => block.replaceAll('e2d:e2d', 'root:root');
+    await run(
+      [
+        ...threeMachines,
+        printed('docs/cluster.md: A pause'),
+        printed('docs/cluster.md: A restart').replace('n2 ', ''),
+        printed('docs/room.md: By hand'),
+        'kill -9 "$(cat "$folder/e2d.pid")"',
+        printed('docs/runbooks.md: An e2d is missing'),
+        back,
+        printed('docs/runbooks.md: Nodes do not find one another').replace(
+          '10.0.0.1, 10.0.0.2, 10.0.0.3',
+          '10.0.0.4, 10.0.0.5, 10.0.0.6',
         ),
-        'gzip b.jsonl',
-        printed('docs/replay.md: Replaying event logs'),
-        'export E2D_CA_KEY=ca.key',
-        printed('docs/pki-rotation.md: How to, 2'),
-        printed('docs/pki-rotation.md: How to, 3'),
-      ]);
-      expect(said).toContain('e2d_up');
-    },
-    300_000,
-  );
+        back,
+        'systemctl stop e2d',
+        printed('docs/runbooks.md: One node dies'),
+        printed('docs/runbooks.md: Before you move data'),
+        printed('docs/runbooks.md: A disk is put back from an older copy'),
+        // The distribution's own etcd is up first.
+        'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
+        'systemctl start e2d',
+        'until e2d status | grep S22; do sleep 0.1; done',
+        printed("docs/runbooks.md: Another program has etcd's port"),
+        back,
+        `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
+        `echo "/var/lib/disk ${disk} none bind 0 0" >> /etc/fstab`,
+        'systemctl start e2d',
+        `{ e2d status || true; } 2>&1 | grep 'To let it run: mount ${disk};'`,
+        printed('docs/runbooks.md: A disk is not mounted'),
+        back,
+        `systemctl stop e2d; umount ${disk}; rm -r /var/lib/disk/*; systemctl start e2d`,
+        ofRoot(printed('docs/runbooks.md: A disk is lost')),
+        back,
+      ],
+      join(projectFolder, 'docs/deploy'),
+    );
+  }, 300_000);
 
-  longTest(
-    'the runbooks take a cluster back, and rebuild it from the only member left',
-    async () => {
-      const said = await run(
-        [
-          ...threeMachines,
-          printed('docs/runbooks.md: The path to etcdctl'),
-          printed('docs/runbooks.md: Hand over leadership before work on a machine'),
-          printed('docs/runbooks.md: A proof failed'),
-          'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
-          'cd /var/lib',
-          ofTaken(printed('docs/runbooks.md: Bad data written by a client')),
-          ofTaken(printed('docs/runbooks.md: Bad data written by a client, 3')),
-          printed('docs/runbooks.md: The database is full'),
-          printed('docs/runbooks.md: The database is full, 2'),
-          'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
-          printed('docs/runbooks.md: Majority lost for good'),
-          start(5),
-          start(6),
-          'e2d status --wait',
-        ],
-        join(projectFolder, 'docs/deploy'),
-      );
-      expect(said).toMatch(/^kept +data of /m);
-    },
-  );
+  test('the runbooks restore one of two clusters whose snapshots are in one store', async () => {
+    await run(
+      [
+        ...threeMachines,
+        'e2d snapshot save',
+        ...loseAll,
+        'rm -r /var/lib/e2d',
+        'mkdir /var/lib/before; mv /var/lib/snapshots/e2d/* /var/lib/before',
+        ...start3,
+        'e2d status --wait; e2d snapshot save',
+        ...loseAll,
+        'rm -r /var/lib/e2d; cp -r /var/lib/before/*Z-* /var/lib/snapshots/e2d',
+        ...start3,
+        asksBy('S6'),
+        'taken=$(ls /var/lib/before | grep Z- | tail -n 1)',
+        ofTaken(printed('docs/runbooks.md: Ambiguous lineages')),
+        'e2d status --wait',
+      ],
+      join(projectFolder, 'docs/deploy'),
+    );
+  }, 150_000);
 
-  longTest(
-    'the runbooks restore a cluster whose disks are all lost',
-    async () => {
-      await run(
-        [
-          'export E2D_RESTORE_POLICY=manual',
-          ...threeMachines,
-          'e2d snapshot save',
-          ...loseAll,
-          ...start3,
-          asksBy('S4'),
-          printed('docs/runbooks.md: With your word'),
-          // The machines remember a snapshot of the new lineage, by its higher revisions.
-          'until grep Z-001 /var/lib/e2d/mark-*; do sleep 0.1; done',
-          ...loseAll,
-          'rm -r /var/lib/snapshots/e2d/*-001*',
-          'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
-          ...start3,
-          asksBy('S1'),
-          ofTaken(printed('docs/runbooks.md: The store lacks the newest snapshot')),
-          'e2d status --wait',
-          ...loseAll,
-          // All that the machines remember is gone as well: they are new ones.
-          'rm -r /var/lib/e2d',
-          ...start3,
-          asksBy('S2'),
-          printed('docs/runbooks.md: A machine of before is missing'),
-          'e2d status --wait',
-        ],
-        join(projectFolder, 'docs/deploy'),
-      );
-    },
-    300_000,
-  );
-
-  longTest(
-    'the runbooks bring a machine back whose e2d, port, data or disk is gone',
-    async () => {
-      const back = 'e2d status --wait';
-      const disk = '/var/lib/e2d/etcd';
-      // The service runs as root here.
-      const ofRoot = (block: string) => block.replaceAll('e2d:e2d', 'root:root');
-      await run(
-        [
-          ...threeMachines,
-          printed('docs/cluster.md: A pause'),
-          printed('docs/cluster.md: A restart').replace('n2 ', ''),
-          printed('docs/room.md: By hand'),
-          'kill -9 "$(cat "$folder/e2d.pid")"',
-          printed('docs/runbooks.md: An e2d is missing'),
-          back,
-          printed('docs/runbooks.md: Nodes do not find one another').replace(
-            '10.0.0.1, 10.0.0.2, 10.0.0.3',
-            '10.0.0.4, 10.0.0.5, 10.0.0.6',
-          ),
-          back,
-          'systemctl stop e2d',
-          printed('docs/runbooks.md: One node dies'),
-          printed('docs/runbooks.md: Before you move data'),
-          printed('docs/runbooks.md: A disk is put back from an older copy'),
-          // The distribution's own etcd is up first.
-          'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
-          'systemctl start e2d',
-          'until e2d status | grep S22; do sleep 0.1; done',
-          printed("docs/runbooks.md: Another program has etcd's port"),
-          back,
-          `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
-          `echo "/var/lib/disk ${disk} none bind 0 0" >> /etc/fstab`,
-          'systemctl start e2d',
-          `{ e2d status || true; } 2>&1 | grep 'To let it run: mount ${disk};'`,
-          printed('docs/runbooks.md: A disk is not mounted'),
-          back,
-          `systemctl stop e2d; umount ${disk}; rm -r /var/lib/disk/*; systemctl start e2d`,
-          ofRoot(printed('docs/runbooks.md: A disk is lost')),
-          back,
-        ],
-        join(projectFolder, 'docs/deploy'),
-      );
-    },
-    300_000,
-  );
-
-  longTest(
-    'the runbooks restore one of two clusters whose snapshots are in one store',
-    async () => {
-      await run(
-        [
-          ...threeMachines,
-          'e2d snapshot save',
-          ...loseAll,
-          'rm -r /var/lib/e2d',
-          'mkdir /var/lib/before; mv /var/lib/snapshots/e2d/* /var/lib/before',
-          ...start3,
-          'e2d status --wait; e2d snapshot save',
-          ...loseAll,
-          'rm -r /var/lib/e2d; cp -r /var/lib/before/*Z-* /var/lib/snapshots/e2d',
-          ...start3,
-          asksBy('S6'),
-          'taken=$(ls /var/lib/before | grep Z- | tail -n 1)',
-          ofTaken(printed('docs/runbooks.md: Ambiguous lineages')),
-          'e2d status --wait',
-        ],
-        join(projectFolder, 'docs/deploy'),
-      );
-    },
-    150_000,
-  );
-
-  longTest('the runbooks give files back to the user that e2d runs as', async () => {
+  test('the runbooks give files back to the user that e2d runs as', async () => {
     // That user may see neither the home of root nor the project.
     const serve =
       'E2D_ETCD_BIN_DIR=/run/etcd setpriv --reuid=e2d --regid=e2d --clear-groups ' +
@@ -344,52 +322,48 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
     ]);
   });
 
-  longTest(
-    'the runbooks call a restore off, name a version of etcd, and bring back who has moved',
-    async () => {
-      const ended = (host: number) =>
-        `kill $(ip netns pids m${host}); while ip netns pids m${host} | grep .; do sleep 0.1; done`;
-      const moved = (host: number) => `ip -n m${host} address flush dev eth0
+  test('the runbooks call a restore off, name a version of etcd, and bring back who has moved', async () => {
+    const ended = (host: number) =>
+      `kill $(ip netns pids m${host}); while ip netns pids m${host} | grep .; do sleep 0.1; done`;
+    const moved = (host: number) => `ip -n m${host} address flush dev eth0
         ip -n m${host} address add 10.0.1.${host}/24 dev eth0
         ip -n m${host} route add 10.0.0.4 via 10.0.1.4`;
-      const byNew = (line: string) => line.replace('10.0.0.4', '10.0.1.4');
-      await run(
-        [
-          'mkdir /var/lib/store6',
-          ...threeMachines,
-          'e2d snapshot save',
-          // One of them does not find the snapshot, and so is not ready.
-          ended(6),
-          start(6).replace('snapshots/e2d', 'store6'),
-          'e2d status --wait',
-          'lineage=$(e2d status --json | sed -n \'s/^ *"lineage": "\\(.*\\)",*/\\1/p\' | head -n 1)',
-          'e2d_ordered() { node "$main" restore latest --yes --lineage "$lineage"; }',
-          'e2d_ordered > "$folder/order.log" 2>&1 &',
-          'until e2d status | grep restoringFromSnapshot; do sleep 0.1; done',
-          printed('docs/runbooks.md: Bad data written by a client, 2'),
-          'e2d status --wait',
-          'echo "etcd-version: 3.4" >> /etc/e2d.yaml',
-          'minor=$("$E2D_ETCD_BIN_DIR/etcd" --version | sed -n "s/^etcd Version: \\([0-9]*[.][0-9]*\\).*/\\1/p")',
-          printed('docs/runbooks.md: Another version of etcd').replace('3.6', `'"$minor"'`),
-          'e2d status --wait',
-          'systemctl stop e2d',
-          ...[5, 6].flatMap((host) => [ended(host), moved(host), byNew(start(host))]),
-          'ip address flush dev lan; ip address add 10.0.1.4/24 dev lan',
-          'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
-          'systemctl start e2d',
-          'until e2d status | grep "look for this member at its old address"; do sleep 0.1; done',
-          printed('docs/runbooks.md: All machines have other addresses')
-            .replaceAll('10.0.0.1', '10.0.0.4')
-            .replace('eth0', 'lan'),
-          'e2d status --wait',
-        ],
-        join(projectFolder, 'docs/deploy'),
-      );
-    },
-    300_000,
-  );
+    const byNew = (line: string) => line.replace('10.0.0.4', '10.0.1.4');
+    await run(
+      [
+        'mkdir /var/lib/store6',
+        ...threeMachines,
+        'e2d snapshot save',
+        // One of them does not find the snapshot, and so is not ready.
+        ended(6),
+        start(6).replace('snapshots/e2d', 'store6'),
+        'e2d status --wait',
+        'lineage=$(e2d status --json | sed -n \'s/^ *"lineage": "\\(.*\\)",*/\\1/p\' | head -n 1)',
+        'e2d_ordered() { node "$main" restore latest --yes --lineage "$lineage"; }',
+        'e2d_ordered > "$folder/order.log" 2>&1 &',
+        'until e2d status | grep restoringFromSnapshot; do sleep 0.1; done',
+        printed('docs/runbooks.md: Bad data written by a client, 2'),
+        'e2d status --wait',
+        'echo "etcd-version: 3.4" >> /etc/e2d.yaml',
+        'minor=$("$E2D_ETCD_BIN_DIR/etcd" --version | sed -n "s/^etcd Version: \\([0-9]*[.][0-9]*\\).*/\\1/p")',
+        printed('docs/runbooks.md: Another version of etcd').replace('3.6', `'"$minor"'`),
+        'e2d status --wait',
+        'systemctl stop e2d',
+        ...[5, 6].flatMap((host) => [ended(host), moved(host), byNew(start(host))]),
+        'ip address flush dev lan; ip address add 10.0.1.4/24 dev lan',
+        'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
+        'systemctl start e2d',
+        'until e2d status | grep "look for this member at its old address"; do sleep 0.1; done',
+        printed('docs/runbooks.md: All machines have other addresses')
+          .replaceAll('10.0.0.1', '10.0.0.4')
+          .replace('eth0', 'lan'),
+        'e2d status --wait',
+      ],
+      join(projectFolder, 'docs/deploy'),
+    );
+  }, 300_000);
 
-  longTest('a shadow is started, asked and removed as its page says', async () => {
+  test('a shadow is started, asked and removed as its page says', async () => {
     const said = await run(
       [
         // An etcd that somebody else looks after, with the addresses that e2d would give it.
@@ -420,42 +394,39 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
     expect(said.trimEnd().split('\n').at(-1)).toBe('etcd');
   });
 
-  longTest(
-    'the deployment page sets a node up that commands find, and a second cluster',
-    async () => {
-      const others = (cluster: string, flags: string) =>
-        [5, 6].map(
-          (host) =>
-            `there ${host} run -n 3 --data-dir /var/lib/${cluster}-${host} ` +
-            `--bootstrap-addrs 10.0.0.4 --snapshot-backup-url file:///var/lib/snapshots/${cluster} ` +
-            `${flags} 2> /dev/null &`,
-        );
-      const said = await run(
-        [
-          'mkdir -p /var/lib/snapshots/e2d /var/lib/snapshots/events',
-          ...others('e2d', ''),
-          withStore(printed('docs/deploy/README.md: systemd')),
-          printed('docs/deploy/README.md: systemd, 2'),
-          ...others(
-            'events',
-            '--client-addr :2479 --peer-addr :2480 --gossip-addr :7990 --gossip-label events',
-          ),
-          withStore(printed('docs/deploy/README.md: Several clusters on one machine')),
-          // As root, without a flag: it is the place that the service looks at.
-          'e2d etcd list',
-          'e2d status --json',
-          'e2d status --json --cluster-name events',
-          'e2d snapshot save --output /var/lib/one.db',
-          'systemctl restart e2d@events',
-          'e2d status --cluster-name events --wait',
-        ],
-        join(projectFolder, 'docs/deploy'),
+  test('the deployment page sets a node up that commands find, and a second cluster', async () => {
+    const others = (cluster: string, flags: string) =>
+      [5, 6].map(
+        (host) =>
+          `there ${host} run -n 3 --data-dir /var/lib/${cluster}-${host} ` +
+          `--bootstrap-addrs 10.0.0.4 --snapshot-backup-url file:///var/lib/snapshots/${cluster} ` +
+          `${flags} 2> /dev/null &`,
       );
-      expect(said).toContain('The cache is /var/cache/e2d.');
-      const ids = said.match(/"clusterId": ?"[0-9a-f]+"/g) ?? [];
-      expect(new Set(ids).size, said).toBe(2);
-    },
-  );
+    const said = await run(
+      [
+        'mkdir -p /var/lib/snapshots/e2d /var/lib/snapshots/events',
+        ...others('e2d', ''),
+        withStore(printed('docs/deploy/README.md: systemd')),
+        printed('docs/deploy/README.md: systemd, 2'),
+        ...others(
+          'events',
+          '--client-addr :2479 --peer-addr :2480 --gossip-addr :7990 --gossip-label events',
+        ),
+        withStore(printed('docs/deploy/README.md: Several clusters on one machine')),
+        // As root, without a flag: it is the place that the service looks at.
+        'e2d etcd list',
+        'e2d status --json',
+        'e2d status --json --cluster-name events',
+        'e2d snapshot save --output /var/lib/one.db',
+        'systemctl restart e2d@events',
+        'e2d status --cluster-name events --wait',
+      ],
+      join(projectFolder, 'docs/deploy'),
+    );
+    expect(said).toContain('The cache is /var/cache/e2d.');
+    const ids = said.match(/"clusterId": ?"[0-9a-f]+"/g) ?? [];
+    expect(new Set(ids).size, said).toBe(2);
+  });
 
   test('the page of BOSH has scripts that start, stop and drain as monit and BOSH expect', async () => {
     const vcap = '/var/lib/vcap';
@@ -493,27 +464,25 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
     expect(said).toContain('That is as many as it is to have.');
   }, 120_000);
 
-  longTest(
-    'the page of CKE moves its etcd to e2d, under its certificates and users, and back',
-    async () => {
-      const said = await run([
-        'useradd --system --home-dir /var/lib/e2d --shell /usr/sbin/nologin e2d',
-        'cp docs/deploy/e2d.service /etc/systemd/system/',
-        'mkdir -p /etc/etcd /var/lib/snapshots/etcd /var/lib/docker/volumes/etcd-cke/_data',
-        ckeMachines,
-        'for host in 4 5 6; do etcd_of_cke $host; done',
-        'until etcdctl endpoint health --cluster; do sleep 0.2; done',
-        'etcdctl user add root --no-password; etcdctl user grant-role root root; etcdctl auth enable',
-        'etcdctl put kept 1',
-        printed('docs/from-cke.md: Its etcd'),
-        'cp ca-server.crt etcd-ca.crt; for host in 4 5 6; do cp etcd-* pki$host; done',
-        // Nobody but systemd starts the service when the data is adopted.
-        withStore(printed('docs/from-cke.md: Its etcd, 2')).replace(
-          'e2d status --wait',
-          'systemctl start e2d\ne2d status --wait',
-        ),
-        // The other two machines do the same, in places of their own.
-        `for host in 5 6; do
+  test('the page of CKE moves its etcd to e2d, under its certificates and users, and back', async () => {
+    const said = await run([
+      'useradd --system --home-dir /var/lib/e2d --shell /usr/sbin/nologin e2d',
+      'cp docs/deploy/e2d.service /etc/systemd/system/',
+      'mkdir -p /etc/etcd /var/lib/snapshots/etcd /var/lib/docker/volumes/etcd-cke/_data',
+      ckeMachines,
+      'for host in 4 5 6; do etcd_of_cke $host; done',
+      'until etcdctl endpoint health --cluster; do sleep 0.2; done',
+      'etcdctl user add root --no-password; etcdctl user grant-role root root; etcdctl auth enable',
+      'etcdctl put kept 1',
+      printed('docs/from-cke.md: Its etcd'),
+      'cp ca-server.crt etcd-ca.crt; for host in 4 5 6; do cp etcd-* pki$host; done',
+      // Nobody but systemd starts the service when the data is adopted.
+      withStore(printed('docs/from-cke.md: Its etcd, 2')).replace(
+        'e2d status --wait',
+        'systemctl start e2d\ne2d status --wait',
+      ),
+      // The other two machines do the same, in places of their own.
+      `for host in 5 6; do
          docker$host stop etcd
          cp pki$host/ca-client.crt pki$host/ca.crt; cat etcd-ca.crt >> pki$host/ca.crt
          sed "/^\\(name\\|host\\):/s/[.]4$/.$host/; s|/var/lib/etcd-cke|/var/lib/cke$host|
@@ -522,21 +491,19 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
          until e2d status | grep "10.0.0.$host  *alive"; do sleep 0.2; done
          e2d status --wait
        done`,
-        'e2d snapshot save',
-        printed('docs/from-cke.md: Its commands'),
-        printed('docs/control-store.md: Orders that lie in the store'),
-        // As the CronJob has it: by a name, and without any file.
-        `echo '10.0.0.5 cke-etcd' >> /etc/hosts; touch none.yaml
+      'e2d snapshot save',
+      printed('docs/from-cke.md: Its commands'),
+      printed('docs/control-store.md: Orders that lie in the store'),
+      // As the CronJob has it: by a name, and without any file.
+      `echo '10.0.0.5 cke-etcd' >> /etc/hosts; touch none.yaml
        e2d etcd local-backup --config none.yaml --client-addr cke-etcd:2379 --dir jobs --max-backups 1 \\
          $(sed -n 's/^\\([a-z-]*-\\(cert\\|key\\)\\): /--\\1=/p' /etc/e2d.yaml)`,
-        printed('docs/from-cke.md: The way back'),
-        'until etcdctl endpoint health --cluster; do sleep 0.2; done',
-        'etcdctl get kept',
-      ]);
-      expect(said).toMatch(/^kept\n1\n$/m);
-      expect(said).toMatch(/^\["snapshot-\d{8}_\d{6}\.db\.gz"/m);
-      expect(said.match(/^created backup etcd-\d{8}-\d{6}\.backup$/gm)).toHaveLength(2);
-    },
-    120_000,
-  );
+      printed('docs/from-cke.md: The way back'),
+      'until etcdctl endpoint health --cluster; do sleep 0.2; done',
+      'etcdctl get kept',
+    ]);
+    expect(said).toMatch(/^kept\n1\n$/m);
+    expect(said).toMatch(/^\["snapshot-\d{8}_\d{6}\.db\.gz"/m);
+    expect(said.match(/^created backup etcd-\d{8}-\d{6}\.backup$/gm)).toHaveLength(2);
+  }, 120_000);
 });

@@ -16,7 +16,7 @@ import {
 } from '../../../src/e2db/index.ts';
 import { expectWhole, isWrite, tampered } from '../../support/e2db-audit.ts';
 import { oneEtcd } from '../../support/one-etcd.ts';
-import { drawsOf } from '../../support/samples.ts';
+import { randomRuns } from '../../support/samples.ts';
 
 const { url, namespace } = oneEtcd();
 
@@ -150,7 +150,7 @@ test('a table does what a table in memory does, and its indexes agree with it', 
       db.close();
       await expectWhole(url(), space, { items });
     }),
-    { numRuns: drawsOf(80) },
+    { numRuns: randomRuns(80) },
   );
 });
 
@@ -206,7 +206,7 @@ describe('transactions of several programs at a time', () => {
         expect(await db.items.find().orderBy('id').all()).toEqual(model.all());
         db.close();
       }),
-      { numRuns: drawsOf(24) },
+      { numRuns: randomRuns(24) },
     );
   });
 

@@ -7,7 +7,6 @@ import { installEtcd } from '../../../src/etcd/binaries/install.ts';
 import { installFromSuites } from '../../../src/etcd/binaries/install-packages.ts';
 import { askVersion, firstExecutable } from '../../../src/etcd/binaries/probe-binaries.ts';
 import type { EtcdInstallProgress } from '../../../src/etcd/binaries/progress.ts';
-import { longTest } from '../../support/samples.ts';
 import { type FakeSuite, suiteOf, writeRepository } from './apt-repository.ts';
 import { temporaryFolder } from './fake-etcd.ts';
 import { answers, serve } from './release-server.ts';
@@ -98,7 +97,7 @@ describe.skipIf(aptGet === null)('packages of the distribution', () => {
 });
 
 describe.skipIf(aptGet === null)('on this machine, where the releases cannot be had', () => {
-  longTest('a supported etcd comes from the configured mirror', async () => {
+  test('a supported etcd comes from the configured mirror', async () => {
     await using temporary = await temporaryFolder();
     await using server = await serve(answers.status(503));
     const env = { ...process.env, E2D_ETCD_RELEASES_URL: server.url };

@@ -8,7 +8,7 @@ import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { changeMembership } from '../../../src/etcd/membership/change-membership.ts';
 import { lockKey } from '../../../src/etcd/membership/keys.ts';
 import { startEtcdCluster } from '../../support/etcd-launcher.ts';
-import { sampleOf } from '../../support/samples.ts';
+import { killPoints } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 beforeAll(loadEtcd3);
@@ -35,7 +35,7 @@ function dyingAfter(calls: number, endpoint: EtcdEndpoint): EtcdEndpoint {
 /** The calls of a change: two leases, lock, list, record, request, list, unlock, revocation. */
 const crashPoints = [1, 2, 3, 4, 5, 6, 7];
 
-test.concurrent.each(sampleOf(crashPoints))(
+test.concurrent.each(killPoints(crashPoints))(
   'a manager that dies after call %i leaves nothing that another cannot finish',
   async (calls) => {
     const cluster = await startEtcdCluster(1);

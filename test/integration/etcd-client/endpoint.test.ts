@@ -9,7 +9,7 @@ import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { faultOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { type EtcdCluster, healthy, startEtcdCluster } from '../../support/etcd-launcher.ts';
-import { casesToTry, drawsOf, longTest } from '../../support/samples.ts';
+import { randomRuns } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const opened: EtcdEndpoint[] = [];
@@ -26,7 +26,7 @@ afterEach(() => {
   for (const endpoint of opened.splice(0)) endpoint.close();
 });
 
-describe.each(casesToTry([3, 1]))('a healthy cluster of %i', (size) => {
+describe.each([3, 1])('a healthy cluster of %i', (size) => {
   let cluster: EtcdCluster;
   beforeAll(async () => {
     cluster = await startEtcdCluster(size);
@@ -185,7 +185,7 @@ describe('a cluster that loses members', () => {
   test('one who asks as others give up is answered', async () => {
     const member = cluster.member(1);
     const endpoint = open(member.clientUrl);
-    for (let round = 0; round < drawsOf(10); round += 1) {
+    for (let round = 0; round < randomRuns(10); round += 1) {
       await endpoint.status();
       await member.pause();
       const ending = new AbortController();
@@ -244,41 +244,38 @@ describe('a cluster that loses members', () => {
   });
 });
 
-longTest(
-  'an endpoint whose packets were lost for long is reached soon after they pass again',
-  async () => {
-    const cluster = await startEtcdCluster(1);
-    const member = cluster.member(0);
-    await member.kill();
-    const wall = await blackhole(new URL(member.clientUrl));
-    try {
-      const endpoint = open(member.clientUrl);
-      const partitionedAt = performance.now();
-      await waitUntil(
-        async () => {
-          await expect(endpoint.status({ timeoutMs: 500 })).rejects.toMatchObject({
-            code: 'deadline',
-          });
-          return performance.now() - partitionedAt > 12_000;
-        },
-        { what: 'the kernel has slowed down its attempts', withinMs: 20_000 },
-      );
-      await wall.open();
-      member.restart();
-      await healthy(member);
-      const passableAt = performance.now();
-      await waitUntil(() => endpoint.status({ timeoutMs: 500 }), {
-        what: 'it answers',
-        withinMs: 20_000,
-        everyMs: 50,
-      });
-      expect(performance.now() - passableAt).toBeLessThan(3_000);
-    } finally {
-      await wall.open();
-      await cluster.stop();
-    }
-  },
-);
+test('an endpoint whose packets were lost for long is reached soon after they pass again', async () => {
+  const cluster = await startEtcdCluster(1);
+  const member = cluster.member(0);
+  await member.kill();
+  const wall = await blackhole(new URL(member.clientUrl));
+  try {
+    const endpoint = open(member.clientUrl);
+    const partitionedAt = performance.now();
+    await waitUntil(
+      async () => {
+        await expect(endpoint.status({ timeoutMs: 500 })).rejects.toMatchObject({
+          code: 'deadline',
+        });
+        return performance.now() - partitionedAt > 12_000;
+      },
+      { what: 'the kernel has slowed down its attempts', withinMs: 20_000 },
+    );
+    await wall.open();
+    member.restart();
+    await healthy(member);
+    const passableAt = performance.now();
+    await waitUntil(() => endpoint.status({ timeoutMs: 500 }), {
+      what: 'it answers',
+      withinMs: 20_000,
+      everyMs: 50,
+    });
+    expect(performance.now() - passableAt).toBeLessThan(3_000);
+  } finally {
+    await wall.open();
+    await cluster.stop();
+  }
+});
 
 /**
  * Lets no new connection through at an address: a stopped process with a full backlog, for which

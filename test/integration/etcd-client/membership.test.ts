@@ -25,7 +25,7 @@ import {
   initialClusterOf,
   startEtcdCluster,
 } from '../../support/etcd-launcher.ts';
-import { drawsOf, longTest } from '../../support/samples.ts';
+import { randomRuns } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const policy = {
@@ -122,7 +122,7 @@ async function expectUnlocked(endpoint: EtcdEndpoint): Promise<void> {
   expect(await endpoint.get(changeKey)).toBeNull();
 }
 
-const slowDiskTest = canSlowDisks() ? longTest : test.skip;
+const slowDiskTest = canSlowDisks() ? test : test.skip;
 
 slowDiskTest('a dead member is removed through one whose disk is slow', async () => {
   // Whoever has such a disk must tell etcd: by default it changes its leader within a second.
@@ -160,7 +160,7 @@ describe('S23: what this version of etcd does wrong', () => {
     await settled();
   });
 
-  longTest('explains why no member is added while another one is down', async () => {
+  test('explains why no member is added while another one is down', async () => {
     await cluster.member(2).kill();
     const change = { kind: 'addLearner', peerUrl: elsewhere } as const;
     const outcome = await changeMembership(change, depsOf({ requiredSize: 5 }));
@@ -219,7 +219,7 @@ describe('growing from one member', () => {
     await healthy(blank);
   });
 
-  longTest('a second learner is refused, and a member with that address too', async () => {
+  test('a second learner is refused, and a member with that address too', async () => {
     const [a, b] = [await cluster.addBlank(), await cluster.addBlank()];
     await changeMembership({ kind: 'addLearner', peerUrl: a.peerUrl }, depsOf());
     for (const { peerUrl } of [a, b]) {
@@ -230,26 +230,23 @@ describe('growing from one member', () => {
     expect(members).toHaveLength(2);
   });
 
-  longTest(
-    'a learner that does not get there is removed, and does not count to the cap',
-    async () => {
-      const blank = await cluster.addBlank();
-      const deps = depsOf();
-      const added = await changeMembership({ kind: 'addLearner', peerUrl: blank.peerUrl }, deps);
-      if (added.kind !== 'done') throw new Error(JSON.stringify(added));
-      const removal = (heldMs: number): MembershipChange => ({
-        kind: 'remove',
-        memberId: added.memberId,
-        ground: { kind: 'staleLearner', heldMs },
-      });
-      expect((await changeMembership(removal(10), deps)).kind).toBe('refused');
-      expect(await changeMembership(removal(5_000), deps)).toMatchObject({
-        kind: 'done',
-        members: { length: 1 },
-      });
-      expect(await deps.endpoint.get(removalKey(added.memberId))).toBeNull();
-    },
-  );
+  test('a learner that does not get there is removed, and does not count to the cap', async () => {
+    const blank = await cluster.addBlank();
+    const deps = depsOf();
+    const added = await changeMembership({ kind: 'addLearner', peerUrl: blank.peerUrl }, deps);
+    if (added.kind !== 'done') throw new Error(JSON.stringify(added));
+    const removal = (heldMs: number): MembershipChange => ({
+      kind: 'remove',
+      memberId: added.memberId,
+      ground: { kind: 'staleLearner', heldMs },
+    });
+    expect((await changeMembership(removal(10), deps)).kind).toBe('refused');
+    expect(await changeMembership(removal(5_000), deps)).toMatchObject({
+      kind: 'done',
+      members: { length: 1 },
+    });
+    expect(await deps.endpoint.get(removalKey(added.memberId))).toBeNull();
+  });
 
   test('two managers at once never make two learners', async () => {
     const blanks = [await cluster.addBlank(), await cluster.addBlank()];
@@ -268,7 +265,7 @@ describe('growing from one member', () => {
     expect(members.filter(({ learner }) => learner)).toHaveLength(1);
   });
 
-  longTest('the lock of a holder that died passes on when its lease ends', async () => {
+  test('the lock of a holder that died passes on when its lease ends', async () => {
     const blank = await cluster.addBlank();
     const deps = depsOf();
     const dead = await acquireLock(deps.endpoint, { node: 'dead', change: 'x' }, {});
@@ -321,7 +318,7 @@ describe('growing from one member', () => {
     expect((await endpoint.memberList()).members).toHaveLength(1);
   });
 
-  longTest('aborted half-way it gives the lock back', async () => {
+  test('aborted half-way it gives the lock back', async () => {
     const blank = await cluster.addBlank();
     const abort = new AbortController();
     const { endpoint } = depsOf();
@@ -414,7 +411,7 @@ describe('three members', () => {
 
   test('managers that race through different endpoints make one change at a time', async () => {
     await settled();
-    for (let round = 0; round < drawsOf(5); round += 1) {
+    for (let round = 0; round < randomRuns(5); round += 1) {
       const outcomes = await Promise.all(
         cluster.members.map(({ clientUrl, name }, index) => {
           const endpoint = endpoints.at(clientUrl);
@@ -432,49 +429,46 @@ describe('three members', () => {
     }
   });
 
-  longTest.each(['follower', 'leader'])(
-    'a %s loses its disk: replaced and promoted',
-    async (role) => {
-      await settled();
-      const lost = await memberThatIs(role);
-      const survivor = cluster.members.find((member) => member !== lost) ?? lost;
-      const oldId = await memberIdOf(lost);
-      const { peerUrl } = lost;
-      const other = cluster.members.find((member) => ![lost, survivor].includes(member)) ?? lost;
-      const peers = () => [peerOf(other), emptiedPeerOf(lost)];
-      const deps = depsOf({ endpoint: endpoints.at(survivor.clientUrl), peers });
-      await lost.kill();
-      await lost.wipe();
-      const startedAt = performance.now();
-      const replaced = await waitUntil(
-        async () => {
-          const outcome = await replaceMember({ memberId: oldId, peerUrl }, deps);
-          return outcome.kind === 'done' && outcome;
-        },
-        { what: 'the member is replaced', withinMs: 15_000, everyMs: 20 },
-      );
-      const replacedMs = Math.round(performance.now() - startedAt);
-      expect(replaced.memberId).not.toBe(oldId);
-      expect(await deps.endpoint.get(removalKey(oldId))).not.toBeNull();
-      await expectUnlocked(deps.endpoint);
+  test.each(['follower', 'leader'])('a %s loses its disk: replaced and promoted', async (role) => {
+    await settled();
+    const lost = await memberThatIs(role);
+    const survivor = cluster.members.find((member) => member !== lost) ?? lost;
+    const oldId = await memberIdOf(lost);
+    const { peerUrl } = lost;
+    const other = cluster.members.find((member) => ![lost, survivor].includes(member)) ?? lost;
+    const peers = () => [peerOf(other), emptiedPeerOf(lost)];
+    const deps = depsOf({ endpoint: endpoints.at(survivor.clientUrl), peers });
+    await lost.kill();
+    await lost.wipe();
+    const startedAt = performance.now();
+    const replaced = await waitUntil(
+      async () => {
+        const outcome = await replaceMember({ memberId: oldId, peerUrl }, deps);
+        return outcome.kind === 'done' && outcome;
+      },
+      { what: 'the member is replaced', withinMs: 15_000, everyMs: 20 },
+    );
+    const replacedMs = Math.round(performance.now() - startedAt);
+    expect(replaced.memberId).not.toBe(oldId);
+    expect(await deps.endpoint.get(removalKey(oldId))).not.toBeNull();
+    await expectUnlocked(deps.endpoint);
 
-      lost.start('existing', initialClusterOf(cluster.members));
-      const promote: MembershipChange = { kind: 'promote', memberId: replaced.memberId };
-      const promoted = await waitUntil(
-        async () => {
-          const outcome = await changeMembership(promote, deps);
-          return outcome.kind === 'done' && outcome;
-        },
-        { what: 'the replacement is promoted', withinMs: 20_000, everyMs: 20 },
-      );
-      const promotedMs = Math.round(performance.now() - startedAt);
-      console.log(`${role}: replaced after ${replacedMs} ms, promoted after ${promotedMs} ms`);
-      expect(promoted.members.filter(({ learner }) => !learner)).toHaveLength(3);
-      await healthy(lost);
-    },
-  );
+    lost.start('existing', initialClusterOf(cluster.members));
+    const promote: MembershipChange = { kind: 'promote', memberId: replaced.memberId };
+    const promoted = await waitUntil(
+      async () => {
+        const outcome = await changeMembership(promote, deps);
+        return outcome.kind === 'done' && outcome;
+      },
+      { what: 'the replacement is promoted', withinMs: 20_000, everyMs: 20 },
+    );
+    const promotedMs = Math.round(performance.now() - startedAt);
+    console.log(`${role}: replaced after ${replacedMs} ms, promoted after ${promotedMs} ms`);
+    expect(promoted.members.filter(({ learner }) => !learner)).toHaveLength(3);
+    await healthy(lost);
+  });
 
-  longTest('removals are counted by the cluster, and capped', async () => {
+  test('removals are counted by the cluster, and capped', async () => {
     const target = cluster.member(2);
     const memberId = await memberIdOf(target);
     const { endpoint } = depsOf();
@@ -495,7 +489,7 @@ describe('three members', () => {
     expect((await endpoint.memberList()).members).toHaveLength(3);
   });
 
-  longTest('without a leader it fails within about a second, and changes nothing', async () => {
+  test('without a leader it fails within about a second, and changes nothing', async () => {
     const memberId = await memberIdOf(cluster.member(2));
     await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
     const replacement = { memberId, peerUrl: cluster.member(2).peerUrl };

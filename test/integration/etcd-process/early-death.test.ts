@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { moveAside } from '../../../src/etcd/data-dir/move-aside.ts';
 import { surveyDataDir } from '../../../src/etcd/data-dir/own-data.ts';
 import { launchEtcd } from '../../../src/etcd/process/launch.ts';
-import { sampleOf } from '../../support/samples.ts';
+import { killPoints } from '../../support/samples.ts';
 import { launchOptions, Place, serving } from './real-etcd.ts';
 
 /** Moments of death, in ms after the launch: dense where etcd makes its files. */
@@ -22,7 +22,7 @@ function filesOf(dataDir: string): string {
 test('killed at any moment of its first start, etcd leaves what is told apart and can go on', async () => {
   const seen = new Map<string, string>();
   // At once is before its first write, however quick the machine is.
-  for (const momentMs of [0, ...sampleOf(momentsMs)]) {
+  for (const momentMs of [0, ...killPoints(momentsMs)]) {
     const place = new Place();
     try {
       const options = await launchOptions(place);

@@ -13,7 +13,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { surveyDataDir } from '../../../src/etcd/data-dir/own-data.ts';
 import { launchEtcd } from '../../../src/etcd/process/launch.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { get, launchOptions, Place, putAndGet, serving } from './real-etcd.ts';
 
@@ -41,7 +40,7 @@ describe('how etcd ended is recognised', () => {
     expect((await again.stop({ graceMs: 20_000 })).reason.kind).toBe('stopped');
   });
 
-  longTest('killed', async () => {
+  test('killed', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
@@ -102,7 +101,7 @@ describe('how etcd ended is recognised', () => {
     expect((await (await launchEtcd(options)).exited).reason.kind).toBe('corrupt-data');
   });
 
-  longTest('a reason in the log of an earlier launch does not count', async () => {
+  test('a reason in the log of an earlier launch does not count', async () => {
     const options = await launchOptions(place, { extraArgs: ['--no-such-flag=1'] });
     await (await launchEtcd(options)).exited;
     const good = await launchOptions(place);

@@ -7,7 +7,6 @@ import { type LaunchOptions, launchEtcd } from '../../../src/etcd/process/launch
 import { pidFilePath, readPidFile } from '../../../src/etcd/process/pid-file.ts';
 import type { RunningEtcd } from '../../../src/etcd/process/running-etcd.ts';
 import { isRunning, killAndWait } from '../../../src/playground/processes.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { get, launchOptions, Place, putAndGet, serving } from './real-etcd.ts';
 
@@ -150,7 +149,7 @@ describe('is not adopted', () => {
     stranger.kill('SIGKILL');
   });
 
-  longTest('one on another data dir', async () => {
+  test('one on another data dir', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
@@ -159,7 +158,7 @@ describe('is not adopted', () => {
     await etcd.stop({ graceMs: 20_000 });
   });
 
-  longTest('a wrong start time is corrected from the process itself, never trusted', async () => {
+  test('a wrong start time is corrected from the process itself, never trusted', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
@@ -172,7 +171,7 @@ describe('is not adopted', () => {
     await second.stop({ graceMs: 20_000 });
   });
 
-  longTest('nothing runs and the pid file is rubbish', async () => {
+  test('nothing runs and the pid file is rubbish', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await etcd.stop({ graceMs: 20_000 });
@@ -204,7 +203,7 @@ test('a paused etcd does not end by SIGTERM, and does by SIGKILL after the grace
   expect(performance.now() - startedAt).toBeLessThan(5000);
 });
 
-longTest('a person in a hurry does not wait for the grace', async () => {
+test('a person in a hurry does not wait for the grace', async () => {
   const options = await launchOptions(place);
   const etcd = await launchEtcd(options);
   await serving(options.clientUrl);

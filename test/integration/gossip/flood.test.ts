@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Flood, FloodedPool, type PoolHealth } from '../../support/flooded-pool.ts';
-import { casesToTry } from '../../support/samples.ts';
 
 const watchMs = 5_000;
 let pool: FloodedPool | undefined;
@@ -25,14 +24,12 @@ async function watchUntil(flood: Flood, isWell: (health: PoolHealth) => boolean)
 }
 
 describe('a flood from outside the key at full speed', () => {
-  test.each<{ flood: Flood; leastFlood: number; answered: number }>(
-    casesToTry([
-      // What a node does not get to read the kernel drops, whoever sent it.
-      { flood: 'packets', leastFlood: 20_000, answered: 0.4 },
-      { flood: 'largePackets', leastFlood: 5_000, answered: 0.4 },
-      { flood: 'streams', leastFlood: 500, answered: 0.95 },
-    ]),
-  )('of $flood accuses nobody, and leaves room for members', async (kind) => {
+  test.each<{ flood: Flood; leastFlood: number; answered: number }>([
+    // What a node does not get to read the kernel drops, whoever sent it.
+    { flood: 'packets', leastFlood: 20_000, answered: 0.4 },
+    { flood: 'largePackets', leastFlood: 5_000, answered: 0.4 },
+    { flood: 'streams', leastFlood: 500, answered: 0.95 },
+  ])('of $flood accuses nobody, and leaves room for members', async (kind) => {
     const { flood, leastFlood, answered } = kind;
     const seen = await watchUntil(flood, (health) => health.answeredShare >= answered);
     const best = seen.at(-1);

@@ -7,7 +7,6 @@ import type { GossipEvent } from '../../../src/gossip/view.ts';
 import { Keyring } from '../../../src/gossip/wire/keyring.ts';
 import { encodePacket } from '../../support/encode-packet.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { longTest } from '../../support/samples.ts';
 import { sendDatagram } from '../../support/send-datagram.ts';
 import { SERF_PORT, SerfAgent, type SerfAgentOptions } from '../../support/serf-agent.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -107,9 +106,9 @@ describe.each([
   });
 
   /** What is the same with and without a key is tried with one. */
-  const keyedTest = keyBytes === 32 ? test : longTest;
+  const keyedTest = keyBytes === 32 ? test : test;
 
-  longTest('each finds out that the other was killed, and sees it come back', async () => {
+  test('each finds out that the other was killed, and sees it come back', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, secondAddr, ourAddr] = [block.next(), block.next(), block.next()];
     const first = await agent({ name: 'serf1', addr: firstAddr, ...serfKey });

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { findContrastProblems } from './contrast.ts';
 import { pageOfNodes } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
@@ -30,7 +29,7 @@ test('everything is reached with the Tab key, in order, and shows that it has th
   expect([...reached].filter((path) => !path.startsWith('BODY'))).toHaveLength(wanted);
 });
 
-longTest('the past is reached by keys alone', async () => {
+test('the past is reached by keys alone', async () => {
   const page = await open();
   await page.keyboard.press('ArrowLeft');
   await page.getByText('Looking back').waitFor();
@@ -86,7 +85,7 @@ test('has landmarks, headings and names for what can be used', async () => {
   expect(await page.getAttribute('html', 'lang')).toBe('en');
 });
 
-test.each(casesToTry(['light', 'dark']))('can be read in %s colours', async (colorScheme) => {
+test.each(['light', 'dark'])('can be read in %s colours', async (colorScheme) => {
   const page = await open({ colorScheme });
   await page.evaluate('Promise.all(document.getAnimations().map(({ finished }) => finished))');
   expect(await findContrastProblems(page)).toEqual([]);
@@ -101,14 +100,14 @@ test('moves nothing for those who want no motion', async () => {
   expect(await page.evaluate('document.getAnimations().length')).toBe(0);
 });
 
-test.each(casesToTry([375, 320, 768, 1_920]))('fits a window %i wide', async (width) => {
+test.each([375, 320, 768, 1_920])('fits a window %i wide', async (width) => {
   const page = await open({ viewport: { width, height: 740 } });
   const widest = await page.evaluate('document.documentElement.scrollWidth');
   expect(widest).toBeLessThanOrEqual(width);
   expect(await page.locator('g.node.active').first().isVisible()).toBe(true);
 });
 
-longTest('draws the active state in its colour', async () => {
+test('draws the active state in its colour', async () => {
   const page = await open();
   const box = page.locator('figure[data-picture="node.overview"] g.node.active');
   // Colours fade in: the end of it is what counts.

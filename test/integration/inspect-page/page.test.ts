@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { longTest } from '../../support/samples.ts';
 import { readText } from './open-page.ts';
 import { pageOfNodes } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
@@ -73,7 +72,7 @@ describe('the live node', () => {
     expect(await page.getByRole('button', { name: 'Copy the command' }).isVisible()).toBe(true);
   });
 
-  longTest('shows a timer that runs down', async () => {
+  test('shows a timer that runs down', async () => {
     nodeAt(0)
       .becomeHealthy()
       .send({
@@ -127,7 +126,7 @@ describe('the recent past', () => {
     ]);
   });
 
-  longTest('lists steps that can be gone to', async () => {
+  test('lists steps that can be gone to', async () => {
     nodeAt(0).becomeHealthy();
     const page = await open();
     await page.getByRole('button', { name: /done: prepare/ }).click();

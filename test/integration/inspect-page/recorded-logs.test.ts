@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import { beforeEach, expect, test } from 'vitest';
-import { longTest, sampleOf } from '../../support/samples.ts';
 import { readText } from './open-page.ts';
 import { pageOfNodes } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
@@ -81,14 +80,12 @@ test('logs of several nodes are one time line, of which one node can be chosen',
   expect(await text('h1')).toBe('e2d a');
 });
 
-test.each(
-  sampleOf([
-    ['of another tool', 'pod.log', '{"level":"info","msg":"hi"}\n', /not an event log of e2d/],
-    ['that are no text', 'x.jsonl', '\u0000\u0001\u0002', /not an event log of e2d/],
-    ['that are empty', 'x.jsonl', '', /x\.jsonl is empty/],
-    ['of a later version', 'x.jsonl', '{"format":"e2d-events","version":9}\n', /format version 9/],
-  ]),
-)('files %s are refused in a sentence', async (_, name, content, sentence) => {
+test.each([
+  ['of another tool', 'pod.log', '{"level":"info","msg":"hi"}\n', /not an event log of e2d/],
+  ['that are no text', 'x.jsonl', '\u0000\u0001\u0002', /not an event log of e2d/],
+  ['that are empty', 'x.jsonl', '', /x\.jsonl is empty/],
+  ['of a later version', 'x.jsonl', '{"format":"e2d-events","version":9}\n', /format version 9/],
+])('files %s are refused in a sentence', async (_, name, content, sentence) => {
   await drop({ name, content: Buffer.from(content) });
   await opened().page.getByRole('alert').getByText(sentence).waitFor();
   expect(await text('#source')).toBe('Live');
@@ -96,7 +93,7 @@ test.each(
   expect((await text('#problem')).trim()).toBe('');
 });
 
-longTest('a log that is cut off is shown as far as it goes; a damaged one is refused', async () => {
+test('a log that is cut off is shown as far as it goes; a damaged one is refused', async () => {
   const { content } = await logOf(0);
   await drop({ name: 'torn.jsonl', content: content.subarray(0, content.length - 20) });
   await opened().page.getByRole('alert').getByText('last line of torn.jsonl is cut off').waitFor();

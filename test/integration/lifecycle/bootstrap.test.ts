@@ -3,7 +3,6 @@ import { dirname } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
-import { longTest } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
@@ -36,38 +35,35 @@ describe('bootstrap', () => {
     await expectOneCluster();
   });
 
-  longTest(
-    'three nodes that start one after the other, last address first, wait for the third',
-    async () => {
-      cluster = new TestCluster({ size: 3 });
-      const recorder = cluster.recorder();
-      for (const node of [cluster.node(2), cluster.node(0)]) {
-        node.start();
-        await waitUntil(() => node.report(), {
-          what: `${node.host} tells its state`,
-          withinMs: 20_000,
-          explain: () => cluster.explain(),
-        });
-      }
-      await staysTrue(() => expect(cluster.nodes.flatMap((node) => node.etcdPids)).toEqual([]), {
-        forMs: 3_000,
+  test('three nodes that start one after the other, last address first, wait for the third', async () => {
+    cluster = new TestCluster({ size: 3 });
+    const recorder = cluster.recorder();
+    for (const node of [cluster.node(2), cluster.node(0)]) {
+      node.start();
+      await waitUntil(() => node.report(), {
+        what: `${node.host} tells its state`,
+        withinMs: 20_000,
+        explain: () => cluster.explain(),
       });
-      cluster.node(1).start();
-      await expectOneCluster();
-      await recorder.hasLooked();
-      expect(recorder.clusterIds.size).toBe(1);
-      const { dataDir } = cluster.node(0);
-      const waited = await runE2d('status', '--wait', '--timeout', '20s', '--data-dir', dataDir);
-      expect(waited).toMatchObject({ code: 0, stdout: expect.stringContaining('healthy (3 of 3') });
-      const compared = await runE2d('status', '--cluster', '--data-dir', dataDir);
-      expect(compared).toMatchObject({
-        code: 0,
-        stdout: expect.stringContaining('3 members agree'),
-      });
-    },
-  );
+    }
+    await staysTrue(() => expect(cluster.nodes.flatMap((node) => node.etcdPids)).toEqual([]), {
+      forMs: 3_000,
+    });
+    cluster.node(1).start();
+    await expectOneCluster();
+    await recorder.hasLooked();
+    expect(recorder.clusterIds.size).toBe(1);
+    const { dataDir } = cluster.node(0);
+    const waited = await runE2d('status', '--wait', '--timeout', '20s', '--data-dir', dataDir);
+    expect(waited).toMatchObject({ code: 0, stdout: expect.stringContaining('healthy (3 of 3') });
+    const compared = await runE2d('status', '--cluster', '--data-dir', dataDir);
+    expect(compared).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('3 members agree'),
+    });
+  });
 
-  longTest('a node that dies while the plan is made and comes back takes part', async () => {
+  test('a node that dies while the plan is made and comes back takes part', async () => {
     cluster = new TestCluster({ size: 3 });
     const recorder = cluster.recorder();
     cluster.start();
@@ -84,7 +80,7 @@ describe('bootstrap', () => {
     expect(recorder.clusterIds.size).toBe(1);
   });
 
-  longTest('a fourth node that arrives during planning does not derail the three', async () => {
+  test('a fourth node that arrives during planning does not derail the three', async () => {
     cluster = new TestCluster({ size: 3 });
     const recorder = cluster.recorder();
     const fourth = cluster.addNode();
@@ -115,7 +111,7 @@ describe('bootstrap', () => {
     expect(recorder.memberIds.size).toBe(3);
   });
 
-  longTest('five nodes that start in any order form one cluster', async () => {
+  test('five nodes that start in any order form one cluster', async () => {
     cluster = new TestCluster({ size: 5 });
     const recorder = cluster.recorder();
     for (const index of [3, 0, 4, 2, 1]) cluster.node(index).start();

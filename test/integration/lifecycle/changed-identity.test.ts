@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
-import { longTest } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -72,13 +71,13 @@ describe('a node that was first started with a peer address that is no machineâ€
     await cluster.isHealthy();
   }
 
-  longTest('forms its cluster of one at the right address', async () => {
+  test('forms its cluster of one at the right address', async () => {
     const alone = new TestCluster({ size: 1 });
     onTestFinished(() => alone.destroy());
     await comesHome(alone);
   });
 
-  longTest('takes its place among three at the right address', async () => {
+  test('takes its place among three at the right address', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'e2d-identity-'));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
     const network = await IsolatedNetwork.create({ size: 3, folder });

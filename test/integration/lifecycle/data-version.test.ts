@@ -1,14 +1,13 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { readVersions } from '../../../src/etcd/client/upkeep.ts';
 import { readDataVersion } from '../../../src/etcd/data-dir/data-version.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir, needEtcd } from '../../support/etcd-versions.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-longTest('S23: data is of the newer version until all of it was taken down', async (context) => {
+test('S23: data is of the newer version until all of it was taken down', async (context) => {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   onTestFinished(() => void vi.unstubAllEnvs());
   await needEtcd(context, '3.6.14');

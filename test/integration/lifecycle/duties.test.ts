@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { signal } from '../../../src/playground/processes.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 import { type FileShelf, fileShelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -43,26 +42,23 @@ test('the e2d beside the leader is dead: another one takes the snapshots, and al
   await cluster.isHealthy();
 });
 
-longTest(
-  'the leader’s way to the store is broken: another one takes the snapshots, and says so',
-  async () => {
-    const leader = await cluster.leader();
-    const deputy = cluster.nodes.find((node) => node !== leader) ?? leader;
-    await leader.killE2d();
-    const nobody = ['--s3-endpoint', `http://${leader.host}:1`, '--s3-region', 'eu-central-1'];
-    leader.start('--snapshot-backup-url', 's3://backups/etcd', ...nobody);
-    await leader.isSettled();
-    const revision = await leader.gateway.put('/app/meanwhile', 'the way is broken', 5_000);
-    await store.shelf.hasSnapshot(revision);
-    expect((await deputy.report()).warnings.join()).toContain(
-      `the snapshots that ${leader.name} takes fail`,
-    );
-    expect(await cluster.leader()).toBe(leader);
-    await leader.killE2d();
-    leader.start();
-    await leader.isSettled();
-  },
-);
+test('the leader’s way to the store is broken: another one takes the snapshots, and says so', async () => {
+  const leader = await cluster.leader();
+  const deputy = cluster.nodes.find((node) => node !== leader) ?? leader;
+  await leader.killE2d();
+  const nobody = ['--s3-endpoint', `http://${leader.host}:1`, '--s3-region', 'eu-central-1'];
+  leader.start('--snapshot-backup-url', 's3://backups/etcd', ...nobody);
+  await leader.isSettled();
+  const revision = await leader.gateway.put('/app/meanwhile', 'the way is broken', 5_000);
+  await store.shelf.hasSnapshot(revision);
+  expect((await deputy.report()).warnings.join()).toContain(
+    `the snapshots that ${leader.name} takes fail`,
+  );
+  expect(await cluster.leader()).toBe(leader);
+  await leader.killE2d();
+  leader.start();
+  await leader.isSettled();
+});
 
 test('an etcd that was stopped in its tracks is ended and started anew, with all its data', async () => {
   const node = await cluster.follower();

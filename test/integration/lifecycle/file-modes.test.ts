@@ -1,9 +1,8 @@
 import { lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { longTest } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { expectRestored, fillAndShelve, loseAll } from '../../support/total-loss.ts';
@@ -25,7 +24,7 @@ function open(folder: string): readonly string[] {
 }
 
 describe('what lies on disk is for its owner alone (S20)', () => {
-  longTest.each(['000', '022'])('after a full life, under a mask of %s', async (mask) => {
+  test.each(['000', '022'])('after a full life, under a mask of %s', async (mask) => {
     const { shelf, folder, remove } = fileShelf();
     onTestFinished(remove);
     const commandPrefix = ['/bin/sh', '-c', `umask ${mask}; exec "$@"`, 'sh'];

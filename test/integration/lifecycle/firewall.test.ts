@@ -2,11 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach } from 'vitest';
+import { afterEach, beforeEach, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNoMembershipChange } from '../../support/cluster-assertions.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -29,31 +28,28 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-longTest(
-  'S11: a voter whose client and gossip ports are closed, but not raft’s, stays',
-  async () => {
-    const before = await cluster.startHealthy();
-    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    const recorder = cluster.recorder();
-    const leader = await cluster.leader();
-    const closed = await cluster.follower();
-    closePorts(closed, 2379, 7980);
-    // Without a node that waits for the place nobody would think of a removal.
-    const [place] = network.places.slice(3);
-    if (place !== undefined) cluster.addNode({ place }).start();
-    // Nobody writes: its log stands still, and only the removal's own lock can tell that it
-    // follows.
-    await waitUntil(() => eventsOf(leader).includes('still follows the leader'), {
-      what: 'the removal is refused',
-      withinMs: 40_000,
-      explain: () => cluster.explain(),
-    });
-    await recorder.hasLooked();
-    expectNoMembershipChange(before, recorder);
-  },
-);
+test('S11: a voter whose client and gossip ports are closed, but not raft’s, stays', async () => {
+  const before = await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  const recorder = cluster.recorder();
+  const leader = await cluster.leader();
+  const closed = await cluster.follower();
+  closePorts(closed, 2379, 7980);
+  // Without a node that waits for the place nobody would think of a removal.
+  const [place] = network.places.slice(3);
+  if (place !== undefined) cluster.addNode({ place }).start();
+  // Nobody writes: its log stands still, and only the removal's own lock can tell that it
+  // follows.
+  await waitUntil(() => eventsOf(leader).includes('still follows the leader'), {
+    what: 'the removal is refused',
+    withinMs: 40_000,
+    explain: () => cluster.explain(),
+  });
+  await recorder.hasLooked();
+  expectNoMembershipChange(before, recorder);
+});
 
-longTest('a lost disk is replaced while the client port of the leader is closed', async () => {
+test('a lost disk is replaced while the client port of the leader is closed', async () => {
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const closed = await cluster.leader();

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   expectNoMembershipChange,
@@ -6,7 +6,6 @@ import {
   type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -25,7 +24,7 @@ describe('five nodes', () => {
 
   afterAll(() => cluster.destroy());
 
-  longTest('three are killed, the leader among them, and restarted', async () => {
+  test('three are killed, the leader among them, and restarted', async () => {
     const leader = await cluster.leader();
     const others = cluster.nodes.filter((node) => node !== leader);
     const killed = [leader, ...others.slice(0, 2)];
@@ -36,7 +35,7 @@ describe('five nodes', () => {
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
-  longTest('three are killed with their leader: with one of them back, all is there', async () => {
+  test('three are killed with their leader: with one of them back, all is there', async () => {
     const { writer } = witnesses;
     const leader = await cluster.leader();
     const others = cluster.nodes.filter((node) => node !== leader);
@@ -53,7 +52,7 @@ describe('five nodes', () => {
     expect(view.members).toEqual(before.members);
   });
 
-  longTest('all lose power and come back', async () => {
+  test('all lose power and come back', async () => {
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     cluster.start();
     const view = await expectNothingLost(cluster, witnesses);
@@ -61,7 +60,7 @@ describe('five nodes', () => {
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
-  longTest('a node started with -n 3 beside them is refused once, with a sentence', async () => {
+  test('a node started with -n 3 beside them is refused once, with a sentence', async () => {
     const members = [...cluster.nodes];
     const stranger = cluster.addNode({ size: 3, name: 'stranger' });
     stranger.start();
@@ -76,7 +75,7 @@ describe('five nodes', () => {
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
-  longTest('two lose their disks at once and are replaced one after the other', async () => {
+  test('two lose their disks at once and are replaced one after the other', async () => {
     const leader = await cluster.leader();
     const lost = [leader, cluster.nodes.find((node) => node !== leader)!];
     await Promise.all(lost.map((node) => node.killBoth()));

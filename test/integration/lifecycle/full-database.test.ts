@@ -1,7 +1,6 @@
-import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { giveOrder, goBackTo, hasLeft, makePast, type Past } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import { type FileShelf, fileShelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -53,30 +52,27 @@ describe('three nodes whose database is full of live data', () => {
       explain: () => cluster.explain(),
     });
 
-  longTest(
-    'S11: for one that is gone nobody waits longer than the time-out: old versions make way',
-    async () => {
-      const gone = await cluster.follower();
-      const rest = cluster.nodes.filter((node) => node !== gone);
-      await gone.killBoth();
-      const { gateway } = await cluster.leader();
-      const writeAll = async () => {
-        for (;;) await gateway.put('/again', 'x'.repeat(200_000), 10_000);
-      };
-      await expect(writeAll()).rejects.toThrow(/space exceeded/);
-      await waitUntil(async () => (await gateway.put('/after', 'x', 5_000)) > 0, {
-        what: 'etcd takes writes again',
-        withinMs: 40_000,
-        explain: () => cluster.explain(),
-      });
-      for (const node of rest) await node.hasLogged(/database\.full.*database\.back/s, 10_000);
-      expect(rest.map(({ log }) => log).join()).toContain('database.freed');
-      gone.start();
-      await cluster.isHealthy();
-    },
-  );
+  test('S11: for one that is gone nobody waits longer than the time-out: old versions make way', async () => {
+    const gone = await cluster.follower();
+    const rest = cluster.nodes.filter((node) => node !== gone);
+    await gone.killBoth();
+    const { gateway } = await cluster.leader();
+    const writeAll = async () => {
+      for (;;) await gateway.put('/again', 'x'.repeat(200_000), 10_000);
+    };
+    await expect(writeAll()).rejects.toThrow(/space exceeded/);
+    await waitUntil(async () => (await gateway.put('/after', 'x', 5_000)) > 0, {
+      what: 'etcd takes writes again',
+      withinMs: 40_000,
+      explain: () => cluster.explain(),
+    });
+    for (const node of rest) await node.hasLogged(/database\.full.*database\.back/s, 10_000);
+    expect(rest.map(({ log }) => log).join()).toContain('database.freed');
+    gone.start();
+    await cluster.isHealthy();
+  });
 
-  longTest('S12: one that loses its disk is replaced all the same', async () => {
+  test('S12: one that loses its disk is replaced all the same', async () => {
     await flood();
     const { waitingFor } = await (await cluster.leader()).report();
     expect(waitingFor?.command).toContain(`--quota-backend-bytes=${2 * quotaBytes}`);
@@ -89,14 +85,14 @@ describe('three nodes whose database is full of live data', () => {
     await expect(lost.gateway.put('/after', 'x')).rejects.toThrow(/space exceeded/);
   });
 
-  longTest('S2: they go back to before the flood', async () => {
+  test('S2: they go back to before the flood', async () => {
     await flood();
     await giveOrder(cluster.node(0), goBackTo(past));
     await hasLeft(cluster, past.lineage);
     await takesWrites();
   });
 
-  longTest('S5: a snapshot taken under the alarm comes back, and takes writes', async () => {
+  test('S5: a snapshot taken under the alarm comes back, and takes writes', async () => {
     await kept.shelf.hasSnapshot(await flood());
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     await Promise.all(cluster.nodes.map((node) => node.loseDisk()));

@@ -13,9 +13,8 @@ import { finished } from 'node:stream/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { readMark, writeMark } from '../../../src/node/disk/machine-mark.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 
-const rootTest = process.getuid?.() === 0 ? longTest : test.skip;
+const rootTest = process.getuid?.() === 0 ? test : test.skip;
 
 rootTest(
   'a node that finds its disk full when it starts waits, says so, and goes on once there is room',

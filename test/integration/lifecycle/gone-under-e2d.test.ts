@@ -6,7 +6,6 @@ import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost } from '../../support/cluster-assertions.ts';
 import { fill } from '../../support/keyspace.ts';
-import { longTest } from '../../support/samples.ts';
 import { type FileShelf, fileShelf } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { expectSameKeys, fillAndShelve, newLineage } from '../../support/total-loss.ts';
@@ -83,7 +82,7 @@ test('S8: a member whose data vanishes under its e2d does not begin anew', async
   await witnesses.writer.stop();
 });
 
-longTest('S5: all data vanishes under living e2ds: the newest snapshot is restored', async () => {
+test('S5: all data vanishes under living e2ds: the newest snapshot is restored', async () => {
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const lost = await fillAndShelve(cluster, store.shelf);
   await Promise.all(cluster.nodes.map((node) => node.loseMemberFolder()));

@@ -6,7 +6,6 @@ import {
   type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Shorter than any election: a gap below it means that no leader was lost. */
@@ -52,7 +51,7 @@ describe('three nodes survive what kills processes', () => {
     expect(witnesses.writer.longestGapMs(from)).toBeLessThan(noElectionMs);
   });
 
-  test.each(casesToTry(['follower', 'leader']))(
+  test.each(['follower', 'leader'])(
     'kill -9 of the etcd of the %s: e2d starts it again',
     async (role) => {
       const node = await cluster[role]();
@@ -69,7 +68,7 @@ describe('three nodes survive what kills processes', () => {
     },
   );
 
-  longTest.each(['leader', 'follower'] as const)(
+  test.each(['leader', 'follower'] as const)(
     'kill -9 of both on the %s, and a restart',
     async (role) => {
       const node = await cluster[role]();
@@ -89,7 +88,7 @@ describe('three nodes survive what kills processes', () => {
     for (const node of cluster.nodes) expect(await node.movedAside()).toEqual([]);
   });
 
-  longTest('a loss of power everywhere, and the nodes come back under a blank name', async () => {
+  test('a loss of power everywhere, and the nodes come back under a blank name', async () => {
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     for (const node of cluster.nodes) node.name = null;
     cluster.start();
@@ -113,7 +112,7 @@ describe('three nodes survive what kills processes', () => {
     await expectUnchanged();
   });
 
-  longTest('an orderly stop with --on-exit keep-etcd leaves etcd to the next e2d', async () => {
+  test('an orderly stop with --on-exit keep-etcd leaves etcd to the next e2d', async () => {
     const leader = await cluster.leader();
     const { etcdPid } = leader;
     await leader.killE2d();
@@ -128,17 +127,14 @@ describe('three nodes survive what kills processes', () => {
     expect(view.leaderId).toBe(before.leaderId);
   });
 
-  longTest(
-    'without quorum an orderly stop still ends soon, and a second signal hurries it',
-    async () => {
-      const [stopped, ...others] = cluster.nodes;
-      await Promise.all(others.map((node) => node.killBoth()));
-      process.kill(stopped!.e2dPid!, 'SIGTERM');
-      process.kill(stopped!.e2dPid!, 'SIGINT');
-      const exit = await stopped!.hasExited(10_000);
-      expect(exit.signal).toBeNull();
-      cluster.start();
-      await expectUnchanged();
-    },
-  );
+  test('without quorum an orderly stop still ends soon, and a second signal hurries it', async () => {
+    const [stopped, ...others] = cluster.nodes;
+    await Promise.all(others.map((node) => node.killBoth()));
+    process.kill(stopped!.e2dPid!, 'SIGTERM');
+    process.kill(stopped!.e2dPid!, 'SIGINT');
+    const exit = await stopped!.hasExited(10_000);
+    expect(exit.signal).toBeNull();
+    cluster.start();
+    await expectUnchanged();
+  });
 });

@@ -3,7 +3,6 @@ import { mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
 /** Each test goes on where the one before has left the node. */
@@ -40,18 +39,15 @@ describe.skipIf(process.getuid?.() !== 0)('a data dir on a disk of its own', () 
     await node.isSettled();
   }
 
-  longTest(
-    'turns read-only while etcd dies: etcd runs again once it can be written to',
-    async () => {
-      const { e2dPid } = node;
-      execFileSync('mount', ['-o', 'bind,ro', node.dataDir, node.dataDir]);
-      await node.killEtcd();
-      await node.hasLogged(/read-only/i, 20_000);
-      unmount();
-      await servesAgain();
-      expect(node.e2dPid).toBe(e2dPid);
-    },
-  );
+  test('turns read-only while etcd dies: etcd runs again once it can be written to', async () => {
+    const { e2dPid } = node;
+    execFileSync('mount', ['-o', 'bind,ro', node.dataDir, node.dataDir]);
+    await node.killEtcd();
+    await node.hasLogged(/read-only/i, 20_000);
+    unmount();
+    await servesAgain();
+    expect(node.e2dPid).toBe(e2dPid);
+  });
 
   test('S1: is mounted after e2d starts: nothing is begun in the bare mount point', async () => {
     await node.killBoth();
@@ -63,7 +59,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data dir on a disk of its own', () 
     await servesAgain();
   });
 
-  longTest('S1: and neither when only the data is there, and e2d’s state elsewhere', async () => {
+  test('S1: and neither when only the data is there, and e2d’s state elsewhere', async () => {
     await node.killBoth();
     const state = join(cluster.folder, 'state');
     renameSync(join(disk, 'e2d'), state);

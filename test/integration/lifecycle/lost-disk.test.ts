@@ -7,7 +7,6 @@ import {
   type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { writeFakeEtcd } from '../etcd-binaries/fake-etcd.ts';
 
@@ -51,12 +50,12 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
   }
   const earlierIds = new Set<string>();
 
-  const cases = casesToTry([
+  const cases = [
     { role: 'follower', name: 'a blank name' },
     { role: 'leader', name: 'its name' },
     { role: 'follower', name: 'its name' },
     { role: 'leader', name: 'a blank name' },
-  ]);
+  ];
 
   test.each(cases)('the $role, with $name', async ({ role, name }) => {
     const lost = await cluster[role]();
@@ -68,34 +67,28 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
     lost.name = (await lost.report()).node.name;
   });
 
-  longTest(
-    'S23: with an etcd that is too old to join, it asks the others for nothing',
-    async () => {
-      const recorder = cluster.recorder();
-      const lost = await cluster.follower();
-      await lost.killBoth();
-      await lost.loseDisk();
-      const older = await writeFakeEtcd(join(cluster.folder, 'older'), { version: '3.4.23' });
-      lost.start('--etcd-bin-dir', older);
-      await lost.hasLogged(/cannot join/, 20_000);
-      await recorder.hasLooked();
-      expectNoMembershipChange(before, recorder);
-      await lost.stop();
-      lost.start();
-      await expectReplaced(lost);
-    },
-  );
+  test('S23: with an etcd that is too old to join, it asks the others for nothing', async () => {
+    const recorder = cluster.recorder();
+    const lost = await cluster.follower();
+    await lost.killBoth();
+    await lost.loseDisk();
+    const older = await writeFakeEtcd(join(cluster.folder, 'older'), { version: '3.4.23' });
+    lost.start('--etcd-bin-dir', older);
+    await lost.hasLogged(/cannot join/, 20_000);
+    await recorder.hasLooked();
+    expectNoMembershipChange(before, recorder);
+    await lost.stop();
+    lost.start();
+    await expectReplaced(lost);
+  });
 
-  longTest(
-    'a follower whose disk went away while nobody else was there waits for them',
-    async () => {
-      const lost = await cluster.follower();
-      await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-      await lost.loseDisk();
-      lost.start();
-      await lost.isInState(/surveying/);
-      for (const node of cluster.nodes) if (node !== lost) node.start();
-      await expectReplaced(lost);
-    },
-  );
+  test('a follower whose disk went away while nobody else was there waits for them', async () => {
+    const lost = await cluster.follower();
+    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+    await lost.loseDisk();
+    lost.start();
+    await lost.isInState(/surveying/);
+    for (const node of cluster.nodes) if (node !== lost) node.start();
+    await expectReplaced(lost);
+  });
 });

@@ -10,7 +10,6 @@ import {
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { identityOf } from '../../support/recovery.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -36,13 +35,11 @@ function isCopied(missing: readonly string[]): (path: string) => boolean {
   return (path) => !left.includes(basename(path));
 }
 
-test.each(
-  casesToTry([
-    ['was copied while its etcd ran', []],
-    ['says that its etcd has ended', ['etcd.pid']],
-    ['has no state dir', ['e2d']],
-  ]),
-)('S22: the disk of a living member is not started elsewhere: it %s', async (_, missing) => {
+test.each([
+  ['was copied while its etcd ran', []],
+  ['says that its etcd has ended', ['etcd.pid']],
+  ['has no state dir', ['e2d']],
+])('S22: the disk of a living member is not started elsewhere: it %s', async (_, missing) => {
   const copy = cluster.addNode({ name: nodes[1]?.name ?? null });
   cpSync(nodes[1]?.dataDir ?? '', copy.dataDir, { recursive: true, filter: isCopied(missing) });
   copy.start();
@@ -53,7 +50,7 @@ test.each(
   await expectNothingLost(cluster, witnesses, nodes);
 });
 
-longTest('S22: nor is that of the only member of a cluster, until that one has ended', async () => {
+test('S22: nor is that of the only member of a cluster, until that one has ended', async () => {
   const alone = new TestCluster({ size: 1 });
   onTestFinished(() => alone.destroy());
   await alone.startHealthy();
@@ -72,28 +69,29 @@ longTest('S22: nor is that of the only member of a cluster, until that one has e
   await alone.isHealthy([copy]);
 });
 
-test.each(
-  casesToTry([
-    ['with its state dir', false],
-    ['without it', true],
-  ] as const),
-)('a member whose address has changed goes on as the same member, %s', async (_, isLost) => {
-  const [first, second, old] = nodes as [TestNode, TestNode, TestNode];
-  await old.killBoth();
-  if (isLost) rmSync(join(old.dataDir, 'e2d'), { recursive: true });
-  await witnesses.writer.hasWritten(20);
-  const moved = cluster.moved(old);
-  moved.start();
-  nodes = [first, second, moved];
-  // Gossip may still show the old machine: then its etcd is ended once more before it stays.
-  await moved.isSettled();
-  await expectNothingLost(cluster, witnesses, nodes);
-  expectNoMembershipChange(before, witnesses.recorder);
-  expect(await moved.movedAside()).toEqual([]);
-  expect(await identityOf(moved)).not.toHaveProperty('movedFrom');
-});
+test.each([
+  ['with its state dir', false],
+  ['without it', true],
+] as const)(
+  'a member whose address has changed goes on as the same member, %s',
+  async (_, isLost) => {
+    const [first, second, old] = nodes as [TestNode, TestNode, TestNode];
+    await old.killBoth();
+    if (isLost) rmSync(join(old.dataDir, 'e2d'), { recursive: true });
+    await witnesses.writer.hasWritten(20);
+    const moved = cluster.moved(old);
+    moved.start();
+    nodes = [first, second, moved];
+    // Gossip may still show the old machine: then its etcd is ended once more before it stays.
+    await moved.isSettled();
+    await expectNothingLost(cluster, witnesses, nodes);
+    expectNoMembershipChange(before, witnesses.recorder);
+    expect(await moved.movedAside()).toEqual([]);
+    expect(await identityOf(moved)).not.toHaveProperty('movedFrom');
+  },
+);
 
-longTest('two members that have exchanged their addresses go on as the same members', async () => {
+test('two members that have exchanged their addresses go on as the same members', async () => {
   const [first, second, third] = nodes as [TestNode, TestNode, TestNode];
   await Promise.all([second.killBoth(), third.killBoth()]);
   const moved = [
@@ -114,50 +112,44 @@ longTest('two members that have exchanged their addresses go on as the same memb
   expect(hosts.sort()).toEqual(nodes.map(({ host }) => host).sort());
 });
 
-longTest(
-  'members that have all moved, one after the other, need no new bootstrap addresses',
-  async () => {
-    for (const [index, old] of nodes.entries()) {
-      await old.stop();
-      const moved = cluster.moved(old);
-      moved.start();
-      nodes = nodes.with(index, moved);
-      await cluster.isHealthy(nodes);
-    }
-    expectNoMembershipChange(before, witnesses.recorder);
-    await Promise.all(nodes.map((node) => node.killBoth()));
-    for (const node of nodes) node.start();
+test('members that have all moved, one after the other, need no new bootstrap addresses', async () => {
+  for (const [index, old] of nodes.entries()) {
+    await old.stop();
+    const moved = cluster.moved(old);
+    moved.start();
+    nodes = nodes.with(index, moved);
     await cluster.isHealthy(nodes);
-    for (const node of nodes) {
-      const meetsOthers = async () => {
-        const { peers } = await node.report();
-        return peers.filter(({ liveness }) => liveness === 'alive').length === 2;
-      };
-      await waitUntil(meetsOthers, { what: `${node.name} meets the others`, withinMs: 20_000 });
-    }
-  },
-);
+  }
+  expectNoMembershipChange(before, witnesses.recorder);
+  await Promise.all(nodes.map((node) => node.killBoth()));
+  for (const node of nodes) node.start();
+  await cluster.isHealthy(nodes);
+  for (const node of nodes) {
+    const meetsOthers = async () => {
+      const { peers } = await node.report();
+      return peers.filter(({ liveness }) => liveness === 'alive').length === 2;
+    };
+    await waitUntil(meetsOthers, { what: `${node.name} meets the others`, withinMs: 20_000 });
+  }
+});
 
-longTest(
-  'where all addresses have changed, the old one of a single node brings all of them back',
-  async () => {
-    const [first] = nodes as [TestNode];
-    await Promise.all(nodes.map((node) => node.stop()));
-    const block = new LoopbackBlock();
-    const places = nodes.map(() => ({ host: block.next() }));
-    const flags = ['--bootstrap-addrs', places.map(({ host }) => `${host}:7980`).join()];
-    const moved = nodes.map((node, index) => cluster.moved(node, { place: places[index]!, flags }));
-    for (const node of moved) node.start();
-    const [atNew, ...others] = moved as [TestNode, TestNode, TestNode];
-    const isToldSo = async () => (await atNew.report()).waitingFor?.command?.includes(first.host);
-    await waitUntil(isToldSo, { what: 'the command is named', withinMs: 40_000 });
-    await atNew.stop();
-    first.start(...flags);
-    await cluster.isHealthy([first, ...others]);
-    await first.stop();
-    atNew.start();
-    const { members } = await cluster.isHealthy(moved);
-    expect(members.map(({ id }) => id).sort()).toEqual(before.members.map(({ id }) => id).sort());
-    for (const node of moved) await witnesses.writer.assertAllAcknowledged(node.gateway);
-  },
-);
+test('where all addresses have changed, the old one of a single node brings all of them back', async () => {
+  const [first] = nodes as [TestNode];
+  await Promise.all(nodes.map((node) => node.stop()));
+  const block = new LoopbackBlock();
+  const places = nodes.map(() => ({ host: block.next() }));
+  const flags = ['--bootstrap-addrs', places.map(({ host }) => `${host}:7980`).join()];
+  const moved = nodes.map((node, index) => cluster.moved(node, { place: places[index]!, flags }));
+  for (const node of moved) node.start();
+  const [atNew, ...others] = moved as [TestNode, TestNode, TestNode];
+  const isToldSo = async () => (await atNew.report()).waitingFor?.command?.includes(first.host);
+  await waitUntil(isToldSo, { what: 'the command is named', withinMs: 40_000 });
+  await atNew.stop();
+  first.start(...flags);
+  await cluster.isHealthy([first, ...others]);
+  await first.stop();
+  atNew.start();
+  const { members } = await cluster.isHealthy(moved);
+  expect(members.map(({ id }) => id).sort()).toEqual(before.members.map(({ id }) => id).sort());
+  for (const node of moved) await witnesses.writer.assertAllAcknowledged(node.gateway);
+});

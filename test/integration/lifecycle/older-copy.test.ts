@@ -3,7 +3,6 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { readMark } from '../../../src/node/disk/machine-mark.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -78,7 +77,7 @@ describe('a disk that was put back to an older copy', () => {
     expect(await old.movedAside()).toHaveLength(1);
   });
 
-  longTest('S9: is gone on with where the whole cluster was put back', async () => {
+  test('S9: is gone on with where the whole cluster was put back', async () => {
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     await copyDisks(cluster.nodes);
     await write(20, 40);

@@ -6,7 +6,6 @@ import { identityPath } from '../../../src/etcd/data-dir/identity-file.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { buildEarlierE2d, isEarlierHere, laterE2d } from '../../support/other-e2d.ts';
-import { longTest } from '../../support/samples.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 
 type Program = TestNode['program'];
@@ -67,24 +66,22 @@ test('S16: e2d goes back from a later version and forth, and keeps what that has
   await replaceAll(cluster, laterE2d);
 });
 
-longTest(
-  'S12, S16: e2d is replaced by a version of weeks ago and back, and both heal one cluster',
-  async ({ skip }) => {
-    skip(!isEarlierHere(), 'the history is not here');
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-earlier-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    const earlier = buildEarlierE2d(folder);
-    const cluster = await clusterOf(earlier);
-    await replaceAll(cluster, testedE2d);
-    await replaceAll(cluster, earlier);
-    // Where two versions look after one cluster, they heal it as one does.
-    await replaceE2d(cluster.node(0), testedE2d);
-    for (const node of [cluster.node(1), cluster.node(0)]) {
-      await node.killBoth();
-      await node.loseDisk();
-      node.start();
-      await cluster.isHealthy();
-    }
-  },
-  300_000,
-);
+test('S12, S16: e2d is replaced by a version of weeks ago and back, and both heal one cluster', async ({
+  skip,
+}) => {
+  skip(!isEarlierHere(), 'the history is not here');
+  const folder = mkdtempSync(join(tmpdir(), 'e2d-earlier-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const earlier = buildEarlierE2d(folder);
+  const cluster = await clusterOf(earlier);
+  await replaceAll(cluster, testedE2d);
+  await replaceAll(cluster, earlier);
+  // Where two versions look after one cluster, they heal it as one does.
+  await replaceE2d(cluster.node(0), testedE2d);
+  for (const node of [cluster.node(1), cluster.node(0)]) {
+    await node.killBoth();
+    await node.loseDisk();
+    node.start();
+    await cluster.isHealthy();
+  }
+}, 300_000);

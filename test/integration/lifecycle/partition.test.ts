@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   expectNoMembershipChange,
@@ -10,7 +10,6 @@ import {
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
@@ -71,22 +70,19 @@ describe('a partition of the network', () => {
     return { minority, majority };
   }
 
-  longTest(
-    'shorter than the time-out: the minority of 5 changes nothing, and all goes on',
-    async () => {
-      await startNodes(5, '60s');
-      const { minority } = await cutOff(2);
-      await witnesses.writer.hasWritten(50);
-      await expectNothingHappensAt(minority, 8_000);
-      network.heal(...minority.map((node) => node.host));
-      const view = await expectNothingLost(cluster, witnesses);
-      expect(view.members).toEqual(before.members);
-      expectNoMembershipChange(before, witnesses.recorder);
-      expect(await cluster.node(0).gateway.list('minority')).toEqual([]);
-    },
-  );
+  test('shorter than the time-out: the minority of 5 changes nothing, and all goes on', async () => {
+    await startNodes(5, '60s');
+    const { minority } = await cutOff(2);
+    await witnesses.writer.hasWritten(50);
+    await expectNothingHappensAt(minority, 8_000);
+    network.heal(...minority.map((node) => node.host));
+    const view = await expectNothingLost(cluster, witnesses);
+    expect(view.members).toEqual(before.members);
+    expectNoMembershipChange(before, witnesses.recorder);
+    expect(await cluster.node(0).gateway.list('minority')).toEqual([]);
+  });
 
-  longTest('longer than it: the one of 3 is kept, changes nothing, and goes on', async () => {
+  test('longer than it: the one of 3 is kept, changes nothing, and goes on', async () => {
     await startNodes(3, '5s');
     const { minority, majority } = await cutOff(1);
     await majority[0]!.hasLogged(/member\.kept/, 45_000);
@@ -98,7 +94,7 @@ describe('a partition of the network', () => {
     expect(await cluster.node(0).gateway.list('minority')).toEqual([]);
   });
 
-  longTest('every node alone: nobody changes anything, and all goes on', async () => {
+  test('every node alone: nobody changes anything, and all goes on', async () => {
     await startNodes(3, '5s');
     network.cut(...cluster.nodes.map((node) => node.host));
     await expectNothingHappensAt(cluster.nodes, 15_000);

@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNoMembershipChange } from '../../support/cluster-assertions.ts';
-import { longTest } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -69,7 +68,7 @@ test('a lost disk is replaced once the cluster is not paused any more, and not b
   await other.hasLogged(/"news":"cluster.resumed"/, 10_000);
 });
 
-longTest('a short pause ends by itself, also after another took its place', async () => {
+test('a short pause ends by itself, also after another took its place', async () => {
   const [node] = cluster.nodes as [TestNode];
   await order(node, 'pause', '--for', '1h', '--why', 'one');
   const second = await order(node, 'pause', '--for', '4s', '--why', 'another');

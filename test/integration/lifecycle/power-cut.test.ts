@@ -1,7 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 import { precious, spoil } from '../../support/spoiled-data.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
@@ -55,7 +54,7 @@ test('S2: after a loss of power everywhere nobody waits for a member with damage
   }
 });
 
-longTest('S2: a damaged leader and its copy do not outvote the sound member', async () => {
+test('S2: a damaged leader and its copy do not outvote the sound member', async () => {
   const { odd, second, third } = await twoOfThree({ isThirdBehind: true });
   const leads = async () =>
     (await callE2d('switchover', '--to', odd.name ?? '', '--data-dir', odd.dataDir)).exit === 0;

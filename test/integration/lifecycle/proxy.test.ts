@@ -3,13 +3,12 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { IsolatedPlace } from '../../../src/playground/network.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNoMembershipChange, expectNothingLost } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
-import { longTest } from '../../support/samples.ts';
 
 const variables = ['HTTP_PROXY', 'HTTPS_PROXY', 'ALL_PROXY'].flatMap((name) => [
   name,
@@ -102,7 +101,7 @@ describe('three nodes whose environment names a proxy that forbids everything', 
     rmSync(folder, { recursive: true, force: true });
   });
 
-  longTest('go on as the same members after kills, and never ask it', async () => {
+  test('go on as the same members after kills, and never ask it', async () => {
     const witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(5);
     const follower = await cluster.follower();
@@ -115,7 +114,7 @@ describe('three nodes whose environment names a proxy that forbids everything', 
     expect(proxy.asked).toBe('');
   });
 
-  longTest('start their data again though every etcd was told that it is removed', async () => {
+  test('start their data again though every etcd was told that it is removed', async () => {
     const { gateway } = cluster.node(0);
     await gateway.put('/app/kept', 'yes', 5_000);
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));

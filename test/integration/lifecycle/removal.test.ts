@@ -6,7 +6,6 @@ import {
   type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
@@ -50,7 +49,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
       forMs: 3 * timeoutMs,
     });
 
-  longTest('it is kept, and has quorum with the last of the others', async () => {
+  test('it is kept, and has quorum with the last of the others', async () => {
     const gone = await cluster.follower();
     const lost = cluster.nodes.find((node) => node !== gone)!;
     await gone.killBoth();
@@ -65,7 +64,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     expect(await gone.movedAside()).toEqual([]);
   });
 
-  longTest('a node that waits takes its place, not before, and it takes the next one', async () => {
+  test('a node that waits takes its place, not before, and it takes the next one', async () => {
     const gone = await cluster.follower();
     const successor = cluster.addNode();
     successor.start();
@@ -80,7 +79,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     expect(await gone.movedAside()).toHaveLength(1);
   });
 
-  longTest('it is frozen, and is the same member once it is thawed', async () => {
+  test('it is frozen, and is the same member once it is thawed', async () => {
     const gone = await cluster.leader();
     gone.freeze();
     await isKept();
@@ -89,7 +88,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     expect(view.members).toEqual(before.members);
   });
 
-  longTest('only its e2d is frozen: etcd answers, so nobody is removed', async () => {
+  test('only its e2d is frozen: etcd answers, so nobody is removed', async () => {
     const node = await cluster.follower();
     process.kill(node.e2dPid!, 'SIGSTOP');
     await staysTrue(() => expectNoMembershipChange(before, witnesses.recorder), {
@@ -113,26 +112,23 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     for (const node of rest) expect(memberOf(view, node)).toEqual(memberOf(before, node));
   });
 
-  longTest(
-    'two of three are away: nothing is changed, and all goes on when they return',
-    async () => {
-      const [stays, ...away] = cluster.nodes;
-      await Promise.all(away.map((node) => node.killBoth()));
-      await staysTrue(
-        async () => {
-          const { members } = await stays!.gateway.members();
-          expect(members).toHaveLength(3);
-        },
-        { forMs: 3 * timeoutMs },
-      );
-      for (const node of away) node.start();
-      const view = await expectNothingLost(cluster, witnesses);
-      expect(view.members).toEqual(before.members);
-      expectNoMembershipChange(before, witnesses.recorder);
-    },
-  );
+  test('two of three are away: nothing is changed, and all goes on when they return', async () => {
+    const [stays, ...away] = cluster.nodes;
+    await Promise.all(away.map((node) => node.killBoth()));
+    await staysTrue(
+      async () => {
+        const { members } = await stays!.gateway.members();
+        expect(members).toHaveLength(3);
+      },
+      { forMs: 3 * timeoutMs },
+    );
+    for (const node of away) node.start();
+    const view = await expectNothingLost(cluster, witnesses);
+    expect(view.members).toEqual(before.members);
+    expectNoMembershipChange(before, witnesses.recorder);
+  });
 
-  longTest('past the hourly cap nobody is removed any more', async () => {
+  test('past the hourly cap nobody is removed any more', async () => {
     const capped = ['--max-removals-per-hour', '1'];
     await Promise.all(cluster.nodes.map((node) => node.killE2d()));
     for (const node of cluster.nodes) node.start(...capped);

@@ -1,9 +1,8 @@
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost, type Witnesses } from '../../support/cluster-assertions.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -50,7 +49,7 @@ function remembers(node: TestNode, { peerUrl }: TestNode): boolean {
 const isUp = (node: TestNode) =>
   waitUntil(() => node.etcdPids.length === 1, { what: 'etcd runs', withinMs: 20_000 });
 
-longTest.each<[string, () => Promise<unknown>]>([
+test.each<[string, () => Promise<unknown>]>([
   [
     'together with another node',
     async () => {
@@ -86,7 +85,7 @@ longTest.each<[string, () => Promise<unknown>]>([
   await waitUntil(isTold, { what: 'the other node says so', withinMs: 20_000 });
 });
 
-longTest('and nothing is lost once the others are back', async () => {
+test('and nothing is lost once the others are back', async () => {
   for (const node of [old, away, third]) node.start();
   await witnesses.writer.hasWritten(5, 40_000);
   await witnesses.writer.assertAllAcknowledged(away.gateway);

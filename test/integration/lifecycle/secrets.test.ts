@@ -17,7 +17,6 @@ import { TestCluster } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { startS3Server } from '../../support/s3-server/s3-server.ts';
-import { longTest } from '../../support/samples.ts';
 import {
   bytesForms,
   leaks,
@@ -58,7 +57,7 @@ describe('secrets are nowhere that others may look (S20)', () => {
     return file(name, `${lines.join('\n')}\n`);
   }
 
-  longTest('not one of them, in the life of three nodes with all of them', async () => {
+  test('not one of them, in the life of three nodes with all of them', async () => {
     const watch = new ProcessWatch();
     const extra = 'Tr1cky-pa55word';
     const accessKey = { accessKeyId: 'AKIAEXAMPLE', secretAccessKey: drawn('s3') };

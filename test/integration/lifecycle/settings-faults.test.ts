@@ -2,7 +2,6 @@ import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost, type Witnesses } from '../../support/cluster-assertions.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
@@ -63,7 +62,7 @@ test('of two operators the second is told of the first, whose command ends with 
   await allRunWith('--max-txn-ops=400');
 });
 
-longTest('of two sizes that are ordered at once the cluster gets one', async () => {
+test('of two sizes that are ordered at once the cluster gets one', async () => {
   const flags = ['--bootstrap-addrs', `${cluster.node(0).host}:7980`];
   const others = [1, 2].map(() => cluster.addNode({ size: 5, flags }));
   for (const node of others) node.start();
@@ -81,7 +80,7 @@ longTest('of two sizes that are ordered at once the cluster gets one', async () 
   );
 });
 
-longTest('settings that are ordered while a node joins reach it, too', async () => {
+test('settings that are ordered while a node joins reach it, too', async () => {
   const [asked] = cluster.nodes as [TestNode];
   const order = (...words: readonly string[]) => asked.run('cluster', 'set', '--yes', ...words);
   expect(await order('--size', '5')).toMatchObject({ code: 0 });

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   expectNoMembershipChange,
@@ -6,7 +6,6 @@ import {
   type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
 /** Each test goes on where the one before has left the node. */
@@ -33,7 +32,7 @@ describe('a single node', () => {
     expect(await node.movedAside()).toEqual([]);
   }
 
-  longTest('is adopted after kill -9 of e2d without an interruption', async () => {
+  test('is adopted after kill -9 of e2d without an interruption', async () => {
     const { etcdPid } = node;
     const from = performance.now();
     await node.killE2d();
@@ -45,7 +44,7 @@ describe('a single node', () => {
     expect(witnesses.writer.longestGapMs(from)).toBeLessThan(900);
   });
 
-  longTest('restarts its etcd on a word, for nothing can be written meanwhile', async () => {
+  test('restarts its etcd on a word, for nothing can be written meanwhile', async () => {
     const { etcdPid } = node;
     const asked = await node.run('restart');
     expect(asked.stderr).toContain('There is no terminal on which to ask for your word');
@@ -56,12 +55,12 @@ describe('a single node', () => {
     expect(node.etcdPid).not.toBe(etcdPid);
   });
 
-  longTest('gets its etcd back after kill -9 of etcd', async () => {
+  test('gets its etcd back after kill -9 of etcd', async () => {
     await node.killEtcd();
     await expectUnchanged();
   });
 
-  longTest('keeps every acknowledged write through a loss of power', async () => {
+  test('keeps every acknowledged write through a loss of power', async () => {
     for (const _round of [1, 2, 3]) {
       await node.killBoth();
       node.start();
@@ -69,7 +68,7 @@ describe('a single node', () => {
     }
   });
 
-  longTest('stops in order with 0 and starts again with its data', async () => {
+  test('stops in order with 0 and starts again with its data', async () => {
     expect(await node.stop()).toEqual({ code: 0, signal: null });
     expect(node.etcdPids).toEqual([]);
     node.start();

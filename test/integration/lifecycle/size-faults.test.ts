@@ -1,11 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { type Place, TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost, type Witnesses } from '../../support/cluster-assertions.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -64,7 +63,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
     await expectNothingLost(cluster, witnesses, await nodesInCluster());
   }
 
-  longTest(
+  test(
     'the e2d of the steward is killed at every third step',
     async () => {
       await start();
@@ -95,7 +94,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
     tenMinutesMs,
   );
 
-  longTest(
+  test(
     'a machine is lost for good, and another one comes',
     async () => {
       await start();
@@ -119,7 +118,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
     tenMinutesMs,
   );
 
-  longTest(
+  test(
     'the leader is cut off for a while',
     async () => {
       const folder = mkdtempSync(join(tmpdir(), 'e2d-network-'));

@@ -2,7 +2,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData, expectNothingLost } from '../../support/cluster-assertions.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -50,7 +49,7 @@ test('S25: a node alone becomes a cluster of each size that is ordered, under a 
   const recorder = cluster.recorder([first]);
   const { stdout } = await order('set', '--size', '3', '--dry-run');
   expect(stdout).toMatch(/^The cluster has 1 member, and none of them may fail\.\n {2}1\. /);
-  const sizes = casesToTry([[3], [3, 5, 3, 1]]).at(-1) ?? [];
+  const sizes = [3, 5, 3, 1];
   for (const size of sizes) await becomes(size);
   await recorder.hasLooked();
   expect(recorder.clusterIds.size).toBe(1);
@@ -83,7 +82,7 @@ test('S25: a member that is told to leave hands over, and stands by until it may
   await leaver.hasLogged(/his node was told to leave the cluster/, 20_000);
 });
 
-longTest('another node finishes what the killed steward began', async () => {
+test('another node finishes what the killed steward began', async () => {
   await becomes(3);
   const killed = await cluster.leader();
   expect(await order('set', '--size', '5', '--yes')).toMatchObject({ code: 0 });

@@ -1,9 +1,8 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
 /** The files that the first of `size` nodes loads until it has done what `until` waits for. */
@@ -28,7 +27,7 @@ async function filesLoaded(size: number, until: (node: TestNode) => Promise<unkn
   return { names: files.map(({ pathname }) => pathname).join(), count: files.length, bytes };
 }
 
-longTest('a node loads few files, and what talks to etcd only once there is one', async () => {
+test('a node loads few files, and what talks to etcd only once there is one', async () => {
   const waiting = await filesLoaded(3, (node) => node.isInState(/deciding/));
   expect(waiting.names).toContain('/node-');
   expect(waiting.names).not.toContain('/etcd-client-');

@@ -1,21 +1,17 @@
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { EtcdProcess, healthy } from '../../support/etcd-launcher.ts';
-import { longTest } from '../../support/samples.ts';
 
-longTest(
-  'S13: an etcd that no other machine finds is listed anew before anybody joins it',
-  async () => {
-    const cluster = new TestCluster({ size: 3 });
-    onTestFinished(() => cluster.destroy());
-    const first = cluster.node(0);
-    const urls = { clientUrl: `http://${first.host}:2379`, peerUrl: `http://${first.host}:22380` };
-    const byHand = new EtcdProcess(cluster.folder, 'n1', urls);
-    byHand.start('new', `n1=${urls.peerUrl}`, ['--data-dir', first.dataDir]);
-    await healthy(byHand);
-    await byHand.kill();
-    cluster.start();
-    const { members } = await cluster.isHealthy();
-    expect(members.flatMap(({ peerUrls }) => peerUrls)).toContain(first.peerUrl);
-  },
-);
+test('S13: an etcd that no other machine finds is listed anew before anybody joins it', async () => {
+  const cluster = new TestCluster({ size: 3 });
+  onTestFinished(() => cluster.destroy());
+  const first = cluster.node(0);
+  const urls = { clientUrl: `http://${first.host}:2379`, peerUrl: `http://${first.host}:22380` };
+  const byHand = new EtcdProcess(cluster.folder, 'n1', urls);
+  byHand.start('new', `n1=${urls.peerUrl}`, ['--data-dir', first.dataDir]);
+  await healthy(byHand);
+  await byHand.kill();
+  cluster.start();
+  const { members } = await cluster.isHealthy();
+  expect(members.flatMap(({ peerUrls }) => peerUrls)).toContain(first.peerUrl);
+});

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { longTest, sampleOf } from '../../support/samples.ts';
+import { killPoints } from '../../support/samples.ts';
 
 /** After what e2d calls a resource that nobody ended, and ends by force. */
 const lingering = 'Something did not end with the node';
@@ -32,7 +32,7 @@ async function startAndStop(cluster: TestCluster, momentsMs: readonly number[]):
 
 test('a node that is told to stop while it starts leaves nothing running', async () => {
   // Where in the start a moment falls is drawn by the load of the machine.
-  const momentsMs = sampleOf(Array.from({ length: 10 }, (_, index) => 300 + index * 150));
+  const momentsMs = killPoints(Array.from({ length: 10 }, (_, index) => 300 + index * 150));
   const lone = new TestCluster({ size: 1 });
   while (lone.nodes.length < momentsMs.length) lone.addNode();
   await startAndStop(lone, momentsMs);
@@ -52,27 +52,24 @@ test('S16: nor does one that waits for an address, and had left its etcd running
   expect(node.etcdPids).toEqual([]);
 });
 
-longTest('nor do three, each at a moment of its own; and then they form one cluster', async () => {
+test('nor do three, each at a moment of its own; and then they form one cluster', async () => {
   const cluster = new TestCluster({ size: 3 });
   await startAndStop(cluster, [400, 700, 1_000]);
   await cluster.startHealthy();
 });
 
-longTest(
-  'a call on a share that hangs does not keep the process of a node that has ended (S19)',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-hung-call-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    // To open a pipe that nobody writes to blocks as such a share does.
-    const pipe = join(folder, 'pipe');
-    execFileSync('mkfifo', [pipe]);
-    const hang = `import { open } from 'node:fs/promises'; open('${pipe}', 'r');`;
-    const options = `NODE_OPTIONS=--import=data:text/javascript,${encodeURIComponent(hang)}`;
-    const places = [{ host: new LoopbackBlock().next(), commandPrefix: ['env', options] }];
-    const cluster = new TestCluster({ size: 1, places });
-    onTestFinished(() => cluster.destroy());
-    await cluster.startHealthy();
-    expect(await cluster.node(0).stop()).toEqual({ code: null, signal: 'SIGKILL' });
-    expect(cluster.node(0).log).toContain(lingering);
-  },
-);
+test('a call on a share that hangs does not keep the process of a node that has ended (S19)', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'e2d-hung-call-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  // To open a pipe that nobody writes to blocks as such a share does.
+  const pipe = join(folder, 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  const hang = `import { open } from 'node:fs/promises'; open('${pipe}', 'r');`;
+  const options = `NODE_OPTIONS=--import=data:text/javascript,${encodeURIComponent(hang)}`;
+  const places = [{ host: new LoopbackBlock().next(), commandPrefix: ['env', options] }];
+  const cluster = new TestCluster({ size: 1, places });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  expect(await cluster.node(0).stop()).toEqual({ code: null, signal: 'SIGKILL' });
+  expect(cluster.node(0).log).toContain(lingering);
+});

@@ -5,7 +5,6 @@ import { clusterRecordKey } from '../../../src/etcd/membership/keys.ts';
 import { orderSize } from '../../../src/etcd/membership/member-orders.ts';
 import { announceNode } from '../../support/announced-node.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { casesToTry } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 describe('three nodes that share their gossip with another cluster', () => {
@@ -38,13 +37,11 @@ describe('three nodes that share their gossip with another cluster', () => {
     expect(warnings.join()).toMatch(/other clusters share this gossip.*stranger \(cluster c9\)/);
   });
 
-  test.each(
-    casesToTry([
-      ['all keys were deleted', null],
-      ['a client wrote something else there', '{"lineage":"somebody-else"}'],
-      ['another cluster’s was copied there', '{"lineage":"l9","requiredSize":3}'],
-    ]),
-  )('S22: the record of the cluster is written anew after %s', async (_, value) => {
+  test.each([
+    ['all keys were deleted', null],
+    ['a client wrote something else there', '{"lineage":"somebody-else"}'],
+    ['another cluster’s was copied there', '{"lineage":"l9","requiredSize":3}'],
+  ])('S22: the record of the cluster is written anew after %s', async (_, value) => {
     const [node] = cluster.nodes;
     await node?.isSettled();
     const lineage = (await node?.report())?.cluster.lineage ?? '';

@@ -1,11 +1,10 @@
 import { chmod, cp, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { admitToCache, withWorkDir } from '../../../src/etcd/binaries/admit.ts';
 import { parseEtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir, needEtcd } from '../../support/etcd-versions.ts';
-import { longTest } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -45,7 +44,7 @@ const walks: readonly (readonly [string, Walk])[] = [
   ['down, and the third cannot start it', { from: '3.6.14', by: ['3.5.30'], mishap: refusing }],
 ];
 
-longTest.for(walks)(
+test.for(walks)(
   'S23: %s, under a client that writes',
   { timeout: 2 * walkWithinMs },
   async ([, walk], context) => {

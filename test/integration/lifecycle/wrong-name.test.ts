@@ -2,45 +2,41 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { signal } from '../../../src/playground/processes.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { longTest } from '../../support/samples.ts';
 import { staysTrue } from '../../support/wait-until.ts';
 
 const hook = resolve(import.meta.dirname, '../../support/names-hook.mjs');
 
-longTest(
-  'S1: an etcd that serves is left alone when the name of its node leads elsewhere',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-names-'));
-    const leadTo = (address: string) => writeFileSync(join(folder, 'address'), address);
-    const addresses = new LoopbackBlock();
-    const own = addresses.next();
-    leadTo(own);
-    const commandPrefix = [
-      ...['env', `NODE_OPTIONS=--import=${hook}`],
-      `NAMES_LEAD_TO_FILE=${join(folder, 'address')}`,
-    ];
-    const place = { host: 'localhost', reachableAt: `${own}:2379`, commandPrefix };
-    // The certificate holds no other host than the name.
-    const flags = ['--health-check-timeout', '8s'];
-    const cluster = new TestCluster({ size: 1, places: [place], flags, tls: {} });
-    onTestFinished(async () => {
-      await cluster.destroy();
-      rmSync(folder, { recursive: true, force: true });
-    });
-    const node = cluster.node(0);
-    node.start();
-    await node.isSettled();
-    const { etcdPid } = node;
-    leadTo(addresses.next());
-    // So long a silence has e2d connect anew.
-    signal(etcdPid, 'SIGSTOP');
-    await pause(5_000);
-    signal(etcdPid, 'SIGCONT');
-    await staysTrue(() => expect(node.etcdPid).toBe(etcdPid), { forMs: 12_000 });
-    expect((await node.report()).quorum.state).toBe('held');
-  },
-);
+test('S1: an etcd that serves is left alone when the name of its node leads elsewhere', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'e2d-names-'));
+  const leadTo = (address: string) => writeFileSync(join(folder, 'address'), address);
+  const addresses = new LoopbackBlock();
+  const own = addresses.next();
+  leadTo(own);
+  const commandPrefix = [
+    ...['env', `NODE_OPTIONS=--import=${hook}`],
+    `NAMES_LEAD_TO_FILE=${join(folder, 'address')}`,
+  ];
+  const place = { host: 'localhost', reachableAt: `${own}:2379`, commandPrefix };
+  // The certificate holds no other host than the name.
+  const flags = ['--health-check-timeout', '8s'];
+  const cluster = new TestCluster({ size: 1, places: [place], flags, tls: {} });
+  onTestFinished(async () => {
+    await cluster.destroy();
+    rmSync(folder, { recursive: true, force: true });
+  });
+  const node = cluster.node(0);
+  node.start();
+  await node.isSettled();
+  const { etcdPid } = node;
+  leadTo(addresses.next());
+  // So long a silence has e2d connect anew.
+  signal(etcdPid, 'SIGSTOP');
+  await pause(5_000);
+  signal(etcdPid, 'SIGCONT');
+  await staysTrue(() => expect(node.etcdPid).toBe(etcdPid), { forMs: 12_000 });
+  expect((await node.report()).quorum.state).toBe('held');
+});

@@ -2,10 +2,9 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { killAllIn, processesIn } from '../../../src/playground/processes.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { longTest } from '../../support/samples.ts';
 
 const project = resolve(import.meta.dirname, '../../..');
 /** All that the file asks of a machine. */
@@ -16,7 +15,7 @@ function build(file: string): void {
   execFileSync(join(project, 'node_modules/.bin/tsx'), builder, { stdio: 'pipe' });
 }
 
-longTest('one file has the same bytes whenever it is built, and lists its engines', () => {
+test('one file has the same bytes whenever it is built, and lists its engines', () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const sums = ['a', 'b'].map((name) => {
@@ -34,33 +33,29 @@ longTest('one file has the same bytes whenever it is built, and lists its engine
   ]);
 });
 
-longTest(
-  'one file runs a node where there is neither Node.js nor etcd',
-  () => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
-    onTestFinished(() => {
-      killAllIn(folder);
-      rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-    });
-    const file = join(folder, 'e2d');
-    build(file);
-    execFileSync('sha256sum', ['--check', 'e2d.sha256'], { cwd: folder, stdio: 'pipe' });
-    const programs = join(folder, 'bin');
-    mkdirSync(programs);
-    for (const name of needed) {
-      const path = execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
-      symlinkSync(path, join(programs, name));
-    }
-    const options = { env: { HOME: folder, PATH: programs }, encoding: 'utf8' } as const;
-    const data = ['--data-dir', join(folder, 'data')];
-    const host = new LoopbackBlock().next();
-    const node = spawn(file, ['run', '--host', host, ...data], { ...options, stdio: 'ignore' });
-    onTestFinished(() => void node.kill('SIGKILL'));
-    // A first start, beside another one.
-    const until = ['--wait', '--timeout', '60s'];
-    expect(execFileSync(file, ['status', ...until, ...data], options)).toContain('healthy (1 of 1');
-    const [etcd] = processesIn(folder, 'etcd');
-    expect(readlinkSync(`/proc/${etcd}/exe`)).toContain(`${folder}/.cache/e2d-`);
-  },
-  300_000,
-);
+test('one file runs a node where there is neither Node.js nor etcd', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
+  onTestFinished(() => {
+    killAllIn(folder);
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  });
+  const file = join(folder, 'e2d');
+  build(file);
+  execFileSync('sha256sum', ['--check', 'e2d.sha256'], { cwd: folder, stdio: 'pipe' });
+  const programs = join(folder, 'bin');
+  mkdirSync(programs);
+  for (const name of needed) {
+    const path = execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
+    symlinkSync(path, join(programs, name));
+  }
+  const options = { env: { HOME: folder, PATH: programs }, encoding: 'utf8' } as const;
+  const data = ['--data-dir', join(folder, 'data')];
+  const host = new LoopbackBlock().next();
+  const node = spawn(file, ['run', '--host', host, ...data], { ...options, stdio: 'ignore' });
+  onTestFinished(() => void node.kill('SIGKILL'));
+  // A first start, beside another one.
+  const until = ['--wait', '--timeout', '60s'];
+  expect(execFileSync(file, ['status', ...until, ...data], options)).toContain('healthy (1 of 1');
+  const [etcd] = processesIn(folder, 'etcd');
+  expect(readlinkSync(`/proc/${etcd}/exe`)).toContain(`${folder}/.cache/e2d-`);
+}, 300_000);

@@ -2,8 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
-import { longTest } from '../../support/samples.ts';
+import { expect, onTestFinished, test } from 'vitest';
 
 const project = resolve(import.meta.dirname, '../../..');
 
@@ -16,7 +15,7 @@ export async function nameOfFirst(etcd: string): Promise<string | undefined> {
 console.log(Object.keys(people.columns).join());
 `;
 
-longTest('an application finds e2db in the package, with its types', () => {
+test('an application finds e2db in the package, with its types', () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-library-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const pack = ['pack', '--silent', '--pack-destination', folder];

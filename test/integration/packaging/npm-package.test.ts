@@ -3,7 +3,6 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } 
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { longTest } from '../../support/samples.ts';
 
 const project = resolve(import.meta.dirname, '../../..');
 
@@ -37,7 +36,7 @@ test('the package installs without a network into an empty folder, and runs', ()
   expect(existsSync(join(packages, 'e2d/dist/e2db/index.d.ts'))).toBe(true);
 });
 
-longTest('that of npm itself has all that runs, too', () => {
+test('that of npm itself has all that runs, too', () => {
   const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
   const [{ files }] = JSON.parse(execFileSync('npm', args, { cwd: project, encoding: 'utf8' }));
   const paths = files.map(({ path }: { path: string }) => path);

@@ -1,10 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const lifeMs = 18_000;
@@ -18,7 +17,7 @@ function certificatesOf({ folder, nodes }: TestCluster): X509Certificate[] {
   );
 }
 
-longTest('a cluster outlives its certificates, and takes up another authority', async () => {
+test('a cluster outlives its certificates, and takes up another authority', async () => {
   const cluster = new TestCluster({ size: 3, tls: { lifeMs } });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();

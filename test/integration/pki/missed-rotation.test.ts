@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const life = { to: new Date(Date.now() + 90 * 86_400_000) };
@@ -23,36 +22,33 @@ function filesOf(tls: ClusterTls, host: string, authority: CertificateAuthority)
   ];
 }
 
-longTest(
-  'S18: a node with certificates of before says so, and comes back once it has those of now',
-  async () => {
-    const cluster = new TestCluster({
-      size: 3,
-      tls: {},
-      flags: ['--health-check-timeout', '120s'],
-    });
-    onTestFinished(() => cluster.destroy());
-    const { tls } = cluster;
-    if (tls === null) throw new Error('the cluster has no certificates');
-    const key = tls.file('gossip.key', `${randomBytes(32).toString('base64')}\n`);
-    const gossip = ['--gossip-key-file', key];
-    for (const node of cluster.nodes) node.start(...gossip);
-    await cluster.isHealthy();
-    const away = cluster.node(2);
-    await away.stop();
+test('S18: a node with certificates of before says so, and comes back once it has those of now', async () => {
+  const cluster = new TestCluster({
+    size: 3,
+    tls: {},
+    flags: ['--health-check-timeout', '120s'],
+  });
+  onTestFinished(() => cluster.destroy());
+  const { tls } = cluster;
+  if (tls === null) throw new Error('the cluster has no certificates');
+  const key = tls.file('gossip.key', `${randomBytes(32).toString('base64')}\n`);
+  const gossip = ['--gossip-key-file', key];
+  for (const node of cluster.nodes) node.start(...gossip);
+  await cluster.isHealthy();
+  const away = cluster.node(2);
+  await away.stop();
 
-    const former = new CertificateAuthority('former-ca', life);
-    away.start(...gossip, ...filesOf(tls, away.host, former));
-    await away.hasLogged(/shows at https.* a certificate that this node does not accept/, 60_000);
-    const { warnings } = await away.report();
-    expect(warnings).toContainEqual(expect.stringContaining('give it the present one'));
+  const former = new CertificateAuthority('former-ca', life);
+  away.start(...gossip, ...filesOf(tls, away.host, former));
+  await away.hasLogged(/shows at https.* a certificate that this node does not accept/, 60_000);
+  const { warnings } = await away.report();
+  expect(warnings).toContainEqual(expect.stringContaining('give it the present one'));
 
-    const pid = away.etcdPid;
-    filesOf(tls, away.host, tls.authority);
-    await cluster.isHealthy();
-    expect(away.etcdPid).not.toBe(pid);
-    const isQuiet = async () => !(await away.report()).warnings.join().includes('does not accept');
-    await waitUntil(isQuiet, { what: 'the warning is gone', withinMs: 20_000 });
-    expect(await away.movedAside()).toEqual([]);
-  },
-);
+  const pid = away.etcdPid;
+  filesOf(tls, away.host, tls.authority);
+  await cluster.isHealthy();
+  expect(away.etcdPid).not.toBe(pid);
+  const isQuiet = async () => !(await away.report()).warnings.join().includes('does not accept');
+  await waitUntil(isQuiet, { what: 'the warning is gone', withinMs: 20_000 });
+  expect(await away.movedAside()).toEqual([]);
+});

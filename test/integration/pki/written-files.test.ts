@@ -13,7 +13,6 @@ import {
   emptyEtcdCluster,
   initialClusterOf,
 } from '../../support/etcd-launcher.ts';
-import { casesToTry } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const root = resolve(import.meta.dirname, '../../..');
@@ -85,13 +84,11 @@ async function firstE2d(dir: string): Promise<void> {
   openssled('req', ...asked, '-key', key, '-out', join(dir, 'ca.crt'));
 }
 
-describe.each(
-  casesToTry([
-    ['ecdsa-p256', init('ecdsa-p256')],
-    ['rsa-2048', init('rsa-2048')],
-    ['the first e2d', firstE2d],
-  ]),
-)('certificates of an authority of %s', (_, makeAuthority) => {
+describe.each([
+  ['ecdsa-p256', init('ecdsa-p256')],
+  ['rsa-2048', init('rsa-2048')],
+  ['the first e2d', firstE2d],
+])('certificates of an authority of %s', (_, makeAuthority) => {
   let dir: string;
   let cluster: EtcdCluster;
   const at = (name: string) => join(dir, name);

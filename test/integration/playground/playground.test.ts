@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { processesIn, signal } from '../../../src/playground/processes.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const main = resolve(import.meta.dirname, '../../../dist/src/cli/main.js');
@@ -94,7 +93,7 @@ describe('e2d playground --script', { timeout: testTimeoutMs }, () => {
     expectNothingLeft(sandboxes);
   });
 
-  longTest('clears away what one that was killed left, and itself at SIGTERM', async () => {
+  test('clears away what one that was killed left, and itself at SIGTERM', async () => {
     const killed = playground('--script', 'pause');
     await killed.says(/n\d starts etcd/);
     await waitUntil(() => processesIn(folder, 'etcd').length === 3, {

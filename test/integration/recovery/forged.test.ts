@@ -1,4 +1,4 @@
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Peer, PinnedSnapshot } from '../../../machines/facts.ts';
 import { planStep, proposalOf } from '../../../machines/lifecycle/plan.ts';
 import type { Announcement } from '../../../machines/node/announcement.ts';
@@ -18,7 +18,6 @@ import {
   makePast,
   type Past,
 } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -52,7 +51,7 @@ function proposing(self: Announcement, peers: readonly Peer[], past: Past): Anno
   return { ...self, plan: { ...vote, proposal: proposalOf(step.plan) } };
 }
 
-longTest('who may only gossip cannot have the cluster go back', async () => {
+test('who may only gossip cannot have the cluster go back', async () => {
   const { shelf, remove } = fileShelf();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 3, flags: shelf.flags });

@@ -18,7 +18,6 @@ import {
   makePast,
   revisionAside,
 } from '../../support/recovery.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 
@@ -31,7 +30,7 @@ async function healthyCluster(size: number) {
   return { shelf, folder, cluster };
 }
 
-test.each(casesToTry([3, 1]))(
+test.each([3, 1])(
   'a cluster of %i goes back, and no client is told of two clusters',
   async (size) => {
     const { cluster, shelf } = await healthyCluster(size);
@@ -62,70 +61,64 @@ test.each(casesToTry([3, 1]))(
   },
 );
 
-longTest(
-  'what an operator gave up stays so, though all disks and the store are lost before the next snapshot',
-  async () => {
-    const { cluster, shelf, folder } = await healthyCluster(1);
-    const node = cluster.node(0);
-    const past = await makePast(cluster, shelf);
-    await shelf.hasSnapshot(await fill(node.gateway, 20, 'bad'), { cluster });
-    await giveOrder(node, goBackTo(past));
-    await node.hasLogged(/"effect":"installSnapshot"/, 20_000);
-    renameSync(folder, `${folder}.away`);
-    await hasLeft(cluster, past.lineage);
-    await cluster.isHealthy();
-    await node.killBoth();
-    await node.loseDisk();
-    renameSync(`${folder}.away`, folder);
-    cluster.start();
-    await cluster.isHealthy();
-    expect(await appPairs(node.endpoint)).toEqual(past.pairs);
-  },
-);
+test('what an operator gave up stays so, though all disks and the store are lost before the next snapshot', async () => {
+  const { cluster, shelf, folder } = await healthyCluster(1);
+  const node = cluster.node(0);
+  const past = await makePast(cluster, shelf);
+  await shelf.hasSnapshot(await fill(node.gateway, 20, 'bad'), { cluster });
+  await giveOrder(node, goBackTo(past));
+  await node.hasLogged(/"effect":"installSnapshot"/, 20_000);
+  renameSync(folder, `${folder}.away`);
+  await hasLeft(cluster, past.lineage);
+  await cluster.isHealthy();
+  await node.killBoth();
+  await node.loseDisk();
+  renameSync(`${folder}.away`, folder);
+  cluster.start();
+  await cluster.isHealthy();
+  expect(await appPairs(node.endpoint)).toEqual(past.pairs);
+});
 
-longTest(
-  'with "e2d restore", to before the last time too; and then a lost disk is replaced',
-  async () => {
-    const { cluster, shelf, folder } = await healthyCluster(3);
-    const first = await makePast(cluster, shelf);
-    const restored = await restore(first.snapshot.id, first.lineage);
-    expect(restored.code, restored.stderr).toBe(0);
-    const lineage = await hasLeft(cluster, first.lineage);
-    await expectGoneBack(cluster, first, lineage);
-    const fresh = await expectSecured(shelf, first);
-    expect(restored.stdout).toContain(fresh.id);
-    // Each node has written its own receipt, whoever ordered it.
-    for (const [at, freshSnapshot] of [null, fresh.id, null].entries()) {
-      const { dataDir } = cluster.node(at);
-      expect(await readReceipt(join(dataDir, 'e2d'), lineage)).toMatchObject({
-        ...{ kind: 'goBack', freshSnapshot, movedAside: [expect.stringContaining(dataDir)] },
-        ...{ before: { lineage: first.lineage }, after: { clusterId: expect.any(String) } },
-      });
-    }
+test('with "e2d restore", to before the last time too; and then a lost disk is replaced', async () => {
+  const { cluster, shelf, folder } = await healthyCluster(3);
+  const first = await makePast(cluster, shelf);
+  const restored = await restore(first.snapshot.id, first.lineage);
+  expect(restored.code, restored.stderr).toBe(0);
+  const lineage = await hasLeft(cluster, first.lineage);
+  await expectGoneBack(cluster, first, lineage);
+  const fresh = await expectSecured(shelf, first);
+  expect(restored.stdout).toContain(fresh.id);
+  // Each node has written its own receipt, whoever ordered it.
+  for (const [at, freshSnapshot] of [null, fresh.id, null].entries()) {
+    const { dataDir } = cluster.node(at);
+    expect(await readReceipt(join(dataDir, 'e2d'), lineage)).toMatchObject({
+      ...{ kind: 'goBack', freshSnapshot, movedAside: [expect.stringContaining(dataDir)] },
+      ...{ before: { lineage: first.lineage }, after: { clusterId: expect.any(String) } },
+    });
+  }
 
-    const forward = await restore(fresh.id, lineage);
-    expect(forward.code, forward.stderr).toBe(0);
-    const again = await hasLeft(cluster, lineage);
-    await cluster.isHealthy();
-    const pairs = new Map(await appPairs(cluster.node(0).endpoint));
-    expect(pairs.get('/app/later')).toBe('too late');
-    expect(pairs.get('/app/key-0001')).toBe('written over');
+  const forward = await restore(fresh.id, lineage);
+  expect(forward.code, forward.stderr).toBe(0);
+  const again = await hasLeft(cluster, lineage);
+  await cluster.isHealthy();
+  const pairs = new Map(await appPairs(cluster.node(0).endpoint));
+  expect(pairs.get('/app/later')).toBe('too late');
+  expect(pairs.get('/app/key-0001')).toBe('written over');
 
-    const node = cluster.node(2);
-    const { memberId } = await identityOf(node);
-    await node.killBoth();
-    await node.loseDisk();
-    node.start();
-    await cluster.isHealthy();
-    await node.isSettled();
-    await expectIdentity(node, again);
-    expect((await identityOf(node)).memberId).not.toBe(memberId);
-    expect(await appPairs(node.endpoint)).toEqual(await appPairs(cluster.node(0).endpoint));
+  const node = cluster.node(2);
+  const { memberId } = await identityOf(node);
+  await node.killBoth();
+  await node.loseDisk();
+  node.start();
+  await cluster.isHealthy();
+  await node.isSettled();
+  await expectIdentity(node, again);
+  expect((await identityOf(node)).memberId).not.toBe(memberId);
+  expect(await appPairs(node.endpoint)).toEqual(await appPairs(cluster.node(0).endpoint));
 
-    function restore(id: string, of: string) {
-      const { dataDir } = cluster.node(1);
-      const where = ['--data-dir', dataDir, '--snapshot-backup-url', `file://${folder}`];
-      return runE2d('restore', id, '--yes', '--lineage', of, ...where);
-    }
-  },
-);
+  function restore(id: string, of: string) {
+    const { dataDir } = cluster.node(1);
+    const where = ['--data-dir', dataDir, '--snapshot-backup-url', `file://${folder}`];
+    return runE2d('restore', id, '--yes', '--lineage', of, ...where);
+  }
+});

@@ -1,5 +1,5 @@
-import { expect } from 'vitest';
-import { longTest, sampleOf } from '../../support/samples.ts';
+import { expect, test } from 'vitest';
+import { killPoints } from '../../support/samples.ts';
 import { goBackWithKill, openScene } from './kills.ts';
 
 /**
@@ -27,11 +27,11 @@ const moments = [
   ['having installed', /"xstate.done.actor.installSnapshot"/, 'gone back'],
 ] as const;
 
-longTest.each(['gone back', 'one or the other', 'as before'])(
+test.each(['gone back', 'one or the other', 'as before'])(
   'its e2d is killed at every step that leaves all %s',
   async (outcome) => {
     const scene = await openScene();
-    const tried = sampleOf(moments.filter(([, , end]) => end === outcome));
+    const tried = killPoints(moments.filter(([, , end]) => end === outcome));
     for (const [name, moment] of tried) {
       const came = await goBackWithKill(scene, { victim: 0, moment });
       expect([came, 'one or the other'], name).toContain(outcome);

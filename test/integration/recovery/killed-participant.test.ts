@@ -1,5 +1,5 @@
-import { expect } from 'vitest';
-import { longTest, sampleOf } from '../../support/samples.ts';
+import { expect, test } from 'vitest';
+import { killPoints } from '../../support/samples.ts';
 import { goBackWithKill, openScene } from './kills.ts';
 
 /** In the order in which they come. The coordinator releases a plan of which one is not alive. */
@@ -16,18 +16,14 @@ const moments = [
   ['having installed', /"xstate.done.actor.installSnapshot"/],
 ] as const;
 
-longTest(
-  'its e2d is killed at every step: all is as before, or all have gone back',
-  async () => {
-    const scene = await openScene();
-    const came = new Map<string, string>();
-    for (const [name, moment] of sampleOf(moments)) {
-      came.set(name, await goBackWithKill(scene, { victim: 2, moment }));
-    }
-    const launched = moments.slice(4).flatMap(([name]) => came.get(name) ?? []);
-    expect(launched, 'who is to launch is never left behind').toEqual(
-      launched.map(() => 'gone back'),
-    );
-  },
-  600_000,
-);
+test('its e2d is killed at every step: all is as before, or all have gone back', async () => {
+  const scene = await openScene();
+  const came = new Map<string, string>();
+  for (const [name, moment] of killPoints(moments)) {
+    came.set(name, await goBackWithKill(scene, { victim: 2, moment }));
+  }
+  const launched = moments.slice(4).flatMap(([name]) => came.get(name) ?? []);
+  expect(launched, 'who is to launch is never left behind').toEqual(
+    launched.map(() => 'gone back'),
+  );
+}, 600_000);

@@ -1,4 +1,4 @@
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   appPairs,
   expectIdentity,
@@ -7,7 +7,7 @@ import {
   identityOf,
   makePast,
 } from '../../support/recovery.ts';
-import { longTest, sampleOf } from '../../support/samples.ts';
+import { killPoints } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, openScene, type Scene } from './kills.ts';
@@ -29,59 +29,55 @@ const onceItMoves = [
   /"xstate.done.actor.installSnapshot"/,
 ];
 
-longTest(
-  'its e2d is killed at every step of a rebuild: nothing has changed, or it goes on',
-  async () => {
-    const scene = await openScene();
-    const { cluster, shelf, switches } = scene;
-    const survivor = cluster.node(0);
-    const past = await makePast(cluster, shelf);
+test('its e2d is killed at every step of a rebuild: nothing has changed, or it goes on', async () => {
+  const scene = await openScene();
+  const { cluster, shelf, switches } = scene;
+  const survivor = cluster.node(0);
+  const past = await makePast(cluster, shelf);
+  await loseOthers(scene);
+  for (const moment of killPoints(beforeItMoves)) {
+    const { etcdPid } = survivor;
+    await killAt(moment, past.lineage);
+    const { plan, lineage } = await isUnbound(survivor);
+    expect({ plan, lineage }, String(moment)).toEqual({ plan: null, lineage: past.lineage });
+    expect(await survivor.movedAside()).toEqual([]);
+    expect(survivor.etcdPid).toBe(etcdPid);
+  }
+  let { lineage } = past;
+  const tried = killPoints(onceItMoves);
+  for (const moment of tried) {
+    await killAt(moment, lineage);
+    lineage = await hasLeft(cluster, lineage, { nodes: [survivor] });
+    await survivor.gateway.readLinearizably();
+    await cluster.isHealthy([survivor]);
+    await expectIdentity(survivor, lineage);
+    expect(await appPairs(survivor.endpoint), String(moment)).toContainEqual([
+      '/app/later',
+      'too late',
+    ]);
+    if (moment === tried.at(-1)) break;
+    const mate = cluster.node(1);
+    mate.start();
+    await cluster.isHealthy([survivor, mate]);
+    await Promise.all([survivor, mate].map((node) => node.isSettled()));
     await loseOthers(scene);
-    for (const moment of sampleOf(beforeItMoves)) {
-      const { etcdPid } = survivor;
-      await killAt(moment, past.lineage);
-      const { plan, lineage } = await isUnbound(survivor);
-      expect({ plan, lineage }, String(moment)).toEqual({ plan: null, lineage: past.lineage });
-      expect(await survivor.movedAside()).toEqual([]);
-      expect(survivor.etcdPid).toBe(etcdPid);
-    }
-    let { lineage } = past;
-    const tried = sampleOf(onceItMoves);
-    for (const moment of tried) {
-      await killAt(moment, lineage);
-      lineage = await hasLeft(cluster, lineage, { nodes: [survivor] });
-      await survivor.gateway.readLinearizably();
-      await cluster.isHealthy([survivor]);
-      await expectIdentity(survivor, lineage);
-      expect(await appPairs(survivor.endpoint), String(moment)).toContainEqual([
-        '/app/later',
-        'too late',
-      ]);
-      if (moment === tried.at(-1)) break;
-      const mate = cluster.node(1);
-      mate.start();
-      await cluster.isHealthy([survivor, mate]);
-      await Promise.all([survivor, mate].map((node) => node.isSettled()));
-      await loseOthers(scene);
-    }
+  }
 
-    async function killAt(moment: RegExp, of: string): Promise<void> {
-      const [armed] = switches;
-      armed?.arm(moment);
-      await waitUntil(
-        () =>
-          giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage: of }).then(
-            () => true,
-            (problem: { readonly code: string }) => problem.code === 'E2D_CONTROL_FAILED',
-          ),
-        { what: 'the order is taken', withinMs: 30_000, explain: () => survivor.explain() },
-      );
-      if (armed !== undefined) await isKilled(survivor, armed);
-      survivor.start();
-    }
-  },
-  300_000,
-);
+  async function killAt(moment: RegExp, of: string): Promise<void> {
+    const [armed] = switches;
+    armed?.arm(moment);
+    await waitUntil(
+      () =>
+        giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage: of }).then(
+          () => true,
+          (problem: { readonly code: string }) => problem.code === 'E2D_CONTROL_FAILED',
+        ),
+      { what: 'the order is taken', withinMs: 30_000, explain: () => survivor.explain() },
+    );
+    if (armed !== undefined) await isKilled(survivor, armed);
+    survivor.start();
+  }
+}, 300_000);
 
 async function loseOthers({ cluster }: Scene): Promise<void> {
   const [, ...others] = cluster.nodes;

@@ -1,11 +1,10 @@
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { appPairs, giveOrder, goBackTo, identityOf, makePast } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, openScene } from './kills.ts';
 
-longTest.each([
+test.each([
   ['it takes its data back where the disk of another one is lost, too', 1],
   ['it joins the others again', null],
 ] as const)('power fails everywhere when only one node has gone back: %s', async (_, lost) => {

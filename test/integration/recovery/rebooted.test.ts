@@ -1,57 +1,53 @@
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { signal } from '../../../src/playground/processes.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { hasLeft, identityOf } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-longTest(
-  'S15: all lose power and two their disks: "e2d recover" rebuilds from the one that came back',
-  async () => {
-    const cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '60s'] });
-    onTestFinished(() => cluster.destroy());
-    await cluster.startHealthy();
-    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-    const { lineage } = await identityOf(survivor);
+test('S15: all lose power and two their disks: "e2d recover" rebuilds from the one that came back', async () => {
+  const cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '60s'] });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
+  const { lineage } = await identityOf(survivor);
 
-    // Of two that are left, each must have what either acknowledges: committed or not, it is in the
-    // log of the survivor, which may never have been told that it counts.
-    await third.killBoth();
-    const writer = cluster.writer([first]);
-    await Promise.all([first, survivor].map((node) => node.killE2d()));
-    await writer.hasWritten(200);
-    // At one moment: the end of the log is in no database yet.
-    for (const pid of [survivor.etcdPid, first.etcdPid]) signal(pid, 'SIGKILL');
-    await Promise.all([first, survivor].map((node) => node.killBoth()));
-    await writer.stop();
-    await Promise.all([first.loseDisk(), third.loseDisk()]);
+  // Of two that are left, each must have what either acknowledges: committed or not, it is in the
+  // log of the survivor, which may never have been told that it counts.
+  await third.killBoth();
+  const writer = cluster.writer([first]);
+  await Promise.all([first, survivor].map((node) => node.killE2d()));
+  await writer.hasWritten(200);
+  // At one moment: the end of the log is in no database yet.
+  for (const pid of [survivor.etcdPid, first.etcdPid]) signal(pid, 'SIGKILL');
+  await Promise.all([first, survivor].map((node) => node.killBoth()));
+  await writer.stop();
+  await Promise.all([first.loseDisk(), third.loseDisk()]);
 
-    survivor.start();
-    await survivor.isInState(/etcd\.up\.starting.*quorum\.lost/);
-    const { etcdPid } = survivor;
-    const dryRun = await runE2d('recover', '--dry-run', '--data-dir', survivor.dataDir);
-    const last = writer.acknowledged.at(-1)?.revision ?? 0;
-    const [, shown] = /data of n2 \(this node\) +\d+ +\d+ +(\d+) /.exec(dryRun.stdout) ?? [];
-    expect(Number(shown), dryRun.stdout).toBeGreaterThanOrEqual(last);
-    expect(survivor.etcdPid).toBe(etcdPid);
+  survivor.start();
+  await survivor.isInState(/etcd\.up\.starting.*quorum\.lost/);
+  const { etcdPid } = survivor;
+  const dryRun = await runE2d('recover', '--dry-run', '--data-dir', survivor.dataDir);
+  const last = writer.acknowledged.at(-1)?.revision ?? 0;
+  const [, shown] = /data of n2 \(this node\) +\d+ +\d+ +(\d+) /.exec(dryRun.stdout) ?? [];
+  expect(Number(shown), dryRun.stdout).toBeGreaterThanOrEqual(last);
+  expect(survivor.etcdPid).toBe(etcdPid);
 
-    const word = ['--yes', '--lineage', lineage ?? ''];
-    const done = await runE2d('recover', ...word, '--data-dir', survivor.dataDir);
-    expect(done.code, done.stderr).toBe(0);
-    expect((await survivor.movedAside()).join()).toContain('restored');
-    first.start();
-    third.start();
-    await hasLeft(cluster, lineage ?? '');
-    await cluster.isHealthy();
-    for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
-    await expectEqualData(cluster.nodes);
-  },
-);
+  const word = ['--yes', '--lineage', lineage ?? ''];
+  const done = await runE2d('recover', ...word, '--data-dir', survivor.dataDir);
+  expect(done.code, done.stderr).toBe(0);
+  expect((await survivor.movedAside()).join()).toContain('restored');
+  first.start();
+  third.start();
+  await hasLeft(cluster, lineage ?? '');
+  await cluster.isHealthy();
+  for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
+  await expectEqualData(cluster.nodes);
+});
 
-longTest('S15: of two that came back, the one with the longer log is proposed', async () => {
+test('S15: of two that came back, the one with the longer log is proposed', async () => {
   const cluster = new TestCluster({ size: 5, flags: ['--health-check-timeout', '60s'] });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();

@@ -11,7 +11,6 @@ import {
   identityOf,
   makePast,
 } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -101,33 +100,30 @@ test('of three nodes two are lost for good: "e2d recover" rebuilds from the thir
   await expectEqualData(cluster.nodes);
 });
 
-longTest(
-  'of five nodes three are lost for good: the other survivor joins what was rebuilt',
-  async () => {
-    const { cluster, past } = await healthyCluster(5);
-    const [survivor, other, ...lost] = cluster.nodes as [TestNode, TestNode, ...TestNode[]];
-    const writer = cluster.writer([survivor]);
-    await writer.hasWritten(50);
-    await loseForGood(lost, [survivor, other]);
-    await writer.stop();
-    await giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage: past.lineage });
-    await servesAlone(survivor, past.lineage);
-    const [third, ...more] = lost;
-    third?.start();
-    const lineage = await hasLeft(cluster, past.lineage, { nodes: [survivor, other] });
-    expect((await other.movedAside()).join()).toContain('superseded');
-    for (const node of more) node.start();
-    await cluster.isHealthy(cluster.nodes, 90_000);
-    for (const node of cluster.nodes) {
-      await node.isSettled();
-      await writer.assertAllAcknowledged(node.gateway);
-      await expectIdentity(node, lineage);
-    }
-    await expectEqualData(cluster.nodes);
-  },
-);
+test('of five nodes three are lost for good: the other survivor joins what was rebuilt', async () => {
+  const { cluster, past } = await healthyCluster(5);
+  const [survivor, other, ...lost] = cluster.nodes as [TestNode, TestNode, ...TestNode[]];
+  const writer = cluster.writer([survivor]);
+  await writer.hasWritten(50);
+  await loseForGood(lost, [survivor, other]);
+  await writer.stop();
+  await giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage: past.lineage });
+  await servesAlone(survivor, past.lineage);
+  const [third, ...more] = lost;
+  third?.start();
+  const lineage = await hasLeft(cluster, past.lineage, { nodes: [survivor, other] });
+  expect((await other.movedAside()).join()).toContain('superseded');
+  for (const node of more) node.start();
+  await cluster.isHealthy(cluster.nodes, 90_000);
+  for (const node of cluster.nodes) {
+    await node.isSettled();
+    await writer.assertAllAcknowledged(node.gateway);
+    await expectIdentity(node, lineage);
+  }
+  await expectEqualData(cluster.nodes);
+});
 
-longTest('from a snapshot of the store; but not while others have quorum', async () => {
+test('from a snapshot of the store; but not while others have quorum', async () => {
   const { cluster, past } = await healthyCluster(3);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const rebuild = { kind: 'rebuild', snapshotId: past.snapshot.id, lineage: past.lineage } as const;
@@ -150,7 +146,7 @@ longTest('from a snapshot of the store; but not while others have quorum', async
   expect(await appPairs(survivor.endpoint)).toEqual(past.pairs);
 });
 
-longTest('S15: a survivor whose etcd hangs is not taken for one without data', async () => {
+test('S15: a survivor whose etcd hangs is not taken for one without data', async () => {
   const { cluster, past, folder } = await healthyCluster(3);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const writer = cluster.writer([survivor]);

@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
@@ -16,7 +16,6 @@ import {
   makePast,
   type Past,
 } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import { type S3Shelf, s3Shelf } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
@@ -74,7 +73,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     return node.log.slice(from);
   }
 
-  longTest('it names another lineage', async () => {
+  test('it names another lineage', async () => {
     const order = { ...goBackTo(past), lineage: 'another.0-0123456789abcdef' };
     await expect(giveOrder(cluster.node(0), order)).rejects.toThrow(
       `the cluster here is of lineage ${past.lineage}`,
@@ -82,7 +81,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     await expectAllAsBefore();
   });
 
-  longTest('it names a snapshot that does not exist: it is dropped', async () => {
+  test('it names a snapshot that does not exist: it is dropped', async () => {
     const snapshotId = '2020-01-01T00:00:00Z-000000000001-abcdef';
     const log = await isTriedInVain(cluster.node(0), { ...goBackTo(past), snapshotId });
     expect(log).toContain(snapshotId);
@@ -92,7 +91,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     await expectAllAsBefore();
   });
 
-  longTest('the store is down, and nothing of the present could be kept', async () => {
+  test('the store is down, and nothing of the present could be kept', async () => {
     await store.server.goDown();
     const log = await isTriedInVain(cluster.node(1), goBackTo(past));
     expect(log).toMatch(/secureBeforeRestore.*E2D_STORE_UNREACHABLE/);
@@ -101,7 +100,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     await expectAllAsBefore();
   });
 
-  longTest('one node of three is down', async () => {
+  test('one node of three is down', async () => {
     const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
     await third.killBoth();
     await waitUntil(
@@ -113,7 +112,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     await expectAllAsBefore(etcdPids.slice(0, 2));
   });
 
-  longTest.each(['killed', 'stopped in order'])(
+  test.each(['killed', 'stopped in order'])(
     'a participant cannot get at the snapshot, and the coordinator is %s: the order is withdrawn',
     async (how) => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
@@ -139,7 +138,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     },
   );
 
-  longTest.each(['waits for it', 'calls the order off at once'])(
+  test.each(['waits for it', 'calls the order off at once'])(
     'a participant cannot get at the snapshot, and whoever gave the order %s',
     async (how) => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
@@ -202,7 +201,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     expect((await node.gateway.status()).revision).toBeLessThan(1_000_000_000);
   }
 
-  longTest('and once nothing is in the way any more, it is carried out', async () => {
+  test('and once nothing is in the way any more, it is carried out', async () => {
     await giveOrder(cluster.node(0), goBackTo(past));
     const lineage = await hasLeft(cluster, past.lineage);
     await expectGoneBack(cluster, past, lineage);

@@ -1,7 +1,6 @@
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { appPairs, giveOrder, hasLeft, identityOf, makePast } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, openScene } from './kills.ts';
@@ -21,77 +20,71 @@ async function isOrderedToRebuild(node: TestNode, lineage: string): Promise<void
   });
 }
 
-longTest(
-  'S15: the lost machines are back before a rebuild that lost power: nothing is rebuilt',
-  async () => {
-    const { cluster, shelf, switches } = await openScene();
-    const past = await makePast(cluster, shelf);
-    const [survivor, ...lost] = cluster.nodes as [TestNode, ...TestNode[]];
-    await Promise.all(lost.map((node) => node.killBoth()));
-    const [armed] = switches;
-    armed?.arm(/renamed .* to .*\.restored$/);
-    await isOrderedToRebuild(survivor, past.lineage);
-    if (armed !== undefined) await isKilled(survivor, armed);
-    await survivor.killBoth();
-    for (const node of lost) node.start();
-    // Nobody could take the place of the survivor, so it stays a member while it is off.
-    await waitUntil(() => lost[0]?.gateway.put('/app/since', 'they are back').then(() => true), {
-      what: 'the lost machines take writes again',
-      withinMs: 45_000,
-      explain: () => cluster.explain(),
-    });
-    survivor.start();
-    await cluster.isHealthy();
-    for (const node of cluster.nodes) {
-      expect(await appPairs(node.endpoint)).toContainEqual(['/app/since', 'they are back']);
-    }
-    expect((await identityOf(survivor)).lineage).toBe(past.lineage);
-  },
-);
+test('S15: the lost machines are back before a rebuild that lost power: nothing is rebuilt', async () => {
+  const { cluster, shelf, switches } = await openScene();
+  const past = await makePast(cluster, shelf);
+  const [survivor, ...lost] = cluster.nodes as [TestNode, ...TestNode[]];
+  await Promise.all(lost.map((node) => node.killBoth()));
+  const [armed] = switches;
+  armed?.arm(/renamed .* to .*\.restored$/);
+  await isOrderedToRebuild(survivor, past.lineage);
+  if (armed !== undefined) await isKilled(survivor, armed);
+  await survivor.killBoth();
+  for (const node of lost) node.start();
+  // Nobody could take the place of the survivor, so it stays a member while it is off.
+  await waitUntil(() => lost[0]?.gateway.put('/app/since', 'they are back').then(() => true), {
+    what: 'the lost machines take writes again',
+    withinMs: 45_000,
+    explain: () => cluster.explain(),
+  });
+  survivor.start();
+  await cluster.isHealthy();
+  for (const node of cluster.nodes) {
+    expect(await appPairs(node.endpoint)).toContainEqual(['/app/since', 'they are back']);
+  }
+  expect((await identityOf(survivor)).lineage).toBe(past.lineage);
+});
 
-longTest(
-  'S15: of two clusters that were built in the place of one, the later one to start asks',
-  async () => {
-    const cluster = new TestCluster({ size: 3 });
-    onTestFinished(() => cluster.destroy());
-    await cluster.startHealthy();
-    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
-    const lineage = (await identityOf(first)).lineage ?? '';
-    await Promise.all(cluster.nodes.slice(1).map((node) => node.killBoth()));
-    await isOrderedToRebuild(first, lineage);
-    await hasLeft(cluster, lineage, { nodes: [first] });
-    await first.killBoth();
-    third.start();
-    await third.isInState(/quorum\.lost/);
-    await isOrderedToRebuild(third, lineage);
-    await hasLeft(cluster, lineage, { nodes: [third] });
-    first.start();
-    await waitUntil(
-      async () => {
-        const { waitingFor } = await first.report();
-        return waitingFor?.rule === 'S15' && first.etcdPids.length === 0;
-      },
-      { what: 'a person is asked', withinMs: 40_000, explain: () => cluster.explain() },
-    );
-    await waitUntil(async () => (await identityOf(first)).supersededBy !== undefined, {
-      what: 'it remembers which one is in use',
-      withinMs: 30_000,
-      explain: () => cluster.explain(),
-    });
-    await third.gateway.put('/app/since', 'in use');
+test('S15: of two clusters that were built in the place of one, the later one to start asks', async () => {
+  const cluster = new TestCluster({ size: 3 });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
+  const lineage = (await identityOf(first)).lineage ?? '';
+  await Promise.all(cluster.nodes.slice(1).map((node) => node.killBoth()));
+  await isOrderedToRebuild(first, lineage);
+  await hasLeft(cluster, lineage, { nodes: [first] });
+  await first.killBoth();
+  third.start();
+  await third.isInState(/quorum\.lost/);
+  await isOrderedToRebuild(third, lineage);
+  await hasLeft(cluster, lineage, { nodes: [third] });
+  first.start();
+  await waitUntil(
+    async () => {
+      const { waitingFor } = await first.report();
+      return waitingFor?.rule === 'S15' && first.etcdPids.length === 0;
+    },
+    { what: 'a person is asked', withinMs: 40_000, explain: () => cluster.explain() },
+  );
+  await waitUntil(async () => (await identityOf(first)).supersededBy !== undefined, {
+    what: 'it remembers which one is in use',
+    withinMs: 30_000,
+    explain: () => cluster.explain(),
+  });
+  await third.gateway.put('/app/since', 'in use');
 
-    // All power is lost, and the one that nobody uses is up first.
-    await Promise.all([first, third].map((node) => node.killBoth()));
-    first.start();
-    await waitUntil(async () => (await first.report()).waitingFor?.rule === 'S15', {
-      what: 'it waits for the one in use',
-      withinMs: 30_000,
-      explain: () => cluster.explain(),
-    });
-    expect(first.etcdPids).toEqual([]);
-    third.start();
-    await third.isInState(/quorum\.held/);
-    expect(await appPairs(third.endpoint)).toContainEqual(['/app/since', 'in use']);
-  },
-);
+  // All power is lost, and the one that nobody uses is up first.
+  await Promise.all([first, third].map((node) => node.killBoth()));
+  first.start();
+  await waitUntil(async () => (await first.report()).waitingFor?.rule === 'S15', {
+    what: 'it waits for the one in use',
+    withinMs: 30_000,
+    explain: () => cluster.explain(),
+  });
+  expect(first.etcdPids).toEqual([]);
+  third.start();
+  await third.isInState(/quorum\.held/);
+  expect(await appPairs(third.endpoint)).toContainEqual(['/app/since', 'in use']);
+});

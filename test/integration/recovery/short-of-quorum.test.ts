@@ -1,55 +1,50 @@
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { giveOrder, identityOf } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-longTest(
-  'S15: members that were given up wait for the new cluster while that is without quorum',
-  async () => {
-    const cluster = new TestCluster({ size: 3 });
-    onTestFinished(() => cluster.destroy());
-    await cluster.startHealthy();
-    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    const [survivor, ...others] = cluster.nodes as [TestNode, ...TestNode[]];
-    const lineage = (await identityOf(survivor)).lineage ?? '';
-    await Promise.all(others.map((node) => node.killBoth()));
-    await waitUntil(
-      () =>
-        giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage }).then(
-          () => true,
-          () => null,
-        ),
-      { what: 'the order to rebuild is taken', withinMs: 30_000, everyMs: 300 },
-    );
-    const late = cluster.addNode();
-    late.start();
-    await cluster.isHealthy([survivor, late], 60_000);
-    await Promise.all([survivor, late].map((node) => node.isSettled()));
-    const successor = (await identityOf(late)).lineage;
+test('S15: members that were given up wait for the new cluster while that is without quorum', async () => {
+  const cluster = new TestCluster({ size: 3 });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  const [survivor, ...others] = cluster.nodes as [TestNode, ...TestNode[]];
+  const lineage = (await identityOf(survivor)).lineage ?? '';
+  await Promise.all(others.map((node) => node.killBoth()));
+  await waitUntil(
+    () =>
+      giveOrder(survivor, { kind: 'rebuild', snapshotId: null, lineage }).then(
+        () => true,
+        () => null,
+      ),
+    { what: 'the order to rebuild is taken', withinMs: 30_000, everyMs: 300 },
+  );
+  const late = cluster.addNode();
+  late.start();
+  await cluster.isHealthy([survivor, late], 60_000);
+  await Promise.all([survivor, late].map((node) => node.isSettled()));
+  const successor = (await identityOf(late)).lineage;
 
-    await survivor.killBoth();
-    for (const node of others) node.start();
-    for (const node of others) {
-      await waitUntil(async () => (await node.report()).waitingFor?.rule === 'S15', {
-        what: `${node.host} waits for the new cluster`,
-        withinMs: 30_000,
-        explain: () => cluster.explain(),
-      });
-      expect((await identityOf(node)).supersededBy?.lineage).toBe(successor);
-      expect(node.etcdPids).toEqual([]);
-    }
+  await survivor.killBoth();
+  for (const node of others) node.start();
+  for (const node of others) {
+    await waitUntil(async () => (await node.report()).waitingFor?.rule === 'S15', {
+      what: `${node.host} waits for the new cluster`,
+      withinMs: 30_000,
+      explain: () => cluster.explain(),
+    });
+    expect((await identityOf(node)).supersededBy?.lineage).toBe(successor);
+    expect(node.etcdPids).toEqual([]);
+  }
 
-    survivor.start();
-    // The new cluster has a seat for one of the two.
-    await waitUntil(
-      async () => {
-        const identities = await Promise.all(others.map(identityOf));
-        return identities.some((one) => one.lineage === successor && one.memberId !== null);
-      },
-      { what: 'one of them joins', withinMs: 45_000, explain: () => cluster.explain() },
-    );
-  },
-  150_000,
-);
+  survivor.start();
+  // The new cluster has a seat for one of the two.
+  await waitUntil(
+    async () => {
+      const identities = await Promise.all(others.map(identityOf));
+      return identities.some((one) => one.lineage === successor && one.memberId !== null);
+    },
+    { what: 'one of them joins', withinMs: 45_000, explain: () => cluster.explain() },
+  );
+}, 150_000);

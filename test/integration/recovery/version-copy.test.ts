@@ -1,11 +1,10 @@
-import { expect, onTestFinished, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { cacheDir, needEtcd } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { expectOneAtATime, giveOrder, hasLeft, identityOf } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -32,35 +31,33 @@ async function runningCluster(killed?: KillSwitch) {
   return { cluster, shelf, lineage: lineage ?? '' };
 }
 
-longTest(
-  'S2: the keys go on in an etcd that has no other way, with every write that was acknowledged',
-  { timeout: 240_000 },
-  async (context) => {
-    await needEtcd(context, from, to);
-    const { cluster, lineage } = await runningCluster();
-    const writers = cluster.nodes.map(
-      ({ endpoint }, at) => new ContinuousWriter([endpoint], 10, `/written/${at}/`),
-    );
-    onTestFinished(async () => void (await Promise.all(writers.map((writer) => writer.stop()))));
-    await Promise.all(writers.map((writer) => writer.hasWritten(100)));
-    const words = ['cluster', 'set', '--etcd-version', to, '--data-dir', cluster.node(1).dataDir];
-    const unsaid = await runE2d(...words, '--yes');
-    expect(unsaid.stderr).toContain(`--yes --lineage ${lineage}`);
-    const set = await runE2d(...words, '--yes', '--lineage', lineage);
-    expect(set, `${set.stdout}${set.stderr}`).toMatchObject({ code: 0 });
-    await hasLeft(cluster, lineage);
-    await cluster.isHealthy();
-    await Promise.all(writers.map((writer) => writer.hasWritten(100)));
-    await Promise.all(writers.map((writer) => writer.stop()));
-    expectOneAtATime(writers);
-    for (const node of cluster.nodes) {
-      expect(await node.gateway.status()).toMatchObject({ version: to });
-      for (const writer of writers) {
-        await writer.assertAllAcknowledged(node.gateway, { isCopied: true });
-      }
+test('S2: the keys go on in an etcd that has no other way, with every write that was acknowledged', {
+  timeout: 240_000,
+}, async (context) => {
+  await needEtcd(context, from, to);
+  const { cluster, lineage } = await runningCluster();
+  const writers = cluster.nodes.map(
+    ({ endpoint }, at) => new ContinuousWriter([endpoint], 10, `/written/${at}/`),
+  );
+  onTestFinished(async () => void (await Promise.all(writers.map((writer) => writer.stop()))));
+  await Promise.all(writers.map((writer) => writer.hasWritten(100)));
+  const words = ['cluster', 'set', '--etcd-version', to, '--data-dir', cluster.node(1).dataDir];
+  const unsaid = await runE2d(...words, '--yes');
+  expect(unsaid.stderr).toContain(`--yes --lineage ${lineage}`);
+  const set = await runE2d(...words, '--yes', '--lineage', lineage);
+  expect(set, `${set.stdout}${set.stderr}`).toMatchObject({ code: 0 });
+  await hasLeft(cluster, lineage);
+  await cluster.isHealthy();
+  await Promise.all(writers.map((writer) => writer.hasWritten(100)));
+  await Promise.all(writers.map((writer) => writer.stop()));
+  expectOneAtATime(writers);
+  for (const node of cluster.nodes) {
+    expect(await node.gateway.status()).toMatchObject({ version: to });
+    for (const writer of writers) {
+      await writer.assertAllAcknowledged(node.gateway, { isCopied: true });
     }
-  },
-);
+  }
+});
 
 /** Moments at which the e2d that carries the order out dies, in the order in which they come. */
 const moments = [
@@ -74,7 +71,7 @@ const moments = [
 ] as const;
 
 /** Once its keys are copied there is no more to kill: the last moment takes another cluster. */
-longTest.for([moments.slice(0, -1), moments.slice(-1)])(
+test.for([moments.slice(0, -1), moments.slice(-1)])(
   'S2: whenever the e2d that does it is killed, clients write on, and nothing is lost (%#)',
   { timeout: 420_000 },
   async (toTry, context) => {

@@ -6,7 +6,6 @@ import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { fill } from '../../support/keyspace.ts';
 import type { Fault } from '../../support/s3-server/s3-server.ts';
-import { longTest, sampleOf } from '../../support/samples.ts';
 import { fillBucket, s3Shelf } from '../../support/shelf.ts';
 import { type Library, makeLibrary, presumeLost } from '../../support/snapshot-library.ts';
 import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
@@ -58,7 +57,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     { what: 'hangs', fault: { delayMs: 120_000 } },
   ];
 
-  longTest.each(starting)('the store $what at the start, then not any more', async ({ fault }) => {
+  test.each(starting)('the store $what at the start, then not any more', async ({ fault }) => {
     const { server, cluster, comesBack } = await prepare(1);
     const heal = server.faults.add(fault);
     cluster.start();
@@ -70,7 +69,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     await comesBack();
   });
 
-  longTest('the store is down at the start of 3, and comes up', async () => {
+  test('the store is down at the start of 3, and comes up', async () => {
     const { server, cluster, comesBack } = await prepare(3);
     await server.goDown();
     cluster.start();
@@ -90,7 +89,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     { what: 'fails in mid-download', fault: { ...data, times: 8, status: 500 } },
   ];
 
-  test.each(sampleOf(cuts))('the store $what, a few times', async ({ fault }) => {
+  test.each(cuts)('the store $what, a few times', async ({ fault }) => {
     const { server, cluster, comesBack } = await prepare(1);
     server.faults.add(fault);
     cluster.start();
@@ -103,39 +102,33 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     expect(asked.length, 'it was asked again').toBeGreaterThan(1);
   });
 
-  longTest(
-    '3 nodes of which one is given too little for a while: nothing older is taken',
-    async () => {
-      const { server, cluster, comesBack } = await prepare(3);
-      server.faults.add({ ...data, times: 5, truncateToBytes: 5_000 });
-      cluster.start();
-      await comesBack();
-    },
-  );
+  test('3 nodes of which one is given too little for a while: nothing older is taken', async () => {
+    const { server, cluster, comesBack } = await prepare(3);
+    server.faults.add({ ...data, times: 5, truncateToBytes: 5_000 });
+    cluster.start();
+    await comesBack();
+  });
 
-  longTest(
-    'the record of the oldest cannot be read: 3 nodes restore, and go on taking more',
-    async () => {
-      const { server, shelf, cluster, comesBack } = await prepare(3);
-      const { id } = library.older.snapshot;
-      server.faults.add({
-        operation: 'GetObject',
-        key: new RegExp(`${id}/e2d\\.json$`),
-        status: 403,
-      });
-      cluster.start();
-      const lineage = await comesBack();
-      const revision = await fill(cluster.node(0).gateway, 10);
-      const latest = await shelf.hasSnapshot(revision, { lineage, cluster });
+  test('the record of the oldest cannot be read: 3 nodes restore, and go on taking more', async () => {
+    const { server, shelf, cluster, comesBack } = await prepare(3);
+    const { id } = library.older.snapshot;
+    server.faults.add({
+      operation: 'GetObject',
+      key: new RegExp(`${id}/e2d\\.json$`),
+      status: 403,
+    });
+    cluster.start();
+    const lineage = await comesBack();
+    const revision = await fill(cluster.node(0).gateway, 10);
+    const latest = await shelf.hasSnapshot(revision, { lineage, cluster });
 
-      const listed = await callE2d('snapshot', 'list', ...shelf.access);
-      expect(listed).toMatchObject({ exit: 0, err: expect.stringContaining(`${id} is left out`) });
-      expect(listed.out).toContain(latest.id);
-      expect(listed.out).toContain(library.newer.snapshot.id);
-    },
-  );
+    const listed = await callE2d('snapshot', 'list', ...shelf.access);
+    expect(listed).toMatchObject({ exit: 0, err: expect.stringContaining(`${id} is left out`) });
+    expect(listed.out).toContain(latest.id);
+    expect(listed.out).toContain(library.newer.snapshot.id);
+  });
 
-  longTest('the store goes down in mid-download for 3, and comes up again', async () => {
+  test('the store goes down in mid-download for 3, and comes up again', async () => {
     const { server, cluster, comesBack } = await prepare(3);
     const hurry = server.faults.add({ ...data, bytesPerSecond: 10_000 });
     cluster.start();
@@ -150,7 +143,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     await comesBack();
   });
 
-  const rootTest = process.getuid?.() === 0 ? longTest : test.skip;
+  const rootTest = process.getuid?.() === 0 ? test : test.skip;
 
   rootTest(
     'the disk is full while it is restored: e2d waits, says so, and goes on when there is room',

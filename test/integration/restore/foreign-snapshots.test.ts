@@ -6,7 +6,6 @@ import { gzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { allPairs, clientPairs, type Pair } from '../../support/keyspace.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { fileShelf, type Shelf, s3Shelf, shelfAt, writeSingle } from '../../support/shelf.ts';
 import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
 
@@ -46,13 +45,11 @@ async function expectRestoredFrom(shelf: Shelf, size: number, pairs: readonly Pa
 }
 
 describe('a snapshot of the first e2d comes back on empty disks, and its file stays', () => {
-  test.each(
-    casesToTry([
-      { name: 'encrypted', size: 1, flags: ['--snapshot-encryption'] },
-      { name: 'gzip', size: 3, flags: ['--snapshot-compression'] },
-      { name: 'plain', size: 1, flags: [] },
-    ]),
-  )('$name, from a file, into $size', async ({ name, size, flags }) => {
+  test.each([
+    { name: 'encrypted', size: 1, flags: ['--snapshot-encryption'] },
+    { name: 'gzip', size: 3, flags: ['--snapshot-compression'] },
+    { name: 'plain', size: 1, flags: [] },
+  ])('$name, from a file, into $size', async ({ name, size, flags }) => {
     const { folder, remove } = fileShelf();
     onTestFinished(remove);
     const file = join(folder, 'etcd.snapshot');
@@ -61,7 +58,7 @@ describe('a snapshot of the first e2d comes back on empty disks, and its file st
     await expectRestoredFrom(shelfAt(folder, file, [...flags, ...keys]), size, pairsOf(name));
   });
 
-  longTest('the one object of a bucket', async () => {
+  test('the one object of a bucket', async () => {
     const { server, shelf } = await s3Shelf();
     onTestFinished(() => server.close());
     await writeSingle(server, readFileSync(new URL('gzip', fixtures)));
@@ -105,7 +102,7 @@ describe('a store that an etcd-manager filled', () => {
     writeFileSync(join(folder, name, '_etcd_backup.meta'), JSON.stringify(meta, null, 2));
   }
 
-  longTest('the last complete one comes back, into 3', async () => {
+  test('the last complete one comes back, into 3', async () => {
     expect(pairs).toHaveLength(2);
     await expectRestoredFrom(shelf, 3, pairs);
   });

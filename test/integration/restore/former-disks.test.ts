@@ -1,12 +1,11 @@
 import { renameSync } from 'node:fs';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { readClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
 import { identityOf } from '../../support/recovery.ts';
-import { longTest } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
@@ -62,73 +61,57 @@ async function asks(node: TestNode, rule: string, sentence: RegExp): Promise<voi
   );
 }
 
-longTest(
-  'S15: members whose former disks come back one by one join what was restored',
-  async () => {
-    const { cluster, lineage } = await restoredWithoutItsDisks();
-    for (const node of cluster.nodes.slice(0, 2)) {
-      await putFormerDiskBack(node);
-      node.start();
-      await cluster.isHealthy();
-    }
-    for (const { endpoint } of cluster.nodes) {
-      expect(await clientPairs(endpoint)).toContainEqual(['/app/since', 'the restore']);
-    }
-    expect(await newLineage(cluster, null)).toBe(lineage);
-  },
-);
-
-longTest(
-  'S2, S15: two former disks elect nobody, and "e2d recover" there goes on with what came later',
-  async () => {
-    const { cluster, lineage, shelf, folder } = await restoredWithoutItsDisks();
-    const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-    const { id } = await shelf.hasSnapshot(await fill(first.gateway, 5, 'since'), { cluster });
-    await third.killBoth();
-    for (const node of [first, second]) await putFormerDiskBack(node);
-    for (const node of [first, second]) node.start();
-    for (const node of [first, second]) await asks(node, 'S2', /an older disk came back/);
-    expect([...first.etcdPids, ...second.etcdPids]).toEqual([]);
-    const where = ['--data-dir', first.dataDir, '--snapshot-backup-url', `file://${folder}`];
-    const seen = await runE2d('recover', '--dry-run', ...where);
-    expect(seen.stdout).toContain(`the cluster went on as lineage ${lineage}`);
-    expect(seen.stdout).toContain(`Proposed: ${id}`);
-    const blind = await runE2d(
-      'recover',
-      '--yes',
-      '--lineage',
-      lineage,
-      '--data-dir',
-      first.dataDir,
-    );
-    expect(blind.code, blind.stderr).toBe(0);
-    expect(await clientPairs(first.endpoint)).toContainEqual(['/app/since', 'the restore']);
-    expect(await givenUpFor(first)).toContain(lineage);
-  },
-);
-
-longTest(
-  'S2: the former disk of an only node serves on the word of an operator alone',
-  async () => {
-    const { cluster, lineage, shelf } = await restoredWithoutItsDisks(1);
-    const node = cluster.node(0);
-    await shelf.hasSnapshot(await fill(node.gateway, 5, 'since'), { cluster });
+test('S15: members whose former disks come back one by one join what was restored', async () => {
+  const { cluster, lineage } = await restoredWithoutItsDisks();
+  for (const node of cluster.nodes.slice(0, 2)) {
     await putFormerDiskBack(node);
     node.start();
-    await asks(node, 'S2', /an older disk came back/);
-    expect(node.etcdPids).toEqual([]);
-    expect(node.log).toContain(`e2d recover --data-dir ${node.dataDir}`);
-    const where = ['--data-dir', node.dataDir, '--source', 'this-node'];
-    const done = await runE2d('recover', '--yes', '--lineage', lineage, ...where);
-    expect(done.code, done.stderr).toBe(0);
-    const keys = (await clientPairs(node.endpoint)).map(([key]) => key);
-    expect(keys.length).toBeGreaterThan(0);
-    expect(keys).not.toContain('/app/since');
-    expect(await givenUpFor(node)).toContain(lineage);
-  },
-);
+    await cluster.isHealthy();
+  }
+  for (const { endpoint } of cluster.nodes) {
+    expect(await clientPairs(endpoint)).toContainEqual(['/app/since', 'the restore']);
+  }
+  expect(await newLineage(cluster, null)).toBe(lineage);
+});
 
-longTest('S15: a cluster that was replaced on other machines comes back, and asks', async () => {
+test('S2, S15: two former disks elect nobody, and "e2d recover" there goes on with what came later', async () => {
+  const { cluster, lineage, shelf, folder } = await restoredWithoutItsDisks();
+  const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
+  const { id } = await shelf.hasSnapshot(await fill(first.gateway, 5, 'since'), { cluster });
+  await third.killBoth();
+  for (const node of [first, second]) await putFormerDiskBack(node);
+  for (const node of [first, second]) node.start();
+  for (const node of [first, second]) await asks(node, 'S2', /an older disk came back/);
+  expect([...first.etcdPids, ...second.etcdPids]).toEqual([]);
+  const where = ['--data-dir', first.dataDir, '--snapshot-backup-url', `file://${folder}`];
+  const seen = await runE2d('recover', '--dry-run', ...where);
+  expect(seen.stdout).toContain(`the cluster went on as lineage ${lineage}`);
+  expect(seen.stdout).toContain(`Proposed: ${id}`);
+  const blind = await runE2d('recover', '--yes', '--lineage', lineage, '--data-dir', first.dataDir);
+  expect(blind.code, blind.stderr).toBe(0);
+  expect(await clientPairs(first.endpoint)).toContainEqual(['/app/since', 'the restore']);
+  expect(await givenUpFor(first)).toContain(lineage);
+});
+
+test('S2: the former disk of an only node serves on the word of an operator alone', async () => {
+  const { cluster, lineage, shelf } = await restoredWithoutItsDisks(1);
+  const node = cluster.node(0);
+  await shelf.hasSnapshot(await fill(node.gateway, 5, 'since'), { cluster });
+  await putFormerDiskBack(node);
+  node.start();
+  await asks(node, 'S2', /an older disk came back/);
+  expect(node.etcdPids).toEqual([]);
+  expect(node.log).toContain(`e2d recover --data-dir ${node.dataDir}`);
+  const where = ['--data-dir', node.dataDir, '--source', 'this-node'];
+  const done = await runE2d('recover', '--yes', '--lineage', lineage, ...where);
+  expect(done.code, done.stderr).toBe(0);
+  const keys = (await clientPairs(node.endpoint)).map(([key]) => key);
+  expect(keys.length).toBeGreaterThan(0);
+  expect(keys).not.toContain('/app/since');
+  expect(await givenUpFor(node)).toContain(lineage);
+});
+
+test('S15: a cluster that was replaced on other machines comes back, and asks', async () => {
   const { shelf, remove } = fileShelf(presumeLost);
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 3, flags: shelf.flags });

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { expectSameKeys, fillAndShelve, loseAll } from '../../support/total-loss.ts';
@@ -12,7 +11,7 @@ import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 /** Longer than a store is left alone between two readings. */
 const longEnoughMs = 3_000;
 
-test.each(casesToTry([1, 3]))(
+test.each([1, 3])(
   'S1: a store that lacks the newest snapshot gives none back to %i by itself, but on one order',
   async (size) => {
     const { folder, shelf, remove } = fileShelf();
@@ -54,26 +53,23 @@ test.each(casesToTry([1, 3]))(
   },
 );
 
-longTest(
-  'S1: a newest snapshot that has its length, but not yet its content, is waited for',
-  async () => {
-    const { folder, shelf, remove } = fileShelf();
-    onTestFinished(remove);
-    const cluster = new TestCluster({ size: 1, flags: shelf.flags });
-    onTestFinished(() => cluster.destroy());
-    await cluster.startHealthy();
-    await fillAndShelve(cluster, shelf, 20);
-    const newest = await fillAndShelve(cluster, shelf, 20);
-    await loseAll(cluster, shelf, newest);
-    const file = join(folder, newest.snapshot.id, 'etcd.backup.gz');
-    const whole = readFileSync(file);
-    writeFileSync(file, Buffer.alloc(whole.length));
+test('S1: a newest snapshot that has its length, but not yet its content, is waited for', async () => {
+  const { folder, shelf, remove } = fileShelf();
+  onTestFinished(remove);
+  const cluster = new TestCluster({ size: 1, flags: shelf.flags });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  await fillAndShelve(cluster, shelf, 20);
+  const newest = await fillAndShelve(cluster, shelf, 20);
+  await loseAll(cluster, shelf, newest);
+  const file = join(folder, newest.snapshot.id, 'etcd.backup.gz');
+  const whole = readFileSync(file);
+  writeFileSync(file, Buffer.alloc(whole.length));
 
-    cluster.start();
-    await cluster.node(0).hasLogged(/was whole when a node last saw it/, 30_000);
-    expect(cluster.node(0).etcdPids).toEqual([]);
-    writeFileSync(file, whole);
-    await cluster.isHealthy();
-    await expectSameKeys(cluster, newest);
-  },
-);
+  cluster.start();
+  await cluster.node(0).hasLogged(/was whole when a node last saw it/, 30_000);
+  expect(cluster.node(0).etcdPids).toEqual([]);
+  writeFileSync(file, whole);
+  await cluster.isHealthy();
+  await expectSameKeys(cluster, newest);
+});

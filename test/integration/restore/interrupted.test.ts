@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { ownKeys } from '../../support/keyspace.ts';
-import { casesToTry, longTest, sampleOf } from '../../support/samples.ts';
+import { killPoints } from '../../support/samples.ts';
 import { type Library, makeLibrary } from '../../support/snapshot-library.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
@@ -27,7 +27,7 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
 
   afterAll(() => library.remove());
 
-  test.each(sampleOf(casesToTry([1, 3]).flatMap((size) => steps.map((step) => ({ size, step })))))(
+  test.each(killPoints([1, 3].flatMap((size) => steps.map((step) => ({ size, step })))))(
     'one of $size, at $step',
     async ({ size, step }) => {
       const { cluster, shelf, fingerprints, node } = await killedAt(step, size);
@@ -36,7 +36,7 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
     },
   );
 
-  longTest.each([1, 3])('all of %i, at one moment after the other', async (size) => {
+  test.each([1, 3])('all of %i, at one moment after the other', async (size) => {
     const { cluster, shelf, fingerprints } = begin(size);
     cluster.start();
     for (const step of steps) {
@@ -51,17 +51,14 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
     await expectWhole(cluster, shelf, await fingerprints);
   });
 
-  longTest(
-    'the power goes everywhere, etcd and all, as each node of 3 has installed it',
-    async () => {
-      const { cluster, shelf, fingerprints } = begin(3);
-      cluster.start();
-      await firstAt(cluster, 'etcd.up.starting');
-      await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-      cluster.start();
-      await expectWhole(cluster, shelf, await fingerprints);
-    },
-  );
+  test('the power goes everywhere, etcd and all, as each node of 3 has installed it', async () => {
+    const { cluster, shelf, fingerprints } = begin(3);
+    cluster.start();
+    await firstAt(cluster, 'etcd.up.starting');
+    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+    cluster.start();
+    await expectWhole(cluster, shelf, await fingerprints);
+  });
 
   function begin(size: number) {
     const { shelf, remove } = library.copy();

@@ -3,7 +3,6 @@ import { proofSchema } from '../../../src/snapshots/catalogue/snapshot-record.ts
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs } from '../../support/keyspace.ts';
-import { casesToTry } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -11,7 +10,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 /** By the interval alone, the store would have nothing of what is written here. */
 const seldom = ['--snapshot-interval', '1h'];
 
-test.each(casesToTry([1, 3]))(
+test.each([1, 3])(
   'what was written last is there after all %i nodes were stopped in order and lost their disks',
   async (size) => {
     const { shelf, remove } = fileShelf(seldom);

@@ -1,49 +1,45 @@
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { longTest } from '../../support/samples.ts';
 import { makeLibrary } from '../../support/snapshot-library.ts';
 import { expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-longTest(
-  'S2: a restored cluster that loses two of three disks before it serves is restored anew',
-  async () => {
-    const library = await makeLibrary();
-    onTestFinished(() => library.remove());
-    const { shelf, remove } = library.copy();
-    onTestFinished(remove);
-    const block = new LoopbackBlock();
-    const switches = [0, 1, 2].map(() => new KillSwitch());
-    const places = switches.map(({ commandPrefix }) => ({ host: block.next(), commandPrefix }));
-    const cluster = new TestCluster({ size: 3, flags: shelf.flags, places });
-    onTestFinished(async () => {
-      await cluster.destroy();
-      for (const one of switches) one.remove();
-    });
-    // The coordinator lives on: the others hear from it that the plan is launched.
-    const byAnother = /"output":\{"nodeId":"(\w+)".*"coordinator":"(?!\1").*"id":"installSnapshot"/;
-    for (const one of switches) one.arm(byAnother);
-    cluster.start();
-    const died = () => cluster.nodes.filter((node) => node.e2dPid === null);
-    await waitUntil(() => died().length === 2, {
-      what: 'two of them die as they install what was restored',
-      withinMs: 60_000,
-      explain: () => cluster.explain(),
-    });
-    for (const one of switches) one.disarm();
-    const others = died();
-    const left = cluster.nodes.find((node) => !others.includes(node));
-    await left?.isInState(/quorum\.lost/);
-    for (const node of others) await node.killBoth();
-    for (const node of others) {
-      await node.loseDisk();
-      node.start();
-    }
-    await cluster.isHealthy();
-    await newLineage(cluster, library.lineage);
-    await expectSameKeys(cluster, library.newer);
-    expect((await left?.movedAside())?.join()).toContain('unfollowed');
-  },
-);
+test('S2: a restored cluster that loses two of three disks before it serves is restored anew', async () => {
+  const library = await makeLibrary();
+  onTestFinished(() => library.remove());
+  const { shelf, remove } = library.copy();
+  onTestFinished(remove);
+  const block = new LoopbackBlock();
+  const switches = [0, 1, 2].map(() => new KillSwitch());
+  const places = switches.map(({ commandPrefix }) => ({ host: block.next(), commandPrefix }));
+  const cluster = new TestCluster({ size: 3, flags: shelf.flags, places });
+  onTestFinished(async () => {
+    await cluster.destroy();
+    for (const one of switches) one.remove();
+  });
+  // The coordinator lives on: the others hear from it that the plan is launched.
+  const byAnother = /"output":\{"nodeId":"(\w+)".*"coordinator":"(?!\1").*"id":"installSnapshot"/;
+  for (const one of switches) one.arm(byAnother);
+  cluster.start();
+  const died = () => cluster.nodes.filter((node) => node.e2dPid === null);
+  await waitUntil(() => died().length === 2, {
+    what: 'two of them die as they install what was restored',
+    withinMs: 60_000,
+    explain: () => cluster.explain(),
+  });
+  for (const one of switches) one.disarm();
+  const others = died();
+  const left = cluster.nodes.find((node) => !others.includes(node));
+  await left?.isInState(/quorum\.lost/);
+  for (const node of others) await node.killBoth();
+  for (const node of others) {
+    await node.loseDisk();
+    node.start();
+  }
+  await cluster.isHealthy();
+  await newLineage(cluster, library.lineage);
+  await expectSameKeys(cluster, library.newer);
+  expect((await left?.movedAside())?.join()).toContain('unfollowed');
+});

@@ -1,9 +1,8 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
-import { longTest } from '../../support/samples.ts';
 import { fileShelf, shelfAt } from '../../support/shelf.ts';
 import { expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
@@ -11,91 +10,85 @@ import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 /** Longer than a store is left alone between two readings. */
 const longEnoughMs = 3_000;
 
-longTest(
-  'rolled back, written on, and lost: what was written last comes back, once the share is there',
-  async () => {
-    const { folder, shelf, remove } = fileShelf();
-    onTestFinished(remove);
-    const cluster = new TestCluster({ size: 1, flags: shelf.flags });
-    onTestFinished(() => cluster.destroy());
-    await cluster.startHealthy();
-    const node = cluster.node(0);
-    await fill(node.gateway, 10, 'before');
+test('rolled back, written on, and lost: what was written last comes back, once the share is there', async () => {
+  const { folder, shelf, remove } = fileShelf();
+  onTestFinished(remove);
+  const cluster = new TestCluster({ size: 1, flags: shelf.flags });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  const node = cluster.node(0);
+  await fill(node.gateway, 10, 'before');
 
-    await node.killBoth();
-    const copy = `${node.dataDir}.copy`;
-    cpSync(node.dataDir, copy, { recursive: true, filter: (path) => !path.endsWith('.sock') });
-    cluster.start();
-    await cluster.isHealthy();
-    const mark = join(folder, 'e2d.store.json');
-    await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned'));
-    const marked = readFileSync(mark, 'utf8');
-    rmSync(mark);
-    const abandoned = await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned, too'));
-    expect(readFileSync(mark, 'utf8')).toBe(marked);
+  await node.killBoth();
+  const copy = `${node.dataDir}.copy`;
+  cpSync(node.dataDir, copy, { recursive: true, filter: (path) => !path.endsWith('.sock') });
+  cluster.start();
+  await cluster.isHealthy();
+  const mark = join(folder, 'e2d.store.json');
+  await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned'));
+  const marked = readFileSync(mark, 'utf8');
+  rmSync(mark);
+  const abandoned = await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned, too'));
+  expect(readFileSync(mark, 'utf8')).toBe(marked);
 
-    // S24: nothing is to be written, and the status tells of the store all the same.
-    const isMissed = async () =>
-      (await node.report()).warnings.join().includes('has no mark of the');
-    const explain = () => node.explain();
-    renameSync(folder, `${folder}.away`);
-    mkdirSync(folder);
-    await waitUntil(isMissed, { what: 'the store is missed', withinMs: 20_000, explain });
-    rmSync(folder, { recursive: true });
-    renameSync(`${folder}.away`, folder);
-    const isBack = async () => !(await isMissed());
-    await waitUntil(isBack, { what: 'the store is back', withinMs: 20_000, explain });
+  // S24: nothing is to be written, and the status tells of the store all the same.
+  const isMissed = async () => (await node.report()).warnings.join().includes('has no mark of the');
+  const explain = () => node.explain();
+  renameSync(folder, `${folder}.away`);
+  mkdirSync(folder);
+  await waitUntil(isMissed, { what: 'the store is missed', withinMs: 20_000, explain });
+  rmSync(folder, { recursive: true });
+  renameSync(`${folder}.away`, folder);
+  const isBack = async () => !(await isMissed());
+  await waitUntil(isBack, { what: 'the store is back', withinMs: 20_000, explain });
 
-    await node.killBoth();
-    rmSync(node.dataDir, { recursive: true });
-    renameSync(copy, node.dataDir);
-    cluster.start();
-    await cluster.isHealthy();
-    const revision = await fill(node.gateway, 20, 'since');
-    expect(revision).toBeLessThan(abandoned.revision);
-    await waitUntil(
-      async () =>
-        (await shelf.snapshots()).find((one) => one.ordinal > 0 && one.revision >= revision),
-      {
-        what: 'the new history is in the store',
-        withinMs: 20_000,
-        explain: () => cluster.explain(),
-      },
-    );
-    const isTold = () => node.log.includes('The cluster was rolled back');
-    await waitUntil(isTold, { what: 'the log tells of it', withinMs: 20_000, explain });
-    const isWarned = async () =>
-      (await node.report()).warnings
-        .join()
-        .includes(`"e2d restore ${abandoned.id}" brings it back`);
-    await waitUntil(isWarned, { what: 'the status tells of it', withinMs: 20_000, explain });
-    const pairs = await clientPairs(node.endpoint);
+  await node.killBoth();
+  rmSync(node.dataDir, { recursive: true });
+  renameSync(copy, node.dataDir);
+  cluster.start();
+  await cluster.isHealthy();
+  const revision = await fill(node.gateway, 20, 'since');
+  expect(revision).toBeLessThan(abandoned.revision);
+  await waitUntil(
+    async () =>
+      (await shelf.snapshots()).find((one) => one.ordinal > 0 && one.revision >= revision),
+    {
+      what: 'the new history is in the store',
+      withinMs: 20_000,
+      explain: () => cluster.explain(),
+    },
+  );
+  const isTold = () => node.log.includes('The cluster was rolled back');
+  await waitUntil(isTold, { what: 'the log tells of it', withinMs: 20_000, explain });
+  const isWarned = async () =>
+    (await node.report()).warnings.join().includes(`"e2d restore ${abandoned.id}" brings it back`);
+  await waitUntil(isWarned, { what: 'the status tells of it', withinMs: 20_000, explain });
+  const pairs = await clientPairs(node.endpoint);
 
-    await node.killBoth();
-    await node.loseDisk();
-    renameSync(folder, `${folder}.away`);
-    mkdirSync(folder);
-    cluster.start();
-    await node.isInState(/deciding/);
-    await staysTrue(() => expect(node.etcdPids).toEqual([]), { forMs: longEnoughMs });
-    const { waitingFor } = await node.report();
-    expect(waitingFor).toMatchObject({ rule: 'S1', sentence: expect.stringContaining('mounted') });
-    expect(readdirSync(folder)).toEqual([]);
+  await node.killBoth();
+  await node.loseDisk();
+  renameSync(folder, `${folder}.away`);
+  mkdirSync(folder);
+  cluster.start();
+  await node.isInState(/deciding/);
+  await staysTrue(() => expect(node.etcdPids).toEqual([]), { forMs: longEnoughMs });
+  const { waitingFor } = await node.report();
+  expect(waitingFor).toMatchObject({ rule: 'S1', sentence: expect.stringContaining('mounted') });
+  expect(readdirSync(folder)).toEqual([]);
 
-    rmSync(folder, { recursive: true });
-    const [newest] = (await shelfAt(`${folder}.away`, folder, []).snapshots()).filter(
-      ({ ordinal }) => ordinal > 0,
-    );
-    const name = String(newest?.id);
-    renameSync(join(`${folder}.away`, name), `${folder}.newest`);
-    renameSync(`${folder}.away`, folder);
-    await node.isInState(/awaitingOperator/);
-    const { waitingFor: missing } = await node.report();
-    expect(missing).toMatchObject({ rule: 'S1', sentence: expect.stringContaining(name) });
-    renameSync(`${folder}.newest`, join(folder, name));
-    await cluster.isHealthy();
-    await newLineage(cluster, abandoned.lineage);
-    await expectSameKeys(cluster, { pairs });
-    await waitUntil(isWarned, { what: 'it is told after the restore', withinMs: 20_000, explain });
-  },
-);
+  rmSync(folder, { recursive: true });
+  const [newest] = (await shelfAt(`${folder}.away`, folder, []).snapshots()).filter(
+    ({ ordinal }) => ordinal > 0,
+  );
+  const name = String(newest?.id);
+  renameSync(join(`${folder}.away`, name), `${folder}.newest`);
+  renameSync(`${folder}.away`, folder);
+  await node.isInState(/awaitingOperator/);
+  const { waitingFor: missing } = await node.report();
+  expect(missing).toMatchObject({ rule: 'S1', sentence: expect.stringContaining(name) });
+  renameSync(`${folder}.newest`, join(folder, name));
+  await cluster.isHealthy();
+  await newLineage(cluster, abandoned.lineage);
+  await expectSameKeys(cluster, { pairs });
+  await waitUntil(isWarned, { what: 'it is told after the restore', withinMs: 20_000, explain });
+});

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { readMark } from '../../../src/node/disk/machine-mark.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { fileShelf, type Shelf, s3Shelf } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -33,7 +32,7 @@ function isRemembered({ dataDir, host }: TestNode): Promise<unknown> {
 }
 
 describe('a cluster that loses every process and every disk comes back by itself', () => {
-  longTest.each([3, 1, 5])('of size %i, from a folder', async (size) => {
+  test.each([3, 1, 5])('of size %i, from a folder', async (size) => {
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, size);
     await cluster.startHealthy();
@@ -42,7 +41,7 @@ describe('a cluster that loses every process and every disk comes back by itself
     await expectRestored(cluster, shelf, lost);
   });
 
-  longTest('of nodes without a name, as docs/deploy starts them', async () => {
+  test('of nodes without a name, as docs/deploy starts them', async () => {
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, 3);
     for (const node of cluster.nodes) node.name = null;
@@ -65,7 +64,7 @@ describe('a cluster that loses every process and every disk comes back by itself
     await cluster.isHealthy();
   });
 
-  test.each(casesToTry([3, 1]))('of size %i, from S3, encrypted with a key file', async (size) => {
+  test.each([3, 1])('of size %i, from S3, encrypted with a key file', async (size) => {
     const { folder } = folderShelf();
     const keyFile = join(folder, 'key');
     writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
@@ -85,7 +84,7 @@ describe('a cluster that loses every process and every disk comes back by itself
     expect(fetches, 'each node fetched it once').toHaveLength(size);
   });
 
-  longTest.each([
+  test.each([
     { from: 1, to: 3 },
     { from: 3, to: 1 },
   ])('of $from nodes, and comes back as a cluster of $to', async ({ from, to }) => {
@@ -98,7 +97,7 @@ describe('a cluster that loses every process and every disk comes back by itself
     await expectRestored(after, shelf, lost);
   });
 
-  longTest('twice, and the second time from what the restored one wrote', async () => {
+  test('twice, and the second time from what the restored one wrote', async () => {
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, 3);
     await cluster.startHealthy();

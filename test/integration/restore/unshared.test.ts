@@ -1,11 +1,10 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** One URL for all, and for each process a folder of its own: as local disks at one mount point. */
@@ -14,63 +13,58 @@ const flags = [
   ...['--snapshot-verify-interval', 'off'],
 ];
 
-longTest(
-  'S4: folders of one name with different snapshots are asked about, until all have the same',
-  async () => {
-    const root = mkdtempSync(join(tmpdir(), 'e2d-unshared-'));
-    const block = new LoopbackBlock();
-    const machines = ['1', '2', '3'].map((name) => join(root, name));
-    for (const machine of machines) mkdirSync(join(machine, 'backup'), { recursive: true });
-    const places = machines.map((machine) => ({
-      host: block.next(),
-      commandPrefix: ['env', '-C', machine],
-    }));
-    const cluster = new TestCluster({ size: 3, flags, places });
-    onTestFinished(async () => {
-      await cluster.destroy();
-      rmSync(root, { recursive: true });
+test('S4: folders of one name with different snapshots are asked about, until all have the same', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'e2d-unshared-'));
+  const block = new LoopbackBlock();
+  const machines = ['1', '2', '3'].map((name) => join(root, name));
+  for (const machine of machines) mkdirSync(join(machine, 'backup'), { recursive: true });
+  const places = machines.map((machine) => ({
+    host: block.next(),
+    commandPrefix: ['env', '-C', machine],
+  }));
+  const cluster = new TestCluster({ size: 3, flags, places });
+  onTestFinished(async () => {
+    await cluster.destroy();
+    rmSync(root, { recursive: true });
+  });
+  const shelves = machines.map((machine) => join(machine, 'backup'));
+  /** The last snapshot that is complete, wherever it is. */
+  const newest = () =>
+    shelves
+      .flatMap((shelf) => readdirSync(shelf, { recursive: true, encoding: 'utf8' }))
+      .filter((path) => path.endsWith('_etcd_backup.meta'))
+      .sort()
+      .at(-1) ?? '';
+  const isShelved = (revision: number) =>
+    waitUntil(() => Number(/Z-0*(\d+)-/.exec(newest())?.[1] ?? 0) >= revision, {
+      what: `one machine has a snapshot of revision ${revision}`,
+      withinMs: 20_000,
+      explain: () => newest(),
     });
-    const shelves = machines.map((machine) => join(machine, 'backup'));
-    /** The last snapshot that is complete, wherever it is. */
-    const newest = () =>
-      shelves
-        .flatMap((shelf) => readdirSync(shelf, { recursive: true, encoding: 'utf8' }))
-        .filter((path) => path.endsWith('_etcd_backup.meta'))
-        .sort()
-        .at(-1) ?? '';
-    const isShelved = (revision: number) =>
-      waitUntil(() => Number(/Z-0*(\d+)-/.exec(newest())?.[1] ?? 0) >= revision, {
-        what: `one machine has a snapshot of revision ${revision}`,
-        withinMs: 20_000,
-        explain: () => newest(),
-      });
-    /** As somebody does by hand, or every night. */
-    const copyToAll = () => {
-      for (const from of shelves) {
-        for (const to of shelves) if (from !== to) cpSync(from, to, { recursive: true });
-      }
-    };
+  /** As somebody does by hand, or every night. */
+  const copyToAll = () => {
+    for (const from of shelves) {
+      for (const to of shelves) if (from !== to) cpSync(from, to, { recursive: true });
+    }
+  };
 
-    await cluster.startHealthy();
-    await isShelved(await fill(cluster.node(0).gateway, 20, 'copied'));
-    copyToAll();
-    await isShelved(await fill(cluster.node(0).gateway, 20, 'later'));
-    const pairs = await clientPairs(cluster.node(0).endpoint);
-    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-    await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
+  await cluster.startHealthy();
+  await isShelved(await fill(cluster.node(0).gateway, 20, 'copied'));
+  copyToAll();
+  await isShelved(await fill(cluster.node(0).gateway, 20, 'later'));
+  const pairs = await clientPairs(cluster.node(0).endpoint);
+  await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+  await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
 
-    cluster.start();
-    await waitUntil(
-      async () => {
-        const reports = await Promise.all(cluster.nodes.map((node) => node.report()));
-        return reports.every(({ waitingFor }) =>
-          waitingFor?.sentence.includes('not the same place'),
-        );
-      },
-      { what: 'all nodes ask', withinMs: 30_000, explain: () => cluster.explain() },
-    );
-    copyToAll();
-    await cluster.isHealthy();
-    expect(await clientPairs(cluster.node(1).endpoint)).toEqual(pairs);
-  },
-);
+  cluster.start();
+  await waitUntil(
+    async () => {
+      const reports = await Promise.all(cluster.nodes.map((node) => node.report()));
+      return reports.every(({ waitingFor }) => waitingFor?.sentence.includes('not the same place'));
+    },
+    { what: 'all nodes ask', withinMs: 30_000, explain: () => cluster.explain() },
+  );
+  copyToAll();
+  await cluster.isHealthy();
+  expect(await clientPairs(cluster.node(1).endpoint)).toEqual(pairs);
+});

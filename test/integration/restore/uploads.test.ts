@@ -6,7 +6,6 @@ import { gunzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { fill, revisionInFile } from '../../support/keyspace.ts';
-import { longTest } from '../../support/samples.ts';
 import { type Shelf, s3Shelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -37,47 +36,44 @@ async function expectAllWhole(shelf: Shelf): Promise<void> {
 }
 
 describe('snapshots while something goes wrong', () => {
-  longTest(
-    'the leader is frozen in mid-upload, another one takes over, and the first wakes up',
-    async () => {
-      const { server, shelf, cluster } = await prepare(3);
-      await cluster.startHealthy();
-      const { gateway } = cluster.node(0);
-      await shelf.hasSnapshot(await fill(gateway));
-      const leader = await cluster.leader();
-      const slow = server.faults.add({
-        method: 'PUT',
-        key: /etcd\.backup\.gz$/,
-        bytesPerSecond: 8_000,
-      });
-      await fill(leader.gateway, 40, 'again');
-      await leader.isInState(/backup\.taking/);
-      const begun = new Set((await shelf.snapshots()).map(({ id }) => id));
-      leader.freeze();
-      slow();
-      const others = cluster.nodes.filter((node) => node !== leader);
-      const next = await waitUntil(
-        async () => {
-          for (const node of others) {
-            const status = await node.gateway.status().catch(() => null);
-            if (status !== null && status.leaderId === status.memberId) return node;
-          }
-          return null;
-        },
-        { what: 'another member leads', withinMs: 20_000, explain: () => cluster.explain() },
-      );
-      const written = await fill(next.gateway, 40, 'by the next one');
-      await shelf.hasSnapshot(written);
-      leader.thaw();
-      await cluster.isHealthy();
-      const last = await fill(next.gateway, 40, 'after all');
-      await shelf.hasSnapshot(last);
-      await expectAllWhole(shelf);
-      const snapshots = await shelf.snapshots();
-      expect(snapshots.filter(({ id }) => !begun.has(id)).length).toBeGreaterThan(1);
-      expect(new Set(snapshots.map(({ lineage }) => lineage)).size).toBe(1);
-    },
-  );
+  test('the leader is frozen in mid-upload, another one takes over, and the first wakes up', async () => {
+    const { server, shelf, cluster } = await prepare(3);
+    await cluster.startHealthy();
+    const { gateway } = cluster.node(0);
+    await shelf.hasSnapshot(await fill(gateway));
+    const leader = await cluster.leader();
+    const slow = server.faults.add({
+      method: 'PUT',
+      key: /etcd\.backup\.gz$/,
+      bytesPerSecond: 8_000,
+    });
+    await fill(leader.gateway, 40, 'again');
+    await leader.isInState(/backup\.taking/);
+    const begun = new Set((await shelf.snapshots()).map(({ id }) => id));
+    leader.freeze();
+    slow();
+    const others = cluster.nodes.filter((node) => node !== leader);
+    const next = await waitUntil(
+      async () => {
+        for (const node of others) {
+          const status = await node.gateway.status().catch(() => null);
+          if (status !== null && status.leaderId === status.memberId) return node;
+        }
+        return null;
+      },
+      { what: 'another member leads', withinMs: 20_000, explain: () => cluster.explain() },
+    );
+    const written = await fill(next.gateway, 40, 'by the next one');
+    await shelf.hasSnapshot(written);
+    leader.thaw();
+    await cluster.isHealthy();
+    const last = await fill(next.gateway, 40, 'after all');
+    await shelf.hasSnapshot(last);
+    await expectAllWhole(shelf);
+    const snapshots = await shelf.snapshots();
+    expect(snapshots.filter(({ id }) => !begun.has(id)).length).toBeGreaterThan(1);
+    expect(new Set(snapshots.map(({ lineage }) => lineage)).size).toBe(1);
+  });
 
   test('a store that fails for a while is no event of the cluster (S19)', async () => {
     const { server, shelf, cluster } = await prepare(1);

@@ -3,7 +3,6 @@ import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { casesToTry, longTest } from '../../support/samples.ts';
 import { type FileShelf, type Shelf, shelfAt } from '../../support/shelf.ts';
 import {
   type Damage,
@@ -80,7 +79,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     await comesBack(cluster, shelf, library.newer);
   });
 
-  test.each(casesToTry([1, 3]))(
+  test.each([1, 3])(
     'restore policy manual, %i nodes: waits by S4 for the command',
     async (size) => {
       const { shelf } = copyOf(library);
@@ -104,29 +103,26 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     },
   );
 
-  longTest(
-    'a drill beside a cluster that lives on: it is never taken for that cluster',
-    async () => {
-      const { folder, shelf } = copyOf(library, [library.older]);
-      const cluster = started(shelf, 3, ['--restore-policy', 'manual']);
-      await waits(cluster, 'S4');
-      const { dataDir } = cluster.node(0);
-      const approved = await runE2d(
-        ...['restore', 'latest', '--yes', '--lineage', library.lineage, '--data-dir', dataDir],
-      );
-      expect(approved, approved.stderr).toMatchObject({ code: 0 });
-      const later = copyOf(library, [library.newer]);
-      cpSync(later.folder, folder, { recursive: true });
-      await comesBack(cluster, shelf, library.older);
-      await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-      await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
-      // What the machines remember would tell them that they were the drill's.
-      for (const { dataDir } of cluster.nodes)
-        rmSync(join(dataDir, '../machine'), { recursive: true, force: true });
-      cluster.start();
-      expect((await waits(cluster, 'S6'))?.sentence).toContain('several lineages');
-    },
-  );
+  test('a drill beside a cluster that lives on: it is never taken for that cluster', async () => {
+    const { folder, shelf } = copyOf(library, [library.older]);
+    const cluster = started(shelf, 3, ['--restore-policy', 'manual']);
+    await waits(cluster, 'S4');
+    const { dataDir } = cluster.node(0);
+    const approved = await runE2d(
+      ...['restore', 'latest', '--yes', '--lineage', library.lineage, '--data-dir', dataDir],
+    );
+    expect(approved, approved.stderr).toMatchObject({ code: 0 });
+    const later = copyOf(library, [library.newer]);
+    cpSync(later.folder, folder, { recursive: true });
+    await comesBack(cluster, shelf, library.older);
+    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
+    await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
+    // What the machines remember would tell them that they were the drill's.
+    for (const { dataDir } of cluster.nodes)
+      rmSync(join(dataDir, '../machine'), { recursive: true, force: true });
+    cluster.start();
+    expect((await waits(cluster, 'S6'))?.sentence).toContain('several lineages');
+  });
 
   test('a new machine, and the old one may only be switched off: asks by S2', async () => {
     const { folder } = copyOf(library);
@@ -135,7 +131,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     expect(waiting?.command).toContain('e2d restore latest');
   });
 
-  longTest('snapshots of two lineages: asks by S6 which it is', async () => {
+  test('snapshots of two lineages: asks by S6 which it is', async () => {
     const { folder, shelf } = copyOf(library);
     const stranger = await makeLibrary();
     onTestFinished(stranger.remove);
@@ -146,7 +142,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     expect(waiting?.command).toContain('e2d restore ID');
   });
 
-  longTest.each(Object.keys(damages) as Damage[])(
+  test.each(Object.keys(damages) as Damage[])(
     'only a snapshot that is %s: no empty cluster, ever',
     async (damage) => {
       const { folder, shelf } = copyOf(library, [library.newer]);
@@ -168,7 +164,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     },
   );
 
-  longTest.each(Object.keys(damages) as Damage[])(
+  test.each(Object.keys(damages) as Damage[])(
     'the newest is %s: the one before it comes back, and the log says why',
     async (damage) => {
       const { folder, shelf } = copyOf(library);
@@ -180,14 +176,14 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     },
   );
 
-  longTest('the newest is damaged, 3 nodes: they agree on the one before it', async () => {
+  test('the newest is damaged, 3 nodes: they agree on the one before it', async () => {
     const { folder, shelf } = copyOf(library);
     damages.flipped(join(folder, library.newer.snapshot.id));
     const cluster = started(shelf, 3);
     await comesBack(cluster, shelf, library.older);
   });
 
-  longTest('only snapshots of another key: no empty cluster, until the key is there', async () => {
+  test('only snapshots of another key: no empty cluster, until the key is there', async () => {
     const keyFile = (name: string, folder: string) => {
       writeFileSync(join(folder, name), randomBytes(32).toString('hex'), { mode: 0o600 });
       return ['--snapshot-encryption', '--snapshot-encryption-key-file', join(folder, name)];

@@ -1,77 +1,70 @@
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { fill } from '../../support/keyspace.ts';
-import { longTest } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { expectSameKeys, fillAndShelve, newLineage } from '../../support/total-loss.ts';
 
-longTest(
-  'S6: a drill that wrote into the store is not taken for the idle cluster that is lost',
-  async () => {
-    const { shelf, remove } = fileShelf();
-    onTestFinished(remove);
-    const clusterWith = (...flags: string[]) => {
-      const cluster = new TestCluster({ size: 1, flags: [...shelf.flags, ...flags] });
-      onTestFinished(() => cluster.destroy());
-      return cluster;
-    };
-    const living = clusterWith();
-    await living.startHealthy();
-    const { snapshot, pairs, lineage } = await fillAndShelve(living, shelf);
-    const restore = async ({ dataDir }: TestNode) => {
-      const word = ['--yes', '--lineage', lineage, '--data-dir', dataDir];
-      const approved = await runE2d('restore', snapshot.id, ...word);
-      expect(approved, approved.stderr).toMatchObject({ code: 0 });
-    };
-
-    const drill = clusterWith('--restore-policy', 'manual');
-    drill.start();
-    await drill.node(0).isInState(/deciding/);
-    await restore(drill.node(0));
-    await drill.isHealthy();
-    const copied = await newLineage(drill, lineage);
-    await shelf.hasSnapshot(await fill(drill.node(0).gateway, 9, 'of the drill'), {
-      lineage: copied,
-    });
-    await drill.destroy();
-
-    const node = living.node(0);
-    await node.killBoth();
-    await node.loseDisk();
-    living.start();
-    await node.isInState(/awaitingOperator/);
-    expect((await node.report()).waitingFor).toMatchObject({
-      rule: 'S6',
-      sentence: expect.stringContaining('several lineages'),
-    });
-    await restore(node);
-    await living.isHealthy();
-    await expectSameKeys(living, { pairs });
-  },
-);
-
-longTest(
-  'S1: who lost all data and forgot the store is asked, and begins no empty cluster',
-  async () => {
-    const { shelf, remove } = fileShelf();
-    onTestFinished(remove);
-    const cluster = new TestCluster({ size: 1 });
+test('S6: a drill that wrote into the store is not taken for the idle cluster that is lost', async () => {
+  const { shelf, remove } = fileShelf();
+  onTestFinished(remove);
+  const clusterWith = (...flags: string[]) => {
+    const cluster = new TestCluster({ size: 1, flags: [...shelf.flags, ...flags] });
     onTestFinished(() => cluster.destroy());
-    const node = cluster.node(0);
-    node.start(...shelf.flags);
-    await cluster.isHealthy();
-    const { pairs } = await fillAndShelve(cluster, shelf);
-    await node.killBoth();
-    await node.loseDisk();
-    node.start();
-    await node.isInState(/awaitingOperator/);
-    const { waitingFor } = await node.report();
-    expect(waitingFor?.command).toContain(`--snapshot-backup-url ${shelf.flags[1]}`);
-    expect(node.etcdPids).toEqual([]);
-    await node.killE2d();
-    node.start(...shelf.flags);
-    await cluster.isHealthy();
-    await expectSameKeys(cluster, { pairs });
-  },
-);
+    return cluster;
+  };
+  const living = clusterWith();
+  await living.startHealthy();
+  const { snapshot, pairs, lineage } = await fillAndShelve(living, shelf);
+  const restore = async ({ dataDir }: TestNode) => {
+    const word = ['--yes', '--lineage', lineage, '--data-dir', dataDir];
+    const approved = await runE2d('restore', snapshot.id, ...word);
+    expect(approved, approved.stderr).toMatchObject({ code: 0 });
+  };
+
+  const drill = clusterWith('--restore-policy', 'manual');
+  drill.start();
+  await drill.node(0).isInState(/deciding/);
+  await restore(drill.node(0));
+  await drill.isHealthy();
+  const copied = await newLineage(drill, lineage);
+  await shelf.hasSnapshot(await fill(drill.node(0).gateway, 9, 'of the drill'), {
+    lineage: copied,
+  });
+  await drill.destroy();
+
+  const node = living.node(0);
+  await node.killBoth();
+  await node.loseDisk();
+  living.start();
+  await node.isInState(/awaitingOperator/);
+  expect((await node.report()).waitingFor).toMatchObject({
+    rule: 'S6',
+    sentence: expect.stringContaining('several lineages'),
+  });
+  await restore(node);
+  await living.isHealthy();
+  await expectSameKeys(living, { pairs });
+});
+
+test('S1: who lost all data and forgot the store is asked, and begins no empty cluster', async () => {
+  const { shelf, remove } = fileShelf();
+  onTestFinished(remove);
+  const cluster = new TestCluster({ size: 1 });
+  onTestFinished(() => cluster.destroy());
+  const node = cluster.node(0);
+  node.start(...shelf.flags);
+  await cluster.isHealthy();
+  const { pairs } = await fillAndShelve(cluster, shelf);
+  await node.killBoth();
+  await node.loseDisk();
+  node.start();
+  await node.isInState(/awaitingOperator/);
+  const { waitingFor } = await node.report();
+  expect(waitingFor?.command).toContain(`--snapshot-backup-url ${shelf.flags[1]}`);
+  expect(node.etcdPids).toEqual([]);
+  await node.killE2d();
+  node.start(...shelf.flags);
+  await cluster.isHealthy();
+  await expectSameKeys(cluster, { pairs });
+});

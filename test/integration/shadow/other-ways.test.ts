@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import {
   type EtcdCluster,
@@ -7,7 +7,6 @@ import {
   healthy,
   startEtcdCluster,
 } from '../../support/etcd-launcher.ts';
-import { longTest } from '../../support/samples.ts';
 import { Shadow } from '../../support/shadow.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -30,7 +29,7 @@ async function disagreements(...shadows: readonly Shadow[]): Promise<string> {
   return `${stdout}${stderr}`;
 }
 
-longTest('a machine that is gone would have made way for a spare, and comes back', async () => {
+test('a machine that is gone would have made way for a spare, and comes back', async () => {
   const cluster = await clusterOf(3);
   await cluster.addBlank();
   const shadows = cluster.members.map(shadowOf);
@@ -67,7 +66,7 @@ longTest('a machine that is gone would have made way for a spare, and comes back
   expect(await told()).toMatch(/e2d would have removed member m1: member m1 has been missing for/);
 });
 
-longTest('an empty cluster in the place of a lost one is told, and looked after', async () => {
+test('an empty cluster in the place of a lost one is told, and looked after', async () => {
   const cluster = await clusterOf(1);
   const only = cluster.member(0);
   const shadow = shadowOf(only);

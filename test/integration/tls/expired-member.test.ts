@@ -1,55 +1,51 @@
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue } from '../../support/wait-until.ts';
 
-longTest(
-  'S11: a member whose certificate ran out while it was off stays one, and comes back',
-  async () => {
-    const cluster = new TestCluster({ size: 3, tls: {} });
-    onTestFinished(() => cluster.destroy());
-    const { tls } = cluster;
-    if (tls === null) throw new Error('this cluster has certificates');
-    const keyFile = join(cluster.folder, 'gossip.key');
-    writeFileSync(keyFile, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
-    // Without the key of its authority nobody renews anything.
-    const otherKey = tls.file('other.key', new CertificateAuthority('other').key);
-    const flags = ['--gossip-key-file', keyFile, '--ca-key', otherKey];
-    for (const node of cluster.nodes) node.start(...flags);
-    const { members } = await cluster.isHealthy();
-    const node = cluster.node(2) as TestNode;
-    await node.isSettled();
-    await node.killBoth();
-    const certificate = join(cluster.folder, 'tls', `${node.host}-server.crt`);
-    const key = join(cluster.folder, 'tls', `${node.host}-server.key`);
-    copyFileSync(certificate, `${certificate}.good`);
-    copyFileSync(key, `${key}.good`);
-    const expired = tls.authority.issue('etcd server', [node.host, '127.0.0.1'], {
-      ...{ usages: ['server'], from: new Date(Date.now() - 7_200_000) },
-      to: new Date(Date.now() - 3_600_000),
-    });
-    writeFileSync(certificate, expired.certificate);
-    writeFileSync(key, expired.key);
-    const from = node.log.length;
-    node.start(...flags);
-    await node.hasLogged(/expired on .* This node waits/, 20_000, from);
-    const others = cluster.nodes.slice(0, 2);
-    // Twice the time after which a dead machine's member goes here.
-    await staysTrue(
-      async () => {
-        const lists = await Promise.all(others.map(({ gateway }) => gateway.members()));
-        for (const list of lists) expect(list.members).toHaveLength(3);
-      },
-      { forMs: 12_000 },
-    );
-    copyFileSync(`${certificate}.good`, certificate);
-    copyFileSync(`${key}.good`, key);
-    const after = await cluster.isHealthy();
-    expect(after.members).toEqual(members);
-  },
-);
+test('S11: a member whose certificate ran out while it was off stays one, and comes back', async () => {
+  const cluster = new TestCluster({ size: 3, tls: {} });
+  onTestFinished(() => cluster.destroy());
+  const { tls } = cluster;
+  if (tls === null) throw new Error('this cluster has certificates');
+  const keyFile = join(cluster.folder, 'gossip.key');
+  writeFileSync(keyFile, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
+  // Without the key of its authority nobody renews anything.
+  const otherKey = tls.file('other.key', new CertificateAuthority('other').key);
+  const flags = ['--gossip-key-file', keyFile, '--ca-key', otherKey];
+  for (const node of cluster.nodes) node.start(...flags);
+  const { members } = await cluster.isHealthy();
+  const node = cluster.node(2) as TestNode;
+  await node.isSettled();
+  await node.killBoth();
+  const certificate = join(cluster.folder, 'tls', `${node.host}-server.crt`);
+  const key = join(cluster.folder, 'tls', `${node.host}-server.key`);
+  copyFileSync(certificate, `${certificate}.good`);
+  copyFileSync(key, `${key}.good`);
+  const expired = tls.authority.issue('etcd server', [node.host, '127.0.0.1'], {
+    ...{ usages: ['server'], from: new Date(Date.now() - 7_200_000) },
+    to: new Date(Date.now() - 3_600_000),
+  });
+  writeFileSync(certificate, expired.certificate);
+  writeFileSync(key, expired.key);
+  const from = node.log.length;
+  node.start(...flags);
+  await node.hasLogged(/expired on .* This node waits/, 20_000, from);
+  const others = cluster.nodes.slice(0, 2);
+  // Twice the time after which a dead machine's member goes here.
+  await staysTrue(
+    async () => {
+      const lists = await Promise.all(others.map(({ gateway }) => gateway.members()));
+      for (const list of lists) expect(list.members).toHaveLength(3);
+    },
+    { forMs: 12_000 },
+  );
+  copyFileSync(`${certificate}.good`, certificate);
+  copyFileSync(`${key}.good`, key);
+  const after = await cluster.isHealthy();
+  expect(after.members).toEqual(members);
+});

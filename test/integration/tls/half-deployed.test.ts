@@ -14,7 +14,6 @@ import {
   readAuthorities,
 } from '../../../src/node/certificates/trusted-authorities.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
-import { longTest } from '../../support/samples.ts';
 
 const [before, now] = [new CertificateAuthority('before'), new CertificateAuthority('now')];
 const roles = ['server', 'peer', 'client'] as const;
@@ -97,17 +96,14 @@ test('S14: etcd keeps its old authority until the new files are whole, and a quo
   expect(await wouldBeAlone([renewed, silent])).toBe(false);
 });
 
-longTest(
-  'S14: a member that refuses the new certificate does not count, though it is trusted itself',
-  async () => {
-    const { deploy, wouldBeAlone, examine } = await node();
-    const [old, other] = [await member(before), await member(before)];
-    await deploy(now, ['both', ...roles]);
-    expect(await wouldBeAlone([old, other])).toBe(true);
-    const { refusal } = await examine([old]);
-    expect(refusal?.sentence).toContain('does not accept');
-  },
-);
+test('S14: a member that refuses the new certificate does not count, though it is trusted itself', async () => {
+  const { deploy, wouldBeAlone, examine } = await node();
+  const [old, other] = [await member(before), await member(before)];
+  await deploy(now, ['both', ...roles]);
+  expect(await wouldBeAlone([old, other])).toBe(true);
+  const { refusal } = await examine([old]);
+  expect(refusal?.sentence).toContain('does not accept');
+});
 
 test.each(['TLSv1.2', 'TLSv1.3'] as const)(
   'S14: by %s, a member with the new files counts before its etcd has taken them up',

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Member } from '../../../machines/facts.ts';
 import { reachOverTls } from '../../support/client-access.ts';
 import { TestCluster } from '../../support/cluster.ts';
@@ -8,7 +8,6 @@ import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { ClusterTls } from '../../support/cluster-tls.ts';
 import { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
-import { longTest } from '../../support/samples.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -20,7 +19,7 @@ const flags = ['--health-check-timeout', '60s', '--health-check-interval', '1s']
 /** Nine restarts, one after the other: a slow machine needs twenty seconds for each. */
 const restartsMs = 300_000;
 
-longTest(
+test(
   'a cluster of 3 goes from plain HTTP to TLS while clients write',
   async () => {
     const cluster = new TestCluster({ size: 3, flags });

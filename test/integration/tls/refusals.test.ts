@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
-import { casesToTry } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 
 const dayMs = 86_400_000;
@@ -47,66 +46,64 @@ function pair(role: 'server' | 'peer' | 'client', issue: Issue, authority = tls.
 }
 
 describe('a set that cannot work is refused, and nothing starts', () => {
-  test.each<readonly [string, () => readonly string[], RegExp]>(
-    casesToTry([
-      [
-        'a key of another certificate',
-        () => ['--server-key', tls.caKeyFile],
-        /The private key \S+ca\.key does not belong to the certificate \S+-server\.crt\./,
+  test.each<readonly [string, () => readonly string[], RegExp]>([
+    [
+      'a key of another certificate',
+      () => ['--server-key', tls.caKeyFile],
+      /The private key \S+ca\.key does not belong to the certificate \S+-server\.crt\./,
+    ],
+    [
+      'a file without a certificate',
+      () => ['--peer-cert', tls.caKeyFile],
+      /The file \S+ca\.key holds no certificate\./,
+    ],
+    [
+      'a file without a key',
+      () => ['--peer-key', tls.caFile],
+      /The file \S+ca\.crt holds no private key that can be read\./,
+    ],
+    [
+      'an authority that did not sign',
+      () => pair('client', { usages: ['client'] }, new CertificateAuthority('stranger')),
+      /No authority of \S+ca\.crt signed the certificate \S+bad\.crt: it was signed by "CN=stranger"\./,
+    ],
+    [
+      'a bundle with a certificate that is no authority',
+      () => [
+        '--ca-cert',
+        tls.file(
+          'bundle.crt',
+          tls.authority.certificate + tls.authority.issue('leaf', []).certificate,
+        ),
       ],
-      [
-        'a file without a certificate',
-        () => ['--peer-cert', tls.caKeyFile],
-        /The file \S+ca\.key holds no certificate\./,
-      ],
-      [
-        'a file without a key',
-        () => ['--peer-key', tls.caFile],
-        /The file \S+ca\.crt holds no private key that can be read\./,
-      ],
-      [
-        'an authority that did not sign',
-        () => pair('client', { usages: ['client'] }, new CertificateAuthority('stranger')),
-        /No authority of \S+ca\.crt signed the certificate \S+bad\.crt: it was signed by "CN=stranger"\./,
-      ],
-      [
-        'a bundle with a certificate that is no authority',
-        () => [
-          '--ca-cert',
-          tls.file(
-            'bundle.crt',
-            tls.authority.certificate + tls.authority.issue('leaf', []).certificate,
-          ),
-        ],
-        /The certificate of "CN=leaf" in \S+bundle\.crt is not one of an authority\./,
-      ],
-      [
-        'a server that may only be a client',
-        () => pair('server', { usages: ['client'] }),
-        /The certificate \S+bad\.crt may not be used by a server: .* leave out serverAuth\./,
-      ],
-      [
-        'a member that may only be a server',
-        () => pair('peer', { usages: ['server'] }),
-        /The certificate \S+bad\.crt may not be used by a client: .* leave out clientAuth\./,
-      ],
-      [
-        'a client that may only be a server',
-        () => pair('client', { usages: ['server'] }),
-        /The certificate \S+bad\.crt may not be used by a client: .* leave out clientAuth\./,
-      ],
-      [
-        'a host that the certificate of the server does not name',
-        () => ['--client-addr', '127.9.9.9:2379'],
-        /The certificate \S+-server\.crt is not good for 127\.9\.9\.9: it names 127\.[\d.]+, 127\.0\.0\.1\./,
-      ],
-      [
-        'a host that the certificate of the member does not name',
-        () => ['--peer-addr', '127.9.9.9:2380'],
-        /The certificate \S+-peer\.crt is not good for 127\.9\.9\.9: /,
-      ],
-    ]),
-  )('%s', async (_, changed, sentence) => {
+      /The certificate of "CN=leaf" in \S+bundle\.crt is not one of an authority\./,
+    ],
+    [
+      'a server that may only be a client',
+      () => pair('server', { usages: ['client'] }),
+      /The certificate \S+bad\.crt may not be used by a server: .* leave out serverAuth\./,
+    ],
+    [
+      'a member that may only be a server',
+      () => pair('peer', { usages: ['server'] }),
+      /The certificate \S+bad\.crt may not be used by a client: .* leave out clientAuth\./,
+    ],
+    [
+      'a client that may only be a server',
+      () => pair('client', { usages: ['server'] }),
+      /The certificate \S+bad\.crt may not be used by a client: .* leave out clientAuth\./,
+    ],
+    [
+      'a host that the certificate of the server does not name',
+      () => ['--client-addr', '127.9.9.9:2379'],
+      /The certificate \S+-server\.crt is not good for 127\.9\.9\.9: it names 127\.[\d.]+, 127\.0\.0\.1\./,
+    ],
+    [
+      'a host that the certificate of the member does not name',
+      () => ['--peer-addr', '127.9.9.9:2380'],
+      /The certificate \S+-peer\.crt is not good for 127\.9\.9\.9: /,
+    ],
+  ])('%s', async (_, changed, sentence) => {
     const { code, stderr } = await start(...changed());
     expect(stderr).toMatch(sentence);
     expect(code).toBe(1);
@@ -134,16 +131,14 @@ describe('a set that cannot work is refused, and nothing starts', () => {
 });
 
 describe('what only time forbids is refused with 1: a supervisor tries again', () => {
-  test.each<readonly [string, Issue, RegExp]>(
-    casesToTry([
-      ['expired', { to: daysAway(-1 / 24) }, /bad\.crt expired on \d{4}-\d\d-\d\dT[\d:]+Z\./],
-      [
-        'not yet valid',
-        { from: daysAway(1 / 24) },
-        /bad\.crt is not valid before \S+Z; the clock of this machine says \S+Z\./,
-      ],
-    ]),
-  )('%s', async (_, issue, sentence) => {
+  test.each<readonly [string, Issue, RegExp]>([
+    ['expired', { to: daysAway(-1 / 24) }, /bad\.crt expired on \d{4}-\d\d-\d\dT[\d:]+Z\./],
+    [
+      'not yet valid',
+      { from: daysAway(1 / 24) },
+      /bad\.crt is not valid before \S+Z; the clock of this machine says \S+Z\./,
+    ],
+  ])('%s', async (_, issue, sentence) => {
     const { code, stderr } = await start(...pair('server', issue), ...withoutItsKey());
     expect(stderr).toMatch(sentence);
     expect(code).toBe(1);

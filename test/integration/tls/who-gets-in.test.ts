@@ -8,7 +8,6 @@ import { faultOf, isDistrust } from '../../../src/etcd/client/etcd-fault.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster, type TestClusterOptions } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
-import { longTest } from '../../support/samples.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 
 interface Shown {
@@ -69,7 +68,7 @@ describe('with an authority of the members alone', () => {
 });
 
 describe('with --client-cert-auth=false', () => {
-  longTest('clients need no certificate, members still do, and everybody is warned', async () => {
+  test('clients need no certificate, members still do, and everybody is warned', async () => {
     const { node } = await oneNode({ flags: ['--client-cert-auth=false'] });
     expect(await getsIn(node, clientPort, null)).toBe(true);
     expect(await getsIn(node, peerPort, null)).toBe(false);
@@ -86,7 +85,7 @@ async function faultOfAsking(node: TestNode, tls?: EndpointTls) {
   return faultOf(await endpoint.memberList().catch((problem: unknown) => problem));
 }
 
-longTest('the commands that talk to etcd do it over TLS', async () => {
+test('the commands that talk to etcd do it over TLS', async () => {
   const { node, tls } = await oneNode({});
   const foreign = new CertificateAuthority('foreign');
   const [ca, foreignCa] = [readFileSync(tls.caFile), Buffer.from(foreign.certificate)];

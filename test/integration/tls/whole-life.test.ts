@@ -1,15 +1,14 @@
-import { onTestFinished } from 'vitest';
-import { casesToTry, longTest } from '../../support/samples.ts';
+import { onTestFinished, test } from 'vitest';
 import { fileShelf } from '../../support/shelf.ts';
 import { WholeLife } from '../../support/whole-life.ts';
 
-const cases = casesToTry([
+const cases = [
   { size: 1, tls: { separatePeers: true } },
   { size: 3, tls: { separatePeers: true } },
   { size: 5, tls: {} },
-]);
+];
 
-longTest.each(cases)(
+test.each(cases)(
   'a cluster of $size lives its whole life over TLS: $tls',
   async ({ size, tls }) => {
     const { shelf, remove } = fileShelf();

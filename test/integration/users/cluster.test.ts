@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { faultOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
-import { longTest, sampleOf } from '../../support/samples.ts';
+import { killPoints } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { GuardedCluster } from './guarded-cluster.ts';
 
@@ -30,7 +30,7 @@ describe('a cluster that comes to demand users', () => {
 
   test('gets there although each attempt but the last is killed', async () => {
     const steps: string[] = [];
-    const killedAt = sampleOf([2, 4, 5]);
+    const killedAt = killPoints([2, 4, 5]);
     for (const [run, step] of killedAt.entries()) {
       const told = await guarded.enableKilledAt(step, node(run));
       // The step that it died before is told again, by whoever takes it.
@@ -66,25 +66,22 @@ describe('a cluster that comes to demand users', () => {
     expect(await codeOf(nobody.get('/shop/a'))).toBe('permission');
   });
 
-  longTest(
-    'keeps a member whose e2d is no user, until the key of the authority lets it in',
-    async () => {
-      const { tls } = guarded;
-      const pair = tls.authority.issue('stranger', [], { usages: ['client'] });
-      const asStranger = tls.pairFlags('client', tls.pairFiles('stranger', pair));
-      await node(2).stop();
-      const from = node(2).log.length;
-      node(2).start(...asStranger);
-      await node(2).hasLogged(/does not let e2d in/, 30_000, from);
-      await node(2).hasLogged(/give e2d a --client-cert whose CN is a user/, 5_000, from);
+  test('keeps a member whose e2d is no user, until the key of the authority lets it in', async () => {
+    const { tls } = guarded;
+    const pair = tls.authority.issue('stranger', [], { usages: ['client'] });
+    const asStranger = tls.pairFlags('client', tls.pairFiles('stranger', pair));
+    await node(2).stop();
+    const from = node(2).log.length;
+    node(2).start(...asStranger);
+    await node(2).hasLogged(/does not let e2d in/, 30_000, from);
+    await node(2).hasLogged(/give e2d a --client-cert whose CN is a user/, 5_000, from);
 
-      const enabled = await auth('enable', '--e2d-user', 'stranger', ...asStranger);
-      expect(enabled).toMatchObject({ wasEnabled: true, e2dUsers: ['etcd client', 'stranger'] });
-      expect(await guarded.isWhole()).toEqual(members);
-    },
-  );
+    const enabled = await auth('enable', '--e2d-user', 'stranger', ...asStranger);
+    expect(enabled).toMatchObject({ wasEnabled: true, e2dUsers: ['etcd client', 'stranger'] });
+    expect(await guarded.isWhole()).toEqual(members);
+  });
 
-  longTest('replaces the member that has lost its disk', async () => {
+  test('replaces the member that has lost its disk', async () => {
     await node(1).killBoth();
     await node(1).loseDisk();
     node(1).start();
@@ -99,7 +96,7 @@ describe('a cluster that comes to demand users', () => {
     members = after;
   });
 
-  longTest('has its snapshots taken, and proven by a restore', async () => {
+  test('has its snapshots taken, and proven by a restore', async () => {
     const flags = [...guarded.ownFlags(node(0)), ...guarded.storeFlags];
     const { record } = await askE2d('snapshot', 'save', ...flags);
     const { id } = record as { readonly id: string };
@@ -112,7 +109,7 @@ describe('a cluster that comes to demand users', () => {
     ]);
   });
 
-  longTest('loses everything, and comes back demanding them', async () => {
+  test('loses everything, and comes back demanding them', async () => {
     const revision = Number(await (await guarded.as('shop', node(0))).put('/shop/a', 'last'));
     const { cluster } = guarded;
     const { lineage } = await guarded.shelf.hasSnapshot(revision, { cluster });

@@ -8,7 +8,6 @@ import { type EnableAuth, enableAuth } from '../../../src/etcd/users/enable-auth
 import { prefixRange } from '../../../src/etcd/users/key-range.ts';
 import { serverKeyOf } from '../../../src/etcd/users/server-key.ts';
 import type { Permission } from '../../../src/etcd/users/user-admin.ts';
-import { longTest } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { GuardedEtcd, type GuardedOptions } from './guarded-etcd.ts';
 
@@ -216,7 +215,7 @@ describe('users are not demanded, and none is made, where', () => {
     await expectRefused(etcd, {}, /m0 answers JSON/);
   });
 
-  longTest('a member is away, or quorum is', async () => {
+  test('a member is away, or quorum is', async () => {
     const etcd = await guarded({ size: 3 });
     const [second, third] = [etcd.cluster.member(1), etcd.cluster.member(2)];
     await register(etcd, etcd.as('x'), 'etcd peer');

@@ -17,7 +17,7 @@ import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-
 import { snapshotTool } from '../../../../src/node/restore/offline/snapshot-tool.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { RandomHistory } from '../../../support/random-history.ts';
-import { drawsOf } from '../../../support/samples.ts';
+import { randomRuns } from '../../../support/samples.ts';
 import { binaries } from './snapshots.ts';
 
 const { signal } = new AbortController();
@@ -100,7 +100,7 @@ async function hashOf(
   }
 }
 
-test.each(Array.from({ length: drawsOf(4) }, (_, index) => 100 + index))(
+test.each(Array.from({ length: randomRuns(4) }, (_, index) => 100 + index))(
   'a random history comes out with the hashes of the live etcd (seed %i)',
   { timeout: 120_000 },
   async (seed) => {

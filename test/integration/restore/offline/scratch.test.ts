@@ -7,7 +7,6 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { removeStaleScratch } from '../../../../src/node/restore/offline/scratch-folder.ts';
 import { isRunning, signal } from '../../../../src/playground/processes.ts';
-import { longTest } from '../../../support/samples.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { type Snapshot, takeSnapshot } from './snapshots.ts';
 
@@ -69,7 +68,7 @@ describe('a scratch etcd', () => {
     expect(ofNetwork).toEqual([]);
   });
 
-  longTest('ends when its owner exits', async () => {
+  test('ends when its owner exits', async () => {
     const { ended, etcdPid } = await startOwner('exit');
     await ended;
     await gone(etcdPid);

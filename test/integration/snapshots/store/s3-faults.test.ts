@@ -3,7 +3,6 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { openS3Store } from '../../../../src/snapshots/store/s3-store.ts';
 import type { Fault } from '../../../support/s3-server/s3-server.ts';
-import { casesToTry, longTest } from '../../../support/samples.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import {
   bodyOf,
@@ -27,7 +26,7 @@ const refusals: readonly (readonly [string, Fault, string])[] = [
 ];
 
 describe('a store that answers with', () => {
-  test.each(casesToTry(refusals))('%s is told by code, bucket and act', async (_, fault, code) => {
+  test.each(refusals)('%s is told by code, bucket and act', async (_, fault, code) => {
     const { server, objects } = await start();
     await server.write('backups', 'prod/etcd/it', 'x');
     server.faults.add(fault);
@@ -47,14 +46,12 @@ describe('a store that answers with', () => {
     }
   });
 
-  test.each(
-    casesToTry([
-      ['a reset in mid-upload', { method: 'PUT', cutUploadAfterBytes: 100_000, times: 2 }],
-      ['500 twice', { status: 500, times: 2 }],
-      ['503 SlowDown twice', { status: 503, times: 2 }],
-      ['429 twice', { status: 429, times: 2 }],
-    ]),
-  )('%s is asked again', async (_, fault) => {
+  test.each([
+    ['a reset in mid-upload', { method: 'PUT', cutUploadAfterBytes: 100_000, times: 2 }],
+    ['500 twice', { status: 500, times: 2 }],
+    ['503 SlowDown twice', { status: 503, times: 2 }],
+    ['429 twice', { status: 429, times: 2 }],
+  ])('%s is asked again', async (_, fault) => {
     const { server, objects } = await start();
     server.faults.add(fault);
     await objects.create('it', mebibytes(10), bounds());
@@ -62,7 +59,7 @@ describe('a store that answers with', () => {
     expect(server.uploads()).toEqual([]);
   });
 
-  longTest('an upload has as long to begin as its caller gives it', async () => {
+  test('an upload has as long to begin as its caller gives it', async () => {
     const { server, objects } = await start();
     server.faults.add({ operation: 'CreateMultipartUpload', delayMs: 11_000, times: 1 });
     await objects.create('it', mebibytes(9), bounds());
@@ -153,13 +150,11 @@ describe('a store that is down', () => {
 describe('a download', () => {
   const size = 6;
 
-  test.each(
-    casesToTry([
-      ['is reset and refused', { cutDownloadAfterBytes: 2_000_000, times: 1 }],
-      ['is reset', { cutDownloadAfterBytes: 1_500_000, times: 3 }],
-      ['ends too early', { endDownloadAfterBytes: 1_500_000, times: 3 }],
-    ]),
-  )('that %s goes on where it broke', async (name, fault) => {
+  test.each([
+    ['is reset and refused', { cutDownloadAfterBytes: 2_000_000, times: 1 }],
+    ['is reset', { cutDownloadAfterBytes: 1_500_000, times: 3 }],
+    ['ends too early', { endDownloadAfterBytes: 1_500_000, times: 3 }],
+  ])('that %s goes on where it broke', async (name, fault) => {
     const { server, objects } = await start();
     await objects.create('it', mebibytes(size), bounds());
     server.faults.add(fault);
@@ -168,12 +163,10 @@ describe('a download', () => {
     expect(await isMebibytes(await objects.read('it', bounds()), size)).toBe(true);
   });
 
-  test.each(
-    casesToTry([
-      ['ends too early', { endDownloadAfterBytes: 100_000 }],
-      ['resets', { cutDownloadAfterBytes: 100_000 }],
-    ]),
-  )('that %s every time fails after a bounded number of tries', async (_, fault) => {
+  test.each([
+    ['ends too early', { endDownloadAfterBytes: 100_000 }],
+    ['resets', { cutDownloadAfterBytes: 100_000 }],
+  ])('that %s every time fails after a bounded number of tries', async (_, fault) => {
     const { server, objects } = await start();
     await objects.create('it', mebibytes(size), bounds());
     server.faults.add(fault);

@@ -23,7 +23,6 @@ import {
 } from '../../../../src/snapshots/taking/save-snapshot.ts';
 import { saveToFile } from '../../../../src/snapshots/taking/save-to-file.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../../support/etcd-launcher.ts';
-import { longTest, sampleOf } from '../../../support/samples.ts';
 import { clouds } from '../store/cloud-fixture.ts';
 
 const run = promisify(execFile);
@@ -110,13 +109,11 @@ async function objectsOf(store: OpenStore) {
 describe('a snapshot of a real etcd', () => {
   const key = new SnapshotKey(randomBytes(32));
 
-  test.each(
-    sampleOf([
-      ['as it is', { compression: 'none', key: null }],
-      ['encrypted', { compression: 'none', key }],
-      ['compressed', { compression: 'gzip', key: null }],
-    ] as const),
-  )('is what etcdctl saves, %s', async (how, form) => {
+  test.each([
+    ['as it is', { compression: 'none', key: null }],
+    ['encrypted', { compression: 'none', key }],
+    ['compressed', { compression: 'gzip', key: null }],
+  ] as const)('is what etcdctl saves, %s', async (how, form) => {
     const store = await emptyStore();
     const record = await saveSnapshot(optionsFor(store, { ...form, withHashKv: true }));
     const to = join(folder, `${how}.db`);
@@ -153,7 +150,7 @@ describe('a snapshot of a real etcd', () => {
     expect(unpacked).toMatchObject({ contentSha256: record.content.sha256, hasTrailer: true });
   });
 
-  longTest('is taken by two at once, each under a name of its own', async () => {
+  test('is taken by two at once, each under a name of its own', async () => {
     const store = await emptyStore();
     const [one, other] = await Promise.all([
       saveSnapshot(optionsFor(store)),
@@ -164,7 +161,7 @@ describe('a snapshot of a real etcd', () => {
     expect(entries.map(({ id }) => id).sort()).toEqual([one.id, other.id].sort());
   });
 
-  longTest('S19: is given up when etcd waits for its end to give space back', async () => {
+  test('S19: is given up when etcd waits for its end to give space back', async () => {
     const store = await emptyStore();
     let defragmented: Promise<void> | undefined;
     const stuck: OpenStore = {
@@ -230,7 +227,7 @@ describe('a snapshot that is not finished', () => {
     expect(await objectsOf(store)).toEqual([]);
   });
 
-  longTest('leaves nothing when etcd is killed in the middle', async () => {
+  test('leaves nothing when etcd is killed in the middle', async () => {
     const store = await emptyStore();
     const doomed = await startEtcdCluster(1);
     const member = doomed.member(0);
@@ -268,7 +265,7 @@ describe('a snapshot in a file', () => {
     expect((await readFile(path)).length).toBe(saved.sizeBytes);
   });
 
-  longTest('can be compressed', async () => {
+  test('can be compressed', async () => {
     const path = join(folder, 'local.db.gz');
     await saveToFile({ source: sourceOf(endpoint), path, compression: 'gzip', signal });
     const unzipped = join(folder, 'unzipped.db');

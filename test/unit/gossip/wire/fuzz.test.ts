@@ -6,7 +6,7 @@ import { encrypt } from '../../../../src/gossip/wire/encryption.ts';
 import { decodePacket } from '../../../../src/gossip/wire/packet-decode.ts';
 import { StreamDecoder, type StreamResult } from '../../../../src/gossip/wire/stream-decode.ts';
 import { cpuTimer } from '../../../support/cpu-time.ts';
-import { drawsOf, sampleOf } from '../../../support/samples.ts';
+import { randomRuns } from '../../../support/samples.ts';
 import { fromHex, testKeyring, vectors } from './vectors.ts';
 
 /** Enough for a slow machine, far too little for anything that grows with a claimed length. */
@@ -90,12 +90,12 @@ function timed(run: () => void): number {
 
 describe('arbitrary input', () => {
   test('packets', () => {
-    fc.assert(fc.property(hostile, checkPacket), { seed: 4, numRuns: drawsOf(4000) });
+    fc.assert(fc.property(hostile, checkPacket), { seed: 4, numRuns: randomRuns(4000) });
   });
 
   test('streams', () => {
     const property = fc.property(hostile, fc.nat(600), checkStream);
-    fc.assert(property, { seed: 5, numRuns: drawsOf(1500) });
+    fc.assert(property, { seed: 5, numRuns: randomRuns(1500) });
   });
 
   test('noise that decrypts', () => {
@@ -110,11 +110,11 @@ describe('arbitrary input', () => {
         expect(problems.map(({ code }) => code)).not.toContain('undecryptable');
       },
     );
-    fc.assert(property, { seed: 6, numRuns: drawsOf(500) });
+    fc.assert(property, { seed: 6, numRuns: randomRuns(500) });
   });
 
   test('every vector cut short at every place', () => {
-    for (const bytes of sampleOf(corpus.filter(({ length }) => length < 400))) {
+    for (const bytes of corpus.filter(({ length }) => length < 400)) {
       for (let length = 0; length < bytes.length; length += 1) {
         checkPacket(bytes.subarray(0, length));
         checkStream(bytes.subarray(0, length), length >> 1);

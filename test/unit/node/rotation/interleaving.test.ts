@@ -14,7 +14,7 @@ import type { NewFile } from '../../../../src/pki/certificate-files.ts';
 import { leadsTo } from '../../../../src/pki/examine.ts';
 import { readCertificates } from '../../../../src/pki/read-certificates.ts';
 import { SeededRandom } from '../../../../src/simulation/seeded-random.ts';
-import { drawsOf } from '../../../support/samples.ts';
+import { randomRuns } from '../../../support/samples.ts';
 import { fingerprintOf, issue, now, type TestAuthority, testAuthority } from './authorities.ts';
 import { Keys, Stage } from './stage.ts';
 
@@ -209,7 +209,7 @@ function shown(machines: readonly TestMachine[], by: TestAuthority): number {
   return all.filter((certificate) => trusts(by.certificate, certificate)).length;
 }
 
-const seeds = Array.from({ length: drawsOf(3) }, (_, index) => index + 1);
+const seeds = Array.from({ length: randomRuns(3) }, (_, index) => index + 1);
 
 describe('nobody shows what another does not trust, whoever crashes wherever', () => {
   test.each(seeds)('and the new authority is the only one in the end (%i)', async (seed) => {

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { packSnapshot } from '../../../../src/snapshots/formats/pack-snapshot.ts';
 import { unpackSnapshot } from '../../../../src/snapshots/formats/unpack-snapshot.ts';
-import { casesToTry, drawsOf } from '../../../support/samples.ts';
+import { randomRuns } from '../../../support/samples.ts';
 import {
   chunksOf,
   databaseOf,
@@ -49,7 +49,7 @@ describe('a packed snapshot', () => {
           expect(summary.hasTrailer).toBe(drawn.content.length % 4096 === 32);
         },
       ),
-      { numRuns: drawsOf(60) },
+      { numRuns: randomRuns(60) },
     );
   });
 
@@ -106,13 +106,11 @@ describe('a packed snapshot', () => {
 });
 
 describe('memory', () => {
-  test.each(
-    casesToTry([
-      ['none', keyOf(1)],
-      ['gzip', null],
-      ['none', null],
-    ] as const),
-  )('stays the same for 300 MB (%s, %o)', async (compression, key) => {
+  test.each([
+    ['none', keyOf(1)],
+    ['gzip', null],
+    ['none', null],
+  ] as const)('stays the same for 300 MB (%s, %o)', async (compression, key) => {
     const pages = 300 * 256;
     const block = Buffer.alloc(256 * 1024, 'the same again ');
     let highest = 0;
