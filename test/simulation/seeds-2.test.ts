@@ -1,4 +1,3 @@
-import { randomRuns } from '../support/samples.ts';
 import { holdSeeds } from './hold-seeds.ts';
 
-holdSeeds(7, randomRuns(6));
+holdSeeds(16, 15);
