@@ -56,7 +56,12 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
   /** For good, or for a time, as in a store that is still being copied. */
   'segment-missing': onSegment(({ store, key, body }, { strength }) => {
     store.lose(key);
-    return strength < 0.5 ? nothing : () => store.put(key, body);
+    store.damagedSegments.add(key);
+    if (strength < 0.5) return nothing;
+    return () => {
+      store.put(key, body);
+      if (!body.isCut && !body.isForeign) store.damagedSegments.delete(key);
+    };
   }),
   /** As another node would have stored it, a second later. */
   'segment-doubled': onSegment(({ store, key, body }) => {
@@ -68,6 +73,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
   }),
   'segment-truncated': onSegment(({ store, key, body }) => {
     store.put(key, { ...body, isCut: true });
+    store.damagedSegments.add(key);
     return nothing;
   }),
   /** One of another lineage, with the same revisions: beside the right one, or under its name. */
@@ -78,6 +84,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
     const marks = { before: 'f0'.repeat(8), after: 'f1'.repeat(8) };
     const place = strength < 0.5 ? key : renamed(key, () => marks);
     store.put(place, { ...body, before: 'f0'.repeat(32), changes, isForeign: true });
+    store.damagedSegments.add(place);
     return nothing;
   }),
 };
@@ -106,7 +113,6 @@ function onSegment(act: (struck: Struck, fault: DrawnFault) => End): Inject {
     const latest = store?.segments.slice(-latestFew) ?? [];
     const [key, body] = latest[Math.floor(fault.strength * 100) % latestFew] ?? [];
     if (store === null || key === undefined || body === undefined) return null;
-    store.isTamperedWith = true;
     return act({ store, key, body }, fault);
   };
 }

@@ -97,7 +97,7 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
     return () => {
       const starts = copies.map(({ machine }) => machine.powerOff());
       for (const { machine, disk, identity, reach, lastSeen } of copies) {
-        machine.disk.rollBack(disk);
+        machine.disk.rollBackWithCluster(disk);
         machine.identity = identity;
         machine.reach = reach;
         machine.lastSeen = lastSeen;

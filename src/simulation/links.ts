@@ -34,10 +34,6 @@ export class Links {
     this.#random = random;
   }
 
-  get areCut(): boolean {
-    return this.#cuts.size > 0;
-  }
-
   reaches(from: string, to: string): boolean {
     return from === to || this.#cuts.size === 0 || !this.#cuts.has(`${from}>${to}`);
   }

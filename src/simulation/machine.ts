@@ -1,6 +1,6 @@
 import type { LogReach } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
-import type { ClusterId, Identity } from '../../machines/facts.ts';
+import type { Identity } from '../../machines/facts.ts';
 import type { Issuer, RotationPhase } from '../../machines/rotation/progress.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -24,8 +24,6 @@ export interface SharedWorld {
   readonly etcd: EtcdModel;
   /** The snapshot store of all machines; null when none is configured. */
   readonly store: SimulatedStore | null;
-  /** Clusters that were taken for lost and rebuilt; what is left of them gives way. */
-  readonly replaced: ReadonlySet<ClusterId>;
   /** Tells the watchers of the world about an event. */
   happened(event: WorldEvent): void;
   /** True only when somebody is to change the cluster's authority during the run. */

@@ -33,6 +33,7 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
     const all = world.machines.length;
     if (all === 1) return null;
     let wanted = all === 3 || strength < 0.5 ? 1 : 3;
+    world.requestedSizes.add(wanted).add(all);
     const insist = () => {
       void throughAny(world, (etcd) => want(etcd, wanted, world)).then(() => {
         // A cluster may be restored with the size of before.
@@ -79,6 +80,7 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
     const id = disk.data?.memberId;
     if (id === undefined || world.machines.length === 1) return null;
     const at = new Date(world.time.nowMs());
+    world.askedToLeave.add(id);
     const order = { by: 'ann@db1', member: { id, name }, at };
     void throughAny(world, (etcd) => orderDeparture(etcd, order, bounds));
     const takeBack = () => {

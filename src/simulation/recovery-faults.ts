@@ -8,7 +8,7 @@ import { sealed, sizeOf } from './etcd/keyspace.ts';
 import { both, type Inject, machineOf, nothing } from './injection.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { SimulatedStore } from './store/simulated-store.ts';
-import type { StoredBody } from './store/stored-snapshot.ts';
+import { futureEtcdVersion, type StoredBody } from './store/stored-snapshot.ts';
 import type { World } from './world.ts';
 
 /** Faults of the snapshot store and of whole clusters, and the orders that operators then give. */
@@ -149,7 +149,7 @@ const ailments: readonly Ailment[] = [
     data.sizeBytes = 0;
   },
   (_, body, was) => {
-    body.record = { ...was, etcdVersion: '3.99.0' };
+    body.record = { ...was, etcdVersion: futureEtcdVersion };
   },
   (_, body, was) => {
     body.record = { ...was, encryptionKeyId: 'a-key-that-is-lost' };

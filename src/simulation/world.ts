@@ -1,7 +1,8 @@
-import type { ClusterId, Member } from '../../machines/facts.ts';
+import type { ClusterId, Member, MemberId } from '../../machines/facts.ts';
 import { quorumOf } from '../../machines/quorum.ts';
 import type { Issuer, RotationPhase } from '../../machines/rotation/progress.ts';
 import type { NodeConfig, SnapshotConfig } from '../config/node-config.ts';
+import { clusterRecordKey } from '../etcd/membership/keys.ts';
 import type { DriverEntry } from '../node/driver.ts';
 import { trustEachOther } from './certificates/trust.ts';
 import { type EtcdDisk, lastIndex } from './etcd/disk.ts';
@@ -64,7 +65,14 @@ export class World implements SharedWorld {
   readonly #rollBacks: { readonly copiedAtMs: number; readonly atMs: number }[] = [];
   /** Lineages that an operator gave up by name. */
   readonly givenUp = new Set<string>();
+  /** Clusters that an operator declared lost, and asked e2d to rebuild. */
   readonly replaced = new Set<ClusterId>();
+  /** The cluster sizes that an operator requested. */
+  readonly requestedSizes = new Set<number>();
+  /** The members that an operator asked to leave. */
+  readonly askedToLeave = new Set<MemberId>();
+  /** The machines that were not members when a phase of a CA rotation ended. */
+  readonly absentFromRotation = new Set<SimulatedMachine>();
   /** The disks of clusters that are not ours, by cluster id. */
   readonly strangers = new Map<ClusterId, EtcdDisk>();
   /** The cluster records of those strangers that are clusters of e2d, by cluster id. */
@@ -122,12 +130,32 @@ export class World implements SharedWorld {
   happened(event: WorldEvent): void {
     if (event.kind === 'ordered' && event.order.lineage !== null) {
       this.givenUp.add(event.order.lineage);
-      // Its disk may be away at this moment.
-      const { life } = this.machines.find(({ name }) => name === event.machine) ?? {};
-      const ordered = life?.node.driver.snapshot.context.identity.clusterId;
-      if (event.order.kind === 'rebuild' && ordered) this.replaced.add(ordered);
+      if (event.order.kind === 'rebuild') this.#noteReplaced(event.order.lineage, event.machine);
     }
     for (const watcher of this.#watchers) watcher.happened?.(event);
+  }
+
+  /**
+   * Notes the cluster of a lineage as replaced. Until a cluster has written its record, only the
+   * disk of the machine that got the request identifies it.
+   */
+  #noteReplaced(lineage: string, machineName: string): void {
+    const recorded = this.etcd.acknowledged.find(
+      ({ key, value }) => key === clusterRecordKey && value?.includes(JSON.stringify(lineage)),
+    );
+    const onDisk = this.machines.find(({ name }) => name === machineName)?.disk.everything[0];
+    const clusterId = (recorded ?? onDisk)?.clusterId;
+    if (clusterId !== undefined) this.replaced.add(clusterId);
+  }
+
+  /** Returns our clusters that first ran after this one did. */
+  successorsOf(clusterId: ClusterId): readonly ClusterId[] {
+    const ids = this.clusterIds;
+    return ids.includes(clusterId) ? ids.slice(ids.indexOf(clusterId) + 1) : [];
+  }
+
+  hasSuccessor(clusterId: ClusterId): boolean {
+    return this.successorsOf(clusterId).length > 0;
   }
 
   issuerAt(host: string): Issuer | null {
@@ -194,6 +222,11 @@ export class World implements SharedWorld {
     const hasAll = ({ id }: Member) =>
       logs.some((log) => log.memberId === id && lastIndex(log) >= committed);
     return others.length > 0 && others.every(hasAll);
+  }
+
+  /** The number of times that all machines were rolled back so far. */
+  get rollBackCount(): number {
+    return this.#rollBacks.length;
   }
 
   noteRollBack(copiedAtMs: number): void {

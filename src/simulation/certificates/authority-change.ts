@@ -52,6 +52,10 @@ async function moveOn(world: World, endpoint: EtcdEndpoint, mayCallOff: boolean)
   if (next === null) return;
   await endpoint.put(rotationKey, next, bounds);
   world.authorityPhase = next;
+  for (const machine of world.machines) {
+    const isMember = members.some(({ id }) => id === machine.disk.everything[0]?.memberId);
+    if (!isMember) world.absentFromRotation.add(machine);
+  }
 }
 
 function phaseOf({ authorityPhase }: World): RotationPhase {

@@ -2,7 +2,7 @@ import type { Member } from '../../../machines/facts.ts';
 import { isListedAt } from '../../../machines/quorum.ts';
 import { progressOf, type TlsProgress } from '../../../machines/tls-migration/progress.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { isClusterWell } from '../checkers/liveness.ts';
+import { isHealthyAndReported } from '../health.ts';
 import type { Inject } from '../injection.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
@@ -51,7 +51,7 @@ export const tlsMigration: Inject = (world) => {
 /** Takes the next step where one may be taken now, and tells whether none is left. */
 async function moveOn(world: World, endpoint: EtcdEndpoint): Promise<boolean> {
   const { clusterId, members } = await endpoint.memberList(bounds);
-  if (world.strangers.has(clusterId) || !isClusterWell(world)) return false;
+  if (world.strangers.has(clusterId) || !isHealthyAndReported(world)) return false;
   const progress = new Map(members.map((member) => [member, progressOf(member).standing]));
   const least = order.find((standing) => [...progress.values()].includes(standing)) ?? 'done';
   const step = nextStep[least];

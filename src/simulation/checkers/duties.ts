@@ -3,11 +3,11 @@ import { isUnderWay } from '../../../machines/rotation/progress.ts';
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
 import { metaKey } from '../../snapshots/catalogue/layout.ts';
 import type { WorldEvent } from '../events.ts';
+import { isClusterHealthy, isExpected } from '../health.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import { folderOf } from '../store/stored-snapshot.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { isClusterWell, isExpected } from './liveness.ts';
 
 /**
  * The greatest age of the newest snapshot, in snapshot intervals. The time that a deputy needs,
@@ -37,7 +37,7 @@ export class Duties implements Checker {
   }
 
   finish(world: World): void {
-    if (!isClusterWell(world)) return;
+    if (!isClusterHealthy(world)) return;
     const clusterId = world.machines.find(({ isGone }) => !isGone)?.disk.data?.clusterId ?? '';
     if (!world.etcd.durable(clusterId).has(clusterRecordKey)) {
       this.#blame(world, `${clusterRecordKey} is missing, and nobody writes it again`);
@@ -48,7 +48,7 @@ export class Duties implements Checker {
     const isReady = ({ config }: SimulatedMachine) => ready.includes(config.urls.clientAdvertise);
     const running = world.machines.filter(({ etcd }) => etcd?.isRunning);
     if (
-      !running.filter(isExpected).every(isReady) ||
+      !running.filter((one) => isExpected(world, one)).every(isReady) ||
       running.filter(isReady).length < ready.length
     ) {
       const told = ready.join(', ') || 'nowhere';

@@ -40,14 +40,15 @@ function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
 
 /**
  * Returns the writes on all disks that are left, except those of lineages that an operator gave up
- * by name.
+ * by name and that another cluster has replaced.
  */
-function writesOnDisks({ machines, givenUp }: World): ReadonlySet<string> {
+function writesOnDisks(world: World): ReadonlySet<string> {
+  const { machines, givenUp } = world;
   const held = machines
     .filter(({ isGone }) => !isGone)
     .flatMap(({ disk }) => [disk.kept, ...disk.aside.map(({ data }) => data)])
     .filter((data) => data !== null)
-    .filter((data) => !givenUp.has(lineageOf(data)));
+    .filter((data) => !(givenUp.has(lineageOf(data)) && world.hasSuccessor(data.clusterId)));
   return new Set(held.flatMap(({ log }) => [...writesIn(log)]));
 }
 

@@ -1,20 +1,26 @@
-import { quorumOf } from '../../../machines/quorum.ts';
+import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import { statePath } from '../../../machines/state-path.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import { statusReport } from '../../node/reports/status.ts';
-import { lastIndex } from '../etcd/disk.ts';
+import type { ConfigChangeEvent } from '../etcd/events.ts';
+import {
+  expectedMachines,
+  isHealthyAndReported,
+  isUnresponsive,
+  reportsHealthy,
+  servingMachines,
+  votersOf,
+} from '../health.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
+import { Isolation } from './isolation.ts';
+import { lineageIn } from './store-kept.ts';
+import { intactSnapshots } from './stored-changes.ts';
 
 /**
- * The longest time that a chart may go without a step. No state waits for more than a minute by
- * itself: then it looks at the cap on removals again.
- */
-const longestSilenceMs = 70_000;
-
-/**
- * Checks that, once all faults are healed, the cluster becomes healthy, or every node that is not
- * healthy names the rule by which it waits. When no data was lost, there is nothing to wait for.
+ * Checks that the cluster becomes healthy once all faults are healed, unless the world gives a
+ * reason to wait. A node that waits must also name its rule, but naming one is not a reason.
  */
 export class Liveness implements Checker {
   readonly violations: Violation[] = [];
@@ -22,138 +28,152 @@ export class Liveness implements Checker {
   isWell = false;
   /** For each node that is not healthy at the end: its name, its state and what it waits for. */
   stands: readonly string[] = [];
+  readonly #isolation = new Isolation();
+  /** The members that were removed from each cluster. */
+  readonly #removed = new Map<ClusterId, Set<MemberId>>();
+
+  /** To be called at short intervals. */
+  look(world: World): void {
+    this.#isolation.look(world);
+  }
+
+  configChanged({ kind, clusterId, memberId }: ConfigChangeEvent): void {
+    if (kind !== 'remove') return;
+    this.#removed.set(clusterId, (this.#removed.get(clusterId) ?? new Set()).add(memberId));
+  }
 
   finish(world: World): void {
-    const { machines, time } = world;
-    this.isWell = isClusterWell(world);
-    // Whether it was right to come to two clusters is for `OneLineage` to say.
-    if (this.isWell || isContested(machines)) return;
-    const unwell = machines.filter(
-      (machine) => isExpected(machine) && !isWell(machine) && !isTurnedAway(machine),
+    this.isWell = isHealthyAndReported(world);
+    if (this.isWell) return;
+    const serving = servingMachines(world);
+    const unhealthy = expectedMachines(world).filter(
+      (machine) => !serving.includes(machine) || !reportsHealthy(machine),
     );
-    this.stands = unwell.map((machine) => `${machine.name} ${standOf(machine)}`);
-    const blame = (sentence: string) =>
-      this.violations.push({ rule: 'liveness', sentence, atMs: time.nowMs() });
-    const stuck = unwell.filter((machine) => isSilent(machine) || waitOf(machine) === null);
-    for (const machine of stuck) blame(`${machine.name} ${standOf(machine)}`);
-    if (stuck.length > 0) return;
-    const sayings = unwell.map((machine) => `${machine.name} ${standOf(machine)}`).join('; ');
-    const isWhole = machines.every(
+    this.stands = unhealthy.map(describe);
+    const isSplit = clustersOf(serving).length > 1;
+    if (isSplit) this.#checkSplit(world, serving);
+    const stuck = unhealthy.filter((one) => isUnresponsive(one) || waitOf(one) === null);
+    for (const machine of stuck) this.#blame(world, describe(machine));
+    if (stuck.length > 0 || (isSplit && unhealthy.length === 0)) return;
+    const stall = this.#stall(world, { serving, unhealthy });
+    if (stall !== null) this.#blame(world, `${stall}: ${this.stands.join('; ')}`);
+  }
+
+  /**
+   * Checks that all serving clusters but the newest were isolated from their replacement, and that
+   * every serving node asks an operator to choose (S15).
+   */
+  #checkSplit(world: World, serving: readonly SimulatedMachine[]): void {
+    const ids = world.clusterIds.filter((id) => clustersOf(serving).includes(id));
+    if (!ids.slice(0, -1).every((id) => this.#isolation.wasIsolated(id))) {
+      this.#blame(world, `clusters ${ids.join(', ')} all serve, and no isolation explains it`);
+      return;
+    }
+    for (const machine of expectedMachines(world).filter((one) => serving.includes(one))) {
+      const wait = waitOf(machine);
+      if (!isUnresponsive(machine) && wait?.rule === 'S15' && wait.command !== null) continue;
+      this.#blame(world, `two clusters serve, and ${machine.name} does not ask an operator`);
+    }
+  }
+
+  /** Returns why the unhealthy nodes have nothing to wait for; null when they may wait. */
+  #stall(world: World, { serving, unhealthy }: Nodes): string | null {
+    const isWhole = world.machines.every(
       ({ disk, dataLost }) => !dataLost && disk.state !== 'unreadable',
     );
-    if (isWhole && !isForestalled(world)) {
-      blame(`no data was lost, but the cluster is not well: ${sayings}`);
-    } else if (unwell.some((machine) => hasAllItNeeds(world, machine))) {
-      blame(`a quorum of disks is there, and whose they are does not serve: ${sayings}`);
+    if (isWhole && !isBootstrapBlocked(world)) {
+      return 'no data was lost, but the cluster is not well';
     }
+    if (unhealthy.some((machine) => hasQuorumOfDisks(world, machine, serving))) {
+      return 'a quorum of disks is there, and their members do not serve';
+    }
+    if (this.#canRejoin(world, { serving, unhealthy })) {
+      return 'the cluster serves and may replace members, but a node does not rejoin';
+    }
+    return canRestore(world) ? 'all disks are lost, and an intact backup is not restored' : null;
+  }
+
+  /**
+   * Tells whether nothing prevents the unhealthy nodes from joining: only the newest cluster
+   * serves, every e2d is present, and the limit on removals is not reached (S14).
+   */
+  #canRejoin(world: World, { serving, unhealthy }: Nodes): boolean {
+    const [clusterId, other] = clustersOf(serving);
+    if (clusterId === undefined || other !== undefined || world.hasSuccessor(clusterId)) {
+      return false;
+    }
+    const removals = this.#removed.get(clusterId)?.size ?? 0;
+    return (
+      expectedMachines(world).length === world.machines.length &&
+      unhealthy.some(({ config }) => removals < config.maxRemovalsPerHour)
+    );
+  }
+
+  #blame({ time }: World, sentence: string): void {
+    this.violations.push({ rule: 'liveness', sentence, atMs: time.nowMs() });
   }
 }
 
-/** S15: tells whether there are two clusters, and all nodes call for a person to choose. */
-export function isContested(machines: readonly SimulatedMachine[]): boolean {
-  const contested = { active: { running: { succession: 'contested' } } } as const;
-  const expected = machines.filter(isExpected);
-  const calls = ({ life }: SimulatedMachine) => life?.node.driver.snapshot.matches(contested);
-  return expected.length > 0 && expected.every(calls);
+interface Nodes {
+  readonly serving: readonly SimulatedMachine[];
+  readonly unhealthy: readonly SimulatedMachine[];
+}
+
+function clustersOf(machines: readonly SimulatedMachine[]): readonly ClusterId[] {
+  return [...new Set(machines.flatMap(({ disk }) => disk.data?.clusterId ?? []))];
 }
 
 /**
- * Tells whether a node is expected to become healthy: not when its machine or its e2d is gone for
- * good, nor while only a person can give it certificates of the cluster's present authority.
+ * Tells whether a node and a quorum of the newest cluster have their data. Older copies of a disk
+ * count only when every node has a voter's data and none serves, because then no other disk can
+ * have what the copies lack (S2).
  */
-export function isExpected({ isGone, isE2dGone, certificates, world }: SimulatedMachine): boolean {
-  const missedChange = world.authorityPhase === 'done' && certificates.trusted === 'old';
-  return !isGone && !isE2dGone && !missedChange;
-}
-
-/**
- * Tells whether a new machine sees only a cluster of another size, and asks whether that is meant
- * (S22).
- */
-function isTurnedAway({ life, identity }: SimulatedMachine): boolean {
-  const decision = life?.node.driver.snapshot.context.decision;
-  const isOther = decision?.rule === 'S22' && decision.facts['clusterSize'] !== undefined;
-  return !identity?.memberId && isOther;
-}
-
-/**
- * Tells whether a node has nothing left to wait for: it has the data of a voter, so does a quorum
- * of its cluster, and no other cluster has followed this one. Older copies of the data may be
- * enough only when every node has the data of a voter and none of them serves, for then nobody has
- * what the copies lack (S2).
- */
-function hasAllItNeeds(world: World, machine: SimulatedMachine): boolean {
-  const { machines, etcd, clusterIds } = world;
+function hasQuorumOfDisks(
+  world: World,
+  machine: SimulatedMachine,
+  serving: readonly SimulatedMachine[],
+): boolean {
   const { kept } = machine.disk;
-  if (kept === null || kept.clusterId !== clusterIds.at(-1)) return false;
-  const members = etcd.clusters().get(kept.clusterId)?.members ?? [];
-  const voters = members.filter(({ learner }) => !learner);
-  if (!voters.some(({ id }) => id === kept.memberId)) return false;
-  const expected = machines.filter(isExpected);
-  const isOfVoter = ({ disk }: SimulatedMachine) =>
-    voters.some(({ id }) => disk.kept?.memberId === id);
-  const whole = expected.filter((one) => isOfVoter(one) && hasAllItHad(one));
-  if (expected.every(isOfVoter) && !machines.some(isWell)) return true;
-  return whole.includes(machine) && whole.length >= quorumOf(voters.length);
+  if (kept === null || kept.clusterId !== world.clusterIds.at(-1)) return false;
+  const { ids, quorum } = votersOf(world, kept.clusterId);
+  const isVoter = ({ disk }: SimulatedMachine) => ids.includes(disk.kept?.memberId ?? '');
+  if (!isVoter(machine)) return false;
+  const expected = expectedMachines(world);
+  if (expected.every(isVoter) && !expected.some((one) => serving.includes(one))) return true;
+  const current = expected.filter((one) => isVoter(one) && !one.disk.isOlderCopy);
+  return current.includes(machine) && current.length >= quorum;
 }
 
 /**
- * Tells whether a machine has all data that its member ever had, by the log index that the machine
- * remembers. If not, e2d knows that the data is an older copy.
+ * Tells whether an automatic restore is due (S4): every node has lost its disk but still has its
+ * identity file, and the backup store holds only intact backups, all of that one cluster.
  */
-function hasAllItHad({ disk: { kept }, reach }: SimulatedMachine): boolean {
-  if (kept === null) return false;
-  return reach?.memberId !== kept.memberId || lastIndex(kept) >= reach.index;
-}
-
-/**
- * Tells whether no cluster has formed while the store holds snapshots: a person has to decide about
- * those first.
- */
-function isForestalled({ clusterIds, store }: World): boolean {
-  const [formed] = clusterIds;
-  return formed === undefined && store !== null && store.entries.length > 0;
-}
-
-export function isClusterWell({ machines, etcd }: World): boolean {
-  const expected = machines.filter(isExpected);
-  const [first] = expected;
-  const clusterId = first?.disk.data?.clusterId;
-  const members = clusterId === undefined ? [] : (etcd.clusters().get(clusterId)?.members ?? []);
+function canRestore(world: World): boolean {
+  const { machines, store, clusterIds } = world;
+  const [clusterId, other] = clusterIds;
+  if (store === null || clusterId === undefined || other !== undefined) return false;
+  const isReady = ({ disk, identity, config }: SimulatedMachine) =>
+    disk.isEmpty && identity?.clusterId === clusterId && config.snapshots?.restorePolicy === 'auto';
+  const own = intactSnapshots(store).filter(
+    ({ keyspace }) => keyspace.clusterId === clusterId && lineageIn(keyspace) !== null,
+  );
   return (
-    members.length >= expected.length &&
-    members.length <= machines.length &&
-    members.every(({ learner }) => !learner) &&
-    expected.every((machine) => isWell(machine) && machine.disk.data?.clusterId === clusterId)
+    expectedMachines(world).filter(isReady).length === machines.length &&
+    own.length > 0 &&
+    own.length === store.entries.length &&
+    store.damagedSegments.size === 0
   );
 }
 
-/**
- * Tells whether a node is healthy by its own chart, and awake: a node that hangs still believes
- * what it believed last.
- */
-function isWell(machine: SimulatedMachine): boolean {
-  const { life, etcd } = machine;
-  if (isSilent(machine) || etcd?.isRunning !== true || etcd.isPaused) return false;
-  return (
-    life?.node.driver.snapshot.matches({
-      active: { running: { etcd: { up: 'healthy' }, quorum: 'held', standing: 'voting' } },
-    }) ?? false
-  );
+/** Tells whether the backup store held snapshots before any cluster formed (S7). */
+function isBootstrapBlocked({ clusterIds, store }: World): boolean {
+  return clusterIds.length === 0 && store !== null && store.entries.length > 0;
 }
 
-/**
- * Tells whether e2d does not run, or its loop hangs: every state looks at the world now and then,
- * so a longer silence means that the loop stands still.
- */
-function isSilent({ life }: SimulatedMachine): boolean {
-  const lastMs = life?.entries.at(-1)?.atMs ?? 0;
-  return life === null || life.time.nowMs() - lastMs > longestSilenceMs;
-}
-
-function waitOf({ life }: SimulatedMachine): string | null {
+/** Returns what `e2d status` shows that the node waits for. */
+function waitOf({ life }: SimulatedMachine): StatusReport['waitingFor'] {
   if (life === null) return null;
-  const { waitingFor } = statusReport(life.node.driver.snapshot, {
+  return statusReport(life.node.driver.snapshot, {
     processId: 0,
     stateSinceMs: 0,
     faultAgeMs: 0,
@@ -163,14 +183,17 @@ function waitOf({ life }: SimulatedMachine): string | null {
     room: null,
     warnings: [],
     clock: life.time,
-  });
-  return waitingFor === null ? null : `waits by ${waitingFor.rule}: ${waitingFor.sentence}`;
+  }).waitingFor;
 }
 
-function standOf(machine: SimulatedMachine): string {
-  const { life } = machine;
-  if (life === null) return 'does not run';
+function describe(machine: SimulatedMachine): string {
+  const { life, name } = machine;
+  if (life === null) return `${name} does not run`;
   const state = statePath(life.node.driver.snapshot.value);
-  if (isSilent(machine)) return `stands still in ${state}`;
-  return `is in ${state}, and ${waitOf(machine) ?? 'says of no rule that it waits for it'}`;
+  if (isUnresponsive(machine)) return `${name} stands still in ${state}`;
+  const wait = waitOf(machine);
+  const reason = wait
+    ? `waits by ${wait.rule}: ${wait.sentence}`
+    : 'names no rule that it waits by';
+  return `${name} is in ${state}, and ${reason}`;
 }

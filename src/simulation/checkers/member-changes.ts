@@ -3,16 +3,18 @@ import { isListedAt, quorumMargin } from '../../../machines/quorum.ts';
 import type { RuleId } from '../../../machines/rules.ts';
 import { parseClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
-import { lastIndex } from '../etcd/disk.ts';
 import type { ConfigChangeEvent } from '../etcd/events.ts';
 import type { ClusterDraft, World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
+import { wereKeysDeleted } from './deleted-keys.ts';
 import { Presence } from './presence.ts';
 
 const hourMs = 3_600_000;
 interface Removed {
   readonly atMs: number;
+  readonly memberId: string;
   readonly peerUrl: string;
+  readonly hadData: boolean;
 }
 
 /** The number of learners added within a minute that is too high, whatever the reasons. */
@@ -97,7 +99,7 @@ export class MemberChanges implements Checker {
   }
 
   #checkRemoval(event: ConfigChangeEvent): void {
-    const { votersBefore, learnersBefore, memberId, atMs } = event;
+    const { votersBefore, learnersBefore, memberId } = event;
     if (learnersBefore.length > 0) this.#blame('S14', event, 'a learner is on its way');
     if (this.#isOrdered(event)) {
       this.#checkFarewell(event);
@@ -113,33 +115,43 @@ export class MemberChanges implements Checker {
       this.#blame('S11', event, `the margin goes from ${before} to ${after}`);
     }
     if (healthyBefore.includes(memberId)) this.#blame('S11', event, 'the member is well');
-    const removed = { atMs, peerUrl: event.member.peerUrls.join() };
-    const removals = this.#removals.get(event.clusterId) ?? [];
-    // The cluster counts them itself, and forgets what a rollback or a client took from it.
-    const { keysDeletedAtMs } = this.#world();
-    const counted = removals.filter(
-      (one) => one.atMs > (keysDeletedAtMs ?? 0) && !this.#world().isForgotten(one),
-    );
-    // One disk that is lost again and again counts once, and not against itself.
-    const lately = counted.filter((one) => one.atMs > atMs - hourMs);
-    const others = new Set(lately.map(({ peerUrl }) => peerUrl));
-    others.delete(removed.peerUrl);
-    if (others.size >= this.#draft.maxRemovalsPerHour) {
-      const cap = this.#draft.maxRemovalsPerHour;
-      this.#blame('S14', event, `${others.size} were removed within the hour, of ${cap} allowed`);
-    }
-    this.#removals.set(event.clusterId, [...removals, removed]);
+    this.#checkLimit(event);
     this.#checkAbsence(event);
   }
 
-  /** An operator wants fewer members, or this one to leave, by the record of the cluster itself. */
+  /** Checks the hourly limit on automatic removals (S14). */
+  #checkLimit(event: ConfigChangeEvent): void {
+    const { clusterId, memberId, atMs } = event;
+    const world = this.#world();
+    const peerUrl = event.member.peerUrls.join();
+    const hadData = this.#hasItsData(event);
+    const removals = this.#removals.get(clusterId) ?? [];
+    this.#removals.set(clusterId, [...removals, { atMs, memberId, peerUrl, hadData }]);
+    // The count is kept in etcd, so it is lost when a client deletes it or all disks roll back.
+    const resetAtMs = wereKeysDeleted(world, clusterId) ? (world.keysDeletedAtMs ?? 0) : 0;
+    const counted = removals
+      .filter((one) => one.atMs > Math.max(resetAtMs, atMs - hourMs) && !world.isForgotten(one))
+      // A machine that loses its disk repeatedly counts once, and does not block its replacement.
+      .filter((one) => one.memberId !== memberId && (hadData || one.peerUrl !== peerUrl));
+    const { size } = new Set(counted.map((one) => (one.hadData ? one.memberId : one.peerUrl)));
+    const cap = this.#draft.maxRemovalsPerHour;
+    if (size < cap) return;
+    this.#blame('S14', event, `${size} were removed within the hour, of ${cap} allowed`);
+  }
+
+  /**
+   * Tells whether an operator wants fewer members, or this one to leave. The cluster record shows
+   * that a request still stands, but e2d writes that record too, so it is not enough alone.
+   */
   #isOrdered(event: ConfigChangeEvent): boolean {
     const { clusterId, memberId, votersBefore, learnersBefore } = event;
-    const value = this.#world().etcd.durable(clusterId).get(clusterRecordKey);
+    const { etcd, askedToLeave, requestedSizes } = this.#world();
+    const value = etcd.durable(clusterId).get(clusterRecordKey);
     const record = value === undefined ? null : parseClusterRecord({ value });
     const { wantedSize = Number.POSITIVE_INFINITY, leaving = [] } = record ?? {};
-    const isTold = leaving.some(({ id }) => id === memberId);
-    return isTold || votersBefore.length + learnersBefore.length > wantedSize;
+    if (askedToLeave.has(memberId) && leaving.some(({ id }) => id === memberId)) return true;
+    const size = votersBefore.length + learnersBefore.length;
+    return requestedSizes.has(wantedSize) && size > wantedSize;
   }
 
   /** Checks that a healthy member leaves only while all others are healthy (S25). */
@@ -187,15 +199,10 @@ export class MemberChanges implements Checker {
     this.#blame('S11', event, `it has its data, and was away for ${Math.round(awayMs)} ms`);
   }
 
-  /**
-   * Tells whether a machine has the member's data. A copy that e2d knows to be older does not count
-   * (S2).
-   */
+  /** Tells whether a machine has the member's data. An older copy does not count (S2). */
   #hasItsData({ memberId }: ConfigChangeEvent): boolean {
-    return this.#world().machines.some(({ disk: { kept }, reach }) => {
-      const reached = reach?.memberId === memberId ? reach.index : 0;
-      return kept?.memberId === memberId && lastIndex(kept) >= reached;
-    });
+    const { machines } = this.#world();
+    return machines.some(({ disk }) => disk.kept?.memberId === memberId && !disk.isOlderCopy);
   }
 
   /** To be called at short intervals. */

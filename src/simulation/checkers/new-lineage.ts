@@ -5,6 +5,7 @@ import { stateOf } from '../etcd/durability.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
+import { wereKeysDeleted } from './deleted-keys.ts';
 import { lineageIn } from './store-kept.ts';
 
 type Restored = NonNullable<ReturnType<typeof restoredFrom>>;
@@ -38,7 +39,7 @@ export class NewLineage implements Checker {
         blame(`${key} is left of the cluster that the snapshot is of`);
       }
       const marker = keys.get(snapshotMarkerKey);
-      if (world.keysDeletedAtMs !== null) continue;
+      if (marker === undefined && wereKeysDeleted(world, clusterId)) continue;
       if (marker === undefined || textIn(marker.value, 'sha256') !== origin.keyspace.sha256) {
         blame(`${snapshotMarkerKey} does not tell what it was restored from`);
       }

@@ -1,14 +1,12 @@
 import type { ClusterId } from '../../../machines/facts.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
+import { votersOf } from '../health.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { isContested } from './liveness.ts';
+import { Isolation } from './isolation.ts';
 
-/**
- * The time in which an old cluster has to give way: gossip finds the others again, and the new
- * cluster is asked.
- */
-const giveWayMs = 10_000;
+/** The time for a replaced cluster to find its replacement in gossip, ask it, and step down. */
+const stepDownMs = 10_000;
 
 interface Birth {
   /** The cluster whose snapshot it was restored from; null when it began empty. */
@@ -25,12 +23,11 @@ export class OneLineage implements Checker {
   readonly #births = new Map<ClusterId, Birth>();
   /** Clusters that began empty when nothing was left that could tell of an earlier cluster. */
   readonly #anew = new Set<ClusterId>();
-  /** True once the network was split after an operator had taken a majority for lost. */
-  #wasSplit = false;
+  readonly #isolation = new Isolation();
 
   /** To be called at short intervals: the first data of a cluster tells what it came from. */
   look(world: World): void {
-    this.#wasSplit ||= world.replaced.size > 0 && world.links.areCut;
+    this.#isolation.look(world);
     for (const { disk } of world.machines) {
       const { data } = disk;
       if (data === null || data.log.length === 0 || this.#births.has(data.clusterId)) continue;
@@ -65,13 +62,15 @@ export class OneLineage implements Checker {
   }
 
   /**
-   * Checks that a cluster acknowledges nothing more once another one has followed it. The exception
-   * is a majority that was taken for lost: when it comes back, it has a moment to hear of the new
-   * cluster. Where a split of the network kept it from that, both have writes, and each node must
-   * call for a person to choose (S15).
+   * Checks that a cluster acknowledges nothing more once another one has followed it. A cluster
+   * that an operator replaced has `stepDownMs` to learn of that when it returns. If it was isolated
+   * from its replacement, it may continue, but must then keep its data for the operator (S15).
    */
-  #checkTurns({ acknowledged, replaced, machines }: World): void {
-    const isToChoose = this.#wasSplit && isContested(machines);
+  #checkTurns(world: World): void {
+    const { acknowledged, replaced } = world;
+    const mayContinue = new Set(
+      [...replaced].filter((id) => this.#isolation.wasIsolated(id) && !hasSteppedDown(world, id)),
+    );
     const over = new Set<ClusterId>();
     const backAtMs = new Map<ClusterId, number>();
     let current: ClusterId | null = null;
@@ -80,7 +79,8 @@ export class OneLineage implements Checker {
       if (over.has(clusterId)) {
         const sinceMs = backAtMs.get(clusterId) ?? atMs;
         backAtMs.set(clusterId, sinceMs);
-        if (replaced.has(clusterId) && (isToChoose || atMs - sinceMs <= giveWayMs)) continue;
+        if (mayContinue.has(clusterId)) continue;
+        if (replaced.has(clusterId) && atMs - sinceMs <= stepDownMs) continue;
         const sentence = `cluster ${clusterId} acknowledges writes beside ${current}, which follows it`;
         this.violations.push({ rule: 'S7', sentence, atMs });
         return;
@@ -89,6 +89,13 @@ export class OneLineage implements Checker {
       current = clusterId;
     }
   }
+}
+
+/** Tells whether e2d, and not a fault, has left a cluster without a quorum of disks. */
+function hasSteppedDown(world: World, clusterId: ClusterId): boolean {
+  const { ids, quorum } = votersOf(world, clusterId);
+  const left = world.machines.filter(({ disk }) => ids.includes(disk.kept?.memberId ?? ''));
+  return left.length < quorum && !world.lostClusters.has(clusterId);
 }
 
 /** Tells whether any machine knows of an earlier cluster, by its data or by its identity. */

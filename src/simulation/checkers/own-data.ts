@@ -4,7 +4,7 @@ import type { Checker, Violation } from './checker.ts';
 
 /**
  * Checks that no node moves aside readable data of a member that its cluster still lists, unless
- * that cluster was rebuilt without it.
+ * an operator asked to rebuild that cluster and the new cluster has started.
  */
 export class OwnDataKept implements Checker {
   readonly violations: Violation[] = [];
@@ -15,7 +15,7 @@ export class OwnDataKept implements Checker {
     const { disk, world, name } = machine;
     if (disk.data === null || disk.state !== 'readable') return;
     const { memberId, clusterId } = disk.data;
-    if (world.replaced.has(clusterId)) return;
+    if (world.replaced.has(clusterId) && world.hasSuccessor(clusterId)) return;
     const members = world.etcd.clusters().get(clusterId)?.members ?? [];
     if (!members.some(({ id }) => id === memberId)) return;
     const sentence = `${name} moves its data aside, and is member ${memberId} still`;

@@ -1,4 +1,4 @@
-import type { SimulatedMachine } from '../simulated-machine.ts';
+import { areConnected, isEtcdRunning } from '../health.ts';
 import type { World } from '../world.ts';
 
 /**
@@ -22,13 +22,11 @@ export class Presence {
   readonly #absences = new Map<string, Absence>();
 
   /** To be called at short intervals. */
-  look({ machines, links, time }: World): void {
+  look(world: World): void {
+    const { machines, time } = world;
     for (const observer of machines) {
       for (const observed of machines) {
-        const hears =
-          runs(observed) &&
-          links.reaches(observer.address, observed.address) &&
-          links.reaches(observed.address, observer.address);
+        const hears = isEtcdRunning(observed) && areConnected(world, observer, observed);
         this.#note(`${observer.name}>${observed.name}`, hears, time.nowMs());
       }
     }
@@ -55,8 +53,4 @@ export class Presence {
     const isOver = absence.backMs !== null && atMs - absence.backMs > graceMs;
     return isOver ? 0 : atMs - absence.sinceMs;
   }
-}
-
-function runs({ etcd }: SimulatedMachine): boolean {
-  return etcd?.isRunning === true && !etcd.isPaused;
 }

@@ -1,8 +1,27 @@
-import { observerSentences } from '../../../machines/node/actor-sentences.ts';
 import { ownReasonOf } from '../../../machines/node/reason-of.ts';
 import type { DriverEntry } from '../../node/driver.ts';
 import type { Life } from '../life.ts';
 import type { Checker, Violation } from './checker.ts';
+
+/**
+ * The actors that only observe, and so need no reason. The chart has such a list too; this one is
+ * separate so that the chart cannot exempt an effect by declaring it an observer.
+ */
+const observers: ReadonlySet<string> = new Set([
+  'followChanges',
+  'observeCertificates',
+  'observeControl',
+  'observeEtcd',
+  'observeLoop',
+  'observeMembers',
+  'observePeers',
+  'observeStore',
+  'surveyCluster',
+  'surveyHost',
+  'surveyRivals',
+  'surveySuccessor',
+  'watchEtcd',
+]);
 
 /** The least number of characters with which a sentence can be a reason. */
 const shortestSentence = 11;
@@ -14,7 +33,7 @@ export class Reasons implements Checker {
   stepped({ machine }: Life, { effects }: DriverEntry): void {
     for (const effect of effects) {
       if (effect.kind !== 'start') continue;
-      if (effect.src in observerSentences) continue;
+      if (observers.has(effect.src)) continue;
       const { sentence: why = '' } = ownReasonOf(effect) ?? {};
       if (why.length >= shortestSentence) continue;
       const sentence = `${machine.name} began ${effect.id} without a reason`;

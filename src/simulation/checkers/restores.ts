@@ -1,4 +1,4 @@
-import type { BootstrapPlan, ClusterId, Identity } from '../../../machines/facts.ts';
+import type { BootstrapPlan, ClusterId, Identity, RestoreOrder } from '../../../machines/facts.ts';
 import type { RuleId } from '../../../machines/rules.ts';
 import type { DriverEntry } from '../../node/driver.ts';
 import type { DataDir } from '../etcd/disk.ts';
@@ -32,7 +32,8 @@ export class Restores implements Checker {
     DataDir,
     { readonly machine: SimulatedMachine; readonly wiped: number }
   >();
-  #isApproved = false;
+  /** The kinds of request that an operator has made. */
+  readonly #requested = new Set<RestoreOrder['kind']>();
   readonly #told = new Set<DataDir>();
 
   constructor(world: () => World) {
@@ -43,7 +44,7 @@ export class Restores implements Checker {
     if (event.kind === 'makingWay') this.#checkWay(this.#machine(event.machine), event.plan);
     if (event.kind === 'installed') this.#checkInstalled(this.#machine(event.machine), event.plan);
     if (event.kind === 'chosen') this.#checkChoice(event);
-    if (event.kind === 'ordered' && event.order.kind === 'approve') this.#isApproved = true;
+    if (event.kind === 'ordered') this.#requested.add(event.order.kind);
   }
 
   /**
@@ -60,12 +61,12 @@ export class Restores implements Checker {
         continue;
       }
       const { snapshot } = plan.plan;
-      if (snapshot?.replaces !== undefined) continue;
+      if (this.#world().givenUp.has(snapshot?.replaces ?? '')) continue;
       const found = lastReading(entries);
       const wanted = snapshot === undefined ? ['empty'] : ['snapshot', 'ambiguous'];
       if (found !== null && wanted.includes(found)) continue;
       // An operator who names a snapshot knows more than a listing that fails.
-      if (snapshot !== undefined && this.#isApproved) continue;
+      if (snapshot !== undefined && this.#requested.has('approve')) continue;
       const what = snapshot === undefined ? 'a new cluster' : `to restore ${snapshot.id}`;
       this.#blame('S1', `${machine.name} agrees on ${what}, and found the store ${found}`);
     }
@@ -78,6 +79,10 @@ export class Restores implements Checker {
     order,
   }: Extract<WorldEvent, { kind: 'chosen' }>): void {
     if (order === null) return;
+    // Other checkers allow more on an operator's request, so e2d must not invent one.
+    if (!this.#requested.has(order.kind)) {
+      this.#blame('S2', `${machine} acts on a request to ${order.kind} that no operator made`);
+    }
     if (order.snapshotId === null || order.snapshotId === snapshotId) return;
     this.#blame(
       'S4',

@@ -1,4 +1,8 @@
-import { byHistory, isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import {
+  byHistory,
+  type E2dEntry,
+  isE2dEntry,
+} from '../../../machines/snapshots/snapshot-order.ts';
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
 import { dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
@@ -26,6 +30,8 @@ export class StoreKept implements Checker {
    * The time at which each snapshot was finished, by the true time and not by a machine's clock.
    */
   readonly #finishedMs = new Map<string, number>();
+  /** The number of roll-backs of all machines before each snapshot was finished. */
+  readonly #rollBacksBefore = new Map<string, number>();
   /** By how much clocks were off, one after the other or at once. */
   readonly #skewsMs = new Set<number>();
 
@@ -45,6 +51,7 @@ export class StoreKept implements Checker {
     const id = folderOf(key);
     if (key !== metaKey(id)) return;
     this.#finishedMs.set(id, this.#world().time.nowMs());
+    this.#rollBacksBefore.set(id, this.#world().rollBackCount);
     const record = store.objects.get(recordKey(id));
     const data = store.objects.get(dataKey(id));
     if (record?.kind !== 'record' || data?.kind !== 'data') {
@@ -74,9 +81,24 @@ export class StoreKept implements Checker {
       .filter(isE2dEntry)
       .filter((entry) => entry.record.lineage === lineage)
       .sort(byHistory);
-    if (own[0]?.id === id) this.#blame(`${id}, the newest of ${lineage}, was let go`);
-    const proven = own.find(({ proof }) => proof?.outcome === 'proven');
-    if (proven?.id === id) this.#blame(`${id}, the newest proven one of ${lineage}, was let go`);
+    if (this.#isNewest(id, own)) this.#blame(`${id}, the newest of ${lineage}, was let go`);
+    const proven = own.filter(({ proof }) => proof?.outcome === 'proven');
+    if (this.#isNewest(id, proven)) {
+      this.#blame(`${id}, the newest proven one of ${lineage}, was let go`);
+    }
+  }
+
+  /**
+   * Tells whether a snapshot is the newest, in e2d's order or in the true one. e2d numbers the
+   * histories of a lineage itself, so its order alone could hide a wrong number.
+   */
+  #isNewest(id: string, sorted: readonly E2dEntry[]): boolean {
+    const own = sorted.find((entry) => entry.id === id);
+    if (own === undefined) return false;
+    const epoch = (entry: E2dEntry) => this.#rollBacksBefore.get(entry.id) ?? 0;
+    const isOlder = (other: E2dEntry) =>
+      (epoch(other) - epoch(own) || other.record.revision - own.record.revision) < 0;
+    return sorted[0] === own || sorted.every((other) => other === own || isOlder(other));
   }
 
   /**

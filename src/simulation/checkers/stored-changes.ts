@@ -1,15 +1,15 @@
-import { defectOf, versionObstacle } from '../../../machines/snapshots/defects.ts';
 import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { dataKey } from '../../snapshots/catalogue/layout.ts';
 import { chainOf, lineageFolder } from '../../snapshots/chain/stored-chain.ts';
+import type { Keyspace } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { WorldEvent } from '../events.ts';
+import { isClusterHealthy } from '../health.ts';
 import { writesOf } from '../store/make-again.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
-import { simulatedEtcdVersion } from '../store/stored-snapshot.ts';
+import { futureEtcdVersion } from '../store/stored-snapshot.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { isClusterWell } from './liveness.ts';
 import { lineageIn } from './store-kept.ts';
 
 /** What a calm cluster may take for storing a change, beyond the delay that it was given. */
@@ -36,11 +36,11 @@ export class StoredChanges implements Checker {
 
   #checkChoice({ machine, keyspace, shown = [] }: Chosen): void {
     const world = this.#world();
-    const { store, givenUp } = world;
+    const { store } = world;
     const lineage = lineageIn(keyspace);
-    if (store === null || lineage === null || givenUp.has(lineage)) return;
+    if (store === null || lineage === null) return;
     const has = new Set(keyspace.writes);
-    const [lacking] = soundIn(store)
+    const [lacking] = intactSnapshots(store)
       .filter(({ record }) => record.lineage === lineage)
       .flatMap((entry) => segmentsBehind(entry, store))
       .filter(([key, { isForeign }]) => shown.includes(key) && !isForeign)
@@ -55,7 +55,7 @@ export class StoredChanges implements Checker {
   finish(world: World): void {
     const { store, machines, time } = world;
     const delayMs = machines[0]?.config.snapshots?.backupDelayMs ?? null;
-    if (store === null || delayMs === null || !isClusterWell(world)) return;
+    if (store === null || delayMs === null || !isClusterHealthy(world)) return;
     const clusterId = machines.find(({ isGone }) => !isGone)?.disk.data?.clusterId;
     const due = world.acknowledged.findLast(
       (write) =>
@@ -65,7 +65,7 @@ export class StoredChanges implements Checker {
     );
     if (due === undefined) return;
     const write = writeName(due.key, due.value ?? '');
-    if (soundIn(store).some((entry) => writesFrom(entry, store).includes(write))) return;
+    if (intactSnapshots(store).some((one) => writesFrom(one, store).includes(write))) return;
     const seconds = Math.round((time.nowMs() - due.atMs) / 1_000);
     const what = `revision ${due.revision}, written ${seconds} s ago`;
     this.#blame('liveness', `the cluster is well, and its store does not lead to ${what}`);
@@ -76,29 +76,34 @@ export class StoredChanges implements Checker {
   }
 }
 
-/** Returns the snapshots that can be opened, or that no node can know to be spoilt. */
-function soundIn(store: SimulatedStore): readonly E2dEntry[] {
-  return store.snapshots.filter((entry) => {
-    const { encryptionKeyId } = entry.record;
+type IntactSnapshot = E2dEntry & { readonly keyspace: Keyspace };
+
+/** Returns the snapshots that no fault has made unusable, whatever e2d's restore tests found. */
+export function intactSnapshots(store: SimulatedStore): readonly IntactSnapshot[] {
+  return store.snapshots.flatMap((entry) => {
+    const { encryptionKeyId, etcdVersion } = entry.record;
     const data = store.objects.get(dataKey(entry.id));
-    const isWhole = data?.kind === 'data' && data.damage === null && defectOf(entry) === null;
-    return (
-      isWhole && encryptionKeyId === null && versionObstacle(entry, simulatedEtcdVersion) === null
-    );
+    if (data?.kind !== 'data' || data.damage !== null) return [];
+    const isUsable = encryptionKeyId === null && etcdVersion !== futureEtcdVersion;
+    return isUsable ? [{ ...entry, keyspace: data.keyspace }] : [];
   });
 }
 
-function segmentsBehind({ id, record }: E2dEntry, { segments }: SimulatedStore) {
-  return segments.filter(([key]) => key.startsWith(`${lineageFolder(record.lineage)}${id}/`));
+function segmentFolder({ id, record }: E2dEntry): string {
+  return `${lineageFolder(record.lineage)}${id}/`;
 }
 
-/** Returns the writes that a snapshot leads to; beyond a gap too, where somebody else made one. */
-function writesFrom(entry: E2dEntry, store: SimulatedStore): readonly string[] {
-  const data = store.objects.get(dataKey(entry.id));
+function segmentsBehind(entry: E2dEntry, { segments }: SimulatedStore) {
+  return segments.filter(([key]) => key.startsWith(segmentFolder(entry)));
+}
+
+/** Returns the writes that a snapshot leads to, and those after a gap that a fault has made. */
+function writesFrom(entry: IntactSnapshot, store: SimulatedStore): readonly string[] {
   const behind = segmentsBehind(entry, store);
+  const isDamaged = [...store.damagedSegments].some((key) => key.startsWith(segmentFolder(entry)));
   const listed = behind.map(([key]) => ({ key, sizeBytes: 0 }));
   const joined = new Set(chainOf(entry.record, listed, []).segments.map(({ key }) => key));
-  const reached = behind.filter(([key]) => store.isTamperedWith || joined.has(key));
+  const reached = behind.filter(([key]) => isDamaged || joined.has(key));
   const changes = reached.flatMap(([, segment]) => segment.changes);
-  return [...(data?.kind === 'data' ? data.keyspace.writes : []), ...writesOf(changes)];
+  return [...entry.keyspace.writes, ...writesOf(changes)];
 }

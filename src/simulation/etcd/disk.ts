@@ -48,7 +48,9 @@ interface Volume {
 }
 
 /** The content of a disk as it was at one moment. */
-export type DiskCopy = Pick<Volume, 'data' | 'isCorrupt' | 'hasLeftovers'>;
+export interface DiskCopy extends Pick<Volume, 'data' | 'isCorrupt' | 'hasLeftovers'> {
+  readonly lostLogs: ReadonlyMap<MemberId, number>;
+}
 
 /**
  * The disk under one data dir. It outlives the processes that use it. A process whose data is taken
@@ -67,6 +69,8 @@ export class EtcdDisk {
   #mountPoint = emptyVolume();
   /** The number of faults that keep the disk from being mounted now. */
   #unmounted = 0;
+  /** The length of the longest log of each member that this disk has lost. */
+  #lostLogs = new Map<MemberId, number>();
 
   get isMounted(): boolean {
     return this.#unmounted === 0;
@@ -101,6 +105,20 @@ export class EtcdDisk {
   get kept(): DataDir | null {
     const { data, isCorrupt, reached } = this.#own;
     return data === null || isCorrupt || lastIndex(data) < reached ? null : data;
+  }
+
+  /** True when the data on the disk has a shorter log than its member once had here. */
+  get isOlderCopy(): boolean {
+    const { data } = this.#own;
+    return data !== null && lastIndex(data) < (this.#lostLogs.get(data.memberId) ?? 0);
+  }
+
+  #noteLostLogs(): void {
+    for (const { data } of [this.#own, ...this.#own.aside]) {
+      if (data === null) continue;
+      const longest = Math.max(lastIndex(data), this.#lostLogs.get(data.memberId) ?? 0);
+      this.#lostLogs.set(data.memberId, longest);
+    }
   }
 
   /** All undamaged data, on the disk and on its mount point, whichever of the two shows now. */
@@ -148,6 +166,7 @@ export class EtcdDisk {
 
   /** Loses the disk, with all that was ever on it. */
   wipe(): void {
+    this.#noteLostLogs();
     this.#own = emptyVolume();
     this.#mountPoint = emptyVolume();
     this.wiped += 1;
@@ -161,13 +180,21 @@ export class EtcdDisk {
 
   copy(): DiskCopy {
     const { data, isCorrupt, hasLeftovers } = this.#own;
-    return { data: data && { ...data, log: [...data.log] }, isCorrupt, hasLeftovers };
+    const lostLogs = new Map(this.#lostLogs);
+    return { data: data && { ...data, log: [...data.log] }, isCorrupt, hasLeftovers, lostLogs };
   }
 
   /** Puts an older copy of the disk in its place: what was written since then is gone. */
   rollBack({ data, isCorrupt, hasLeftovers }: DiskCopy, reached = 0): void {
+    this.#noteLostLogs();
     this.#own = { ...emptyVolume(), data, isCorrupt, hasLeftovers, reached };
     this.wiped += 1;
+  }
+
+  /** Rolls the disk back together with all other machines, so that no disk is behind another. */
+  rollBackWithCluster(copy: DiskCopy): void {
+    this.rollBack(copy);
+    this.#lostLogs = new Map(copy.lostLogs);
   }
 
   moveAside(reason: string): void {

@@ -42,8 +42,8 @@ const unreachableMs = 1_500;
 export class SimulatedStore {
   isDown = false;
   isFull = false;
-  /** True once a segment was touched by somebody who is no e2d. */
-  isTamperedWith = false;
+  /** The keys of the segments that a fault has removed, truncated or forged. */
+  readonly damagedSegments = new Set<string>();
   slowMs = 0;
   /** The share of calls that fail: half of them before it is done, and half after it. */
   failing = 0;

@@ -66,3 +66,6 @@ function latestProof(objects: Objects, id: string): ProofRecord | null {
   const [, body] = proofs[0] ?? [];
   return body?.kind === 'proof' ? body.proof : null;
 }
+
+/** A version of etcd whose snapshots no simulated machine can restore. */
+export const futureEtcdVersion = '3.99.0';

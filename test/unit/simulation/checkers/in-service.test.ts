@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { InService } from '../../../../src/simulation/checkers/in-service.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { answerOf, clientOf, machineAt, settledWorld } from './run-world.ts';
@@ -36,12 +36,14 @@ test('a cluster that serves all that was acknowledged is clean', async () => {
   expect(sentences(run.world)).toEqual([]);
 });
 
-test('a write that only a disk holds is reported, unless its lineage was given up', async () => {
+test('a write that only a disk holds is reported until its cluster is replaced on request', async () => {
   const { world } = await forgetful();
   expect(sentences(world)).toEqual([
     expect.stringMatching(/^S2 1 acknowledged writes are on a disk .* the first of them a at /),
   ]);
   world.givenUp.add(machineAt(world, 2).identity?.lineage ?? '');
+  expect(sentences(world)).toHaveLength(1);
+  vi.spyOn(world, 'hasSuccessor').mockReturnValue(true);
   expect(sentences(world)).toEqual([]);
 });
 

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { MemberChanges } from '../../../../src/simulation/checkers/member-changes.ts';
 import type { ConfigChangeEvent } from '../../../../src/simulation/etcd/events.ts';
+import { inject } from '../../../../src/simulation/faults.ts';
 import type { ClusterDraft, World } from '../../../../src/simulation/world.ts';
 import {
   answerOf,
@@ -31,6 +32,32 @@ function said({ violations }: MemberChanges): readonly string[] {
 }
 
 describe('what is done to the model of etcd', () => {
+  test.each([
+    [true, []],
+    [false, expect.arrayContaining(['S11 the member is well'])],
+  ])('a healthy member may leave only if an operator asked (%s)', async (wasAsked, expected) => {
+    const run = await checkedWorld();
+    const fault = { atMs: 0, forMs: 0, machines: [1], strength: 0 };
+    inject(run.world, { kind: 'member-leaves', ...fault });
+    // The request is still in the cluster record, as if e2d had written it there.
+    if (!wasAsked) run.world.askedToLeave.clear();
+    await run.pass(20_000);
+    expect(run.changes.map(({ kind }) => kind)).toContain('remove');
+    expect(said(run.checker)).toEqual(expected);
+  });
+
+  test('the log position that e2d remembers does not excuse a removal', async () => {
+    const run = await checkedWorld();
+    holdE2d(run.world);
+    const machine = machineAt(run.world, 2);
+    const memberId = memberIdOf(machine);
+    machine.reach = { memberId, clusterId: run.world.clusterIds[0] ?? '', index: 1_000_000 };
+    machine.killEtcd();
+    await run.pass(2_000);
+    await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).remove(memberId));
+    expect(said(run.checker)).toEqual([expect.stringMatching(/^S11 it has its data, /)]);
+  });
+
   test('a cluster that forms, and replaces a lost disk, is clean', async () => {
     const run = await checkedWorld();
     expect(said(run.checker)).toEqual([]);
@@ -206,7 +233,9 @@ describe('what the model itself would refuse', () => {
     const learner = event({ votersBefore: votersBefore.filter((id) => id !== 'f00d') });
     expect(judged(event(), later)).toEqual([]);
     expect(judged(learner, learner, event())).toEqual([]);
-    const soon = event({ atMs: atMs + 3_599_999 });
+    const memberId = 'beef';
+    const voters = [...votersBefore.filter((id) => id !== 'f00d'), memberId];
+    const soon = event({ atMs: atMs + 3_599_999, memberId, votersBefore: voters });
     const elsewhere = { ...soon.member, peerUrls: ['http://10.0.0.99:2380'] };
     expect(judged(event(), { ...soon, member: elsewhere })).toEqual([
       'S14 1 were removed within the hour, of 1 allowed',

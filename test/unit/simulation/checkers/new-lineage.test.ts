@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { NewLineage } from '../../../../src/simulation/checkers/new-lineage.ts';
+import { inject } from '../../../../src/simulation/faults.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { restoredWorld } from './restored-world.ts';
 import { answerOf, clientOf, machineAt, settledWorld } from './run-world.ts';
@@ -55,6 +56,19 @@ test('a marker of something else is S5', async () => {
   expect(sentences(run.world)).toEqual([
     `S5 ${clusterId}: /_e2d/snapshot does not tell what it was restored from`,
   ]);
+});
+
+test('a missing marker is excused only once an operator has deleted all keys', async () => {
+  const { run } = await restored();
+  const { world } = run;
+  const client = clientOf(world, machineAt(world, 0));
+  const success = [{ kind: 'delete', key: '/_e2d/snapshot', end: '/_e2d/snapshou' }] as const;
+  await answerOf(run, client.transact({ conditions: [], success }), 1_000);
+  world.keysDeletedAtMs = world.time.nowMs();
+  expect(sentences(world)).toEqual([expect.stringContaining('does not tell what it was restored')]);
+  inject(world, { kind: 'keys-deleted', atMs: 0, forMs: 0, machines: [0], strength: 0.1 });
+  await run.pass(20_000);
+  expect(sentences(world)).toEqual([]);
 });
 
 test('a key of e2d’s that was not cleared is S5', async () => {

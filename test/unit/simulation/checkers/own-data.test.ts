@@ -31,6 +31,12 @@ test('the data of a member that is moved aside is reported under S2', async () =
   ]);
 });
 
+test('a request to rebuild excuses nothing before the new cluster has started', async () => {
+  const run = await settledWorld();
+  for (const clusterId of run.world.clusterIds) run.world.replaced.add(clusterId);
+  expect(judged(run, move)).toHaveLength(1);
+});
+
 test('other effects, and the end of this one, are clean', async () => {
   const run = await settledWorld();
   expect(judged(run, { ...move, src: 'stopEtcd' })).toEqual([]);

@@ -125,10 +125,18 @@ describe('what is restored', () => {
     expect(said()).toEqual([`S4 n2 restored nothing, and plan ${plan.id} another content`]);
   });
 
+  test('a request that no operator made is reported', async () => {
+    const { checker, said } = await watched();
+    const order = { kind: 'rebuild', snapshotId: null, lineage: 'old' } as const;
+    checker.happened({ kind: 'chosen', machine: 'n1', keyspace: content, snapshotId: 'a', order });
+    expect(said()).toEqual(['S2 n1 acts on a request to rebuild that no operator made']);
+  });
+
   test('an order is not answered with another snapshot', async () => {
     const { checker, said } = await watched();
     const order = { kind: 'approve', snapshotId: 'two', lineage: null } as const;
     const choice = { kind: 'chosen', machine: 'n1', keyspace: content } as const;
+    checker.happened({ kind: 'ordered', machine: 'n1', order });
     checker.happened({ ...choice, snapshotId: 'two', order });
     expect(said()).toEqual([]);
     checker.happened({ ...choice, snapshotId: 'one', order });
@@ -156,8 +164,11 @@ describe('what is agreed on', () => {
 
   test('an order that names the lineage asks no store', async () => {
     const { run, checker, said } = await watched();
-    pin(run, checker, planOf(run, { ...pinned, replaces: 'any' }), null);
+    run.world.givenUp.add('named');
+    pin(run, checker, planOf(run, { ...pinned, replaces: 'named' }), null);
     expect(said()).toEqual([]);
+    pin(run, checker, planOf(run, { ...pinned, replaces: 'named by no operator' }), null);
+    expect(said()).toEqual([`${restore} null`]);
   });
 });
 
