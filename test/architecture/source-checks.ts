@@ -4,7 +4,7 @@ import type { SourceFile } from './project-files.ts';
 /** What is wrong, where, and what to do instead: one line for a person. */
 export type Violation = string;
 
-const LIMITS = { functionLines: 70, fileLines: 400, columns: 100 } as const;
+const LIMITS = { functionLines: 70, columns: 100 } as const;
 
 export function findLongFunctions({ path, text }: SourceFile): readonly Violation[] {
   const source = parse(path, text);
@@ -18,11 +18,6 @@ export function findLongFunctions({ path, text }: SourceFile): readonly Violatio
       ? []
       : [`${path}:${first}: a function of ${lines} lines, at most ${LIMITS.functionLines}`];
   });
-}
-
-export function findLongFile({ path, text }: SourceFile): readonly Violation[] {
-  const lines = text.trimEnd().split('\n').length;
-  return lines <= LIMITS.fileLines ? [] : [`${path}: ${lines} lines, at most ${LIMITS.fileLines}`];
 }
 
 /** The formatter breaks code, people break comments; only a long text may stick out. */

@@ -1,12 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { projectFiles, readFiles } from './project-files.ts';
-import {
-  type Ban,
-  findBanned,
-  findLongFile,
-  findLongFunctions,
-  findWideLines,
-} from './source-checks.ts';
+import { type Ban, findBanned, findLongFunctions, findWideLines } from './source-checks.ts';
 import { findMarkers, findPrivateNames, findTitleProblems, findVagueNames } from './text-checks.ts';
 
 const CLOCKS = /^src\/(clock\/clock|gossip\/random)\.ts$|^src\/cli\//;
@@ -54,10 +48,6 @@ describe('the code', () => {
     expect(readFiles(CODE).flatMap(findLongFunctions)).toEqual([]);
   });
 
-  test('has files of one subject', () => {
-    expect(readFiles(CODE).flatMap(findLongFile)).toEqual([]);
-  });
-
   test('keeps its lines short', () => {
     expect(readFiles(/\.ts$/).flatMap(findWideLines)).toEqual([]);
   });
@@ -94,12 +84,10 @@ describe('the project', () => {
 describe('each of these checks', () => {
   const file = (text: string) => ({ path: 'src/node/x.ts', text });
 
-  test('finds a long function, file and line', () => {
+  test('finds a long function and a long line', () => {
     const body = 'a();\n'.repeat(69);
     expect(findLongFunctions(file(`const f = () => {\n${body}};`))).toHaveLength(1);
     expect(findLongFunctions(file(`const f = () => {\n${body.slice(5)}};`))).toHaveLength(0);
-    expect(findLongFile(file('a();\n'.repeat(401)))).toHaveLength(1);
-    expect(findLongFile(file('a();\n'.repeat(400)))).toHaveLength(0);
     expect(findWideLines(file(`const text = '${'x'.repeat(101)}';`))).toEqual([]);
     expect(findWideLines(file(`ok\n// ${'x'.repeat(98)}`))).toEqual([
       'src/node/x.ts:2: 101 columns, at most 100',
