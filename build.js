@@ -3,6 +3,7 @@
  * finding and linking many files than on what is in them. Types are left to `npm run check`.
  */
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -139,6 +140,41 @@ async function bundleLibrary() {
   await bundled.write({ dir: join(root, 'dist/e2db'), format: 'esm', sourcemap: true });
 }
 
+/**
+ * Builds the web page of `e2d inspect --web`: one script for each source module, and the static
+ * files unchanged. The server offers every file in the output directory, so stale ones are removed.
+ */
+async function buildPage() {
+  const source = join(root, 'src/inspect-page/page');
+  const target = join(root, 'dist/inspect-page');
+  const bundled = await rolldown({
+    input: join(source, 'main.js'),
+    cwd: root,
+    platform: 'browser',
+    tsconfig: false,
+  });
+  const { output } = await bundled.generate({ format: 'esm', preserveModules: true });
+  const pageFiles = new Map(output.map(({ fileName, code }) => [fileName, code]));
+  for (const name of await readdir(source)) {
+    if (/\.(html|css|svg)$/.test(name)) pageFiles.set(name, await readFile(join(source, name)));
+  }
+  await mkdir(target, { recursive: true });
+  for (const [name, content] of pageFiles) await writeAtomically(join(target, name), content);
+  const stale = (await readdir(target)).filter((name) => !pageFiles.has(name));
+  await Promise.all(stale.map((name) => rm(join(target, name), { recursive: true, force: true })));
+}
+
+/**
+ * An e2d that starts during a build must never read a partly written file.
+ * @param {string} path
+ * @param {string | Uint8Array} content
+ */
+async function writeAtomically(path, content) {
+  const temporary = join(root, 'dist', `${randomUUID()}.tmp`);
+  await writeFile(temporary, content);
+  await rename(temporary, path);
+}
+
 /** One character beyond Latin has V8 keep the whole text of a file in two bytes a character. */
 function ascii(/** @type {string} */ code) {
   return code.replace(
@@ -179,13 +215,11 @@ load('${names.find((name) => /^etcd-client-.*\.cjs$/.test(name))}');
 `;
 
 await mkdir(folder, { recursive: true });
-const [written] = await Promise.all([bundle(), bundleLibrary()]);
+const [written] = await Promise.all([bundle(), bundleLibrary(), buildPage()]);
 written.set('main.js', program);
 // The entries come last: what they load is there by then.
 for (const [name, content] of [...written].reverse()) {
-  const half = join(root, 'dist', `${process.pid}.half`);
-  await writeFile(half, content);
-  await rename(half, join(folder, name));
+  await writeAtomically(join(folder, name), content);
 }
 const names = [...written.keys()];
 const code = names.map((name) => `${name}.${process.arch}.code`);

@@ -16,13 +16,13 @@ const types: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml; charset=utf-8',
 };
 
-/** The page's own files by the path they are served under. They are few and small. */
+/** Reads the built page into memory, keyed by URL path. The files are few and small. */
 export async function readPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
-  const folder = pageFolder();
-  const names = (await readdir(folder)).filter((name) => types[extname(name)] !== undefined);
+  const directory = findPageDirectory();
+  const names = (await readdir(directory)).filter((name) => types[extname(name)] !== undefined);
   const files = await Promise.all(
     names.map(async (name): Promise<[string, PageFile]> => {
-      const body = await readFile(join(folder, name), 'utf8');
+      const body = await readFile(join(directory, name), 'utf8');
       return [`/${name === 'index.html' ? '' : name}`, { type: types[extname(name)] ?? '', body }];
     }),
   );
@@ -30,12 +30,12 @@ export async function readPageFiles(): Promise<ReadonlyMap<string, PageFile>> {
 }
 
 /**
- * Finds the folder of the page's files. Compiled code is in `dist/`, but these files stay in the
- * sources.
+ * Finds the page that `npm run build` wrote. The search goes upwards because this module runs from
+ * the bundle in `dist/` and, in tests, from `src/`.
  */
-function pageFolder(): string {
-  const path = join('src', 'inspect-page', 'page');
-  let folder = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(folder, path)) && folder !== dirname(folder)) folder = dirname(folder);
-  return join(folder, path);
+function findPageDirectory(): string {
+  const path = join('dist', 'inspect-page');
+  let root = dirname(fileURLToPath(import.meta.url));
+  while (!existsSync(join(root, path)) && root !== dirname(root)) root = dirname(root);
+  return join(root, path);
 }

@@ -11,8 +11,8 @@ function built(): readonly string[] {
     .filter((path: string) => existsSync(join(projectFolder, path)) && extname(path) !== '.map');
 }
 
-/** What else runs, in the places where it looks for itself. */
-const parts = ['src/inspect-page/page', 'visualizations', 'docs/sbom.cdx.json'];
+/** Other files that e2d reads at run time. It finds them by these relative paths. */
+const parts = ['dist/inspect-page', 'visualizations', 'docs/sbom.cdx.json'];
 
 /** Lays the built program into a folder, from which it runs with nothing but Node.js. */
 export function layProgram(folder: string, about: About): void {

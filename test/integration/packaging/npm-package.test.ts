@@ -43,7 +43,7 @@ test('that of npm itself has all that runs, too', () => {
   expect(paths).toEqual(
     expect.arrayContaining([
       ...['dist/src/cli/main.js', 'dist/src/cli/main.cjs', 'dist/src/cli/code-cache.cjs'],
-      ...['src/inspect-page/page/index.html', 'package.json', 'README.md'],
+      ...['dist/inspect-page/index.html', 'dist/inspect-page/main.js', 'package.json', 'README.md'],
     ]),
   );
 });
