@@ -148,7 +148,7 @@ async function buildPage() {
   const source = join(root, 'src/inspect-page/page');
   const target = join(root, 'dist/inspect-page');
   const bundled = await rolldown({
-    input: join(source, 'main.js'),
+    input: join(source, 'main.ts'),
     cwd: root,
     platform: 'browser',
     tsconfig: false,

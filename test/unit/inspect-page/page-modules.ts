@@ -49,6 +49,6 @@ export interface PageArrow {
 export async function pageModule<Name extends keyof PageModules>(
   name: Name,
 ): Promise<PageModules[Name]> {
-  const file = new URL(`../../../src/inspect-page/page/${name}.js`, import.meta.url);
+  const file = new URL(`../../../src/inspect-page/page/${name}.ts`, import.meta.url);
   return import(file.href);
 }
