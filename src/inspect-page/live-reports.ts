@@ -1,16 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { InspectReport } from '../../machines/inspect-report.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
+import type { LiveEvent, PageReport, TroubleEvent } from './protocol.ts';
 
-/** A report, and how the cluster stands by it, in the words of `e2d status`. */
-export interface PageReport extends InspectReport {
-  readonly glance: {
-    readonly health: 'well' | 'degraded' | 'down';
-    readonly headline: string;
-    /** Empty where no snapshots are taken. */
-    readonly backups: readonly string[];
-  };
-}
+export type { PageReport };
 
 /**
  * Asks the daemon for its report, with the steps after number `since`, or with all it still has.
@@ -19,11 +11,6 @@ export type AskReport = (options: {
   readonly since?: number;
   readonly signal: AbortSignal;
 }) => Promise<PageReport>;
-
-/** News for the page: a report that differs from the last one, or the reason why there is none. */
-export type LiveNews =
-  | { readonly kind: 'report'; readonly report: PageReport }
-  | { readonly kind: 'trouble'; readonly message: string; readonly remedy: string | null };
 
 export interface LiveOptions {
   readonly ask: AskReport;
@@ -40,7 +27,7 @@ export async function* followReports({
   ask,
   pollMs,
   signal,
-}: LiveOptions): AsyncGenerator<LiveNews> {
+}: LiveOptions): AsyncGenerator<LiveEvent> {
   let seen: Seen | null = null;
   let trouble = '';
   while (!signal.aborted) {
@@ -93,7 +80,7 @@ async function askAgain(
   return report.node.pid === seen.pid ? report : ask({ signal });
 }
 
-function troubleOf(problem: unknown): LiveNews & { kind: 'trouble' } {
+function troubleOf(problem: unknown): TroubleEvent {
   const remedy = problem instanceof E2dError ? (problem.remedy ?? null) : null;
   return { kind: 'trouble', message: textOf(problem), remedy };
 }

@@ -1,23 +1,39 @@
-// Which arrows of a picture a step went along.
+// Finds the arrows of a picture that a step followed.
+
+export interface Arrow {
+  readonly from: string;
+  readonly to: string;
+  readonly events: readonly string[];
+}
 
 /**
- * @param {{from: string, to: string, events: string[]}[]} arrows of one picture
- * @param {string[]} before ids of the states that were active
- * @param {string[]} after ids of those that are
- * @param {string} event the event's type
+ * @param arrows all arrows of one picture
+ * @param before ids of the states that were active before the step
+ * @param after ids of the states that are active after it
+ * @param event the event's type
  */
-export function arrowsTaken(arrows, before, after, event) {
+export function arrowsTaken<A extends Arrow>(
+  arrows: readonly A[],
+  before: readonly string[],
+  after: readonly string[],
+  event: string,
+): readonly A[] {
   const entered = new Set(after.filter((id) => !before.includes(id)));
   const direct = arrows.filter(({ from, to }) => before.includes(from) && entered.has(to));
-  const named = direct.filter(({ events }) => events.some((name) => isOf(name, event)));
+  const named = direct.filter(({ events }) => events.some((name) => matchesEvent(name, event)));
   if (named.length > 0) return named;
-  const silent = direct.filter(({ events }) => events.includes('always'));
-  if (silent.length > 0) return silent;
+  const eventless = direct.filter(({ events }) => events.includes('always'));
+  if (eventless.length > 0) return eventless;
   return direct.length > 0 ? direct : passingThrough(arrows, before, after, entered);
 }
 
 /** A step may pass through a state without staying in it. */
-function passingThrough(arrows, before, after, entered) {
+function passingThrough<A extends Arrow>(
+  arrows: readonly A[],
+  before: readonly string[],
+  after: readonly string[],
+  entered: ReadonlySet<string>,
+): readonly A[] {
   for (const first of arrows.filter(({ from }) => before.includes(from))) {
     if (before.includes(first.to) || after.includes(first.to)) continue;
     const second = arrows.find(({ from, to }) => from === first.to && entered.has(to));
@@ -26,8 +42,8 @@ function passingThrough(arrows, before, after, entered) {
   return [];
 }
 
-/** Pictures say `done: prepare` and `after retry` where events have XState's names. */
-function isOf(name, event) {
+/** Pictures use labels such as `done: prepare` and `after retry` for XState's internal events. */
+function matchesEvent(name: string, event: string): boolean {
   const [, family, subject = ''] =
     /^xstate\.(after|done|error)\.(?:actor\.|state\.)?(.+)$/.exec(event) ?? [];
   switch (family) {

@@ -1,29 +1,40 @@
-// The pictures of the chart: which states are active, and which arrows were taken.
+// Shows the pictures of the chart, and highlights the active states and the arrows taken.
 
-import { arrowsTaken } from './arrows.js';
-import { byId, element } from './elements.js';
-import { leavesOf, shortId } from './state-path.js';
-import { spoken } from './words.js';
+import type { ChartDescription, PictureDescription, StateDescription } from '../protocol.ts';
+import { type Arrow, arrowsTaken } from './arrows.ts';
+import { byId, element } from './elements.ts';
+import { leavesOf, shortId } from './state-path.ts';
+import { splitCamelCase } from './words.ts';
 
 const flashMs = 1600;
-/** Below this size the small print of a picture cannot be read, and is left out. */
+/** Below this scale the small text in a picture is unreadable, so it is hidden. */
 const legibleScale = 0.72;
 const smallestScale = 0.5;
-/** At which size a part of the chart is placed beside others. */
+/** The scale that decides how much width a picture gets alongside others. */
 const partScale = 0.62;
 const following = 'follow';
 
-export class ChartView {
-  #chart;
-  #pictures = [];
-  #shown = [];
-  #active = new Set();
-  #zoom = 1;
-  #sighted = '';
-  #flashes = new Map();
+interface Picture {
+  readonly state: string;
+  readonly isOverview: boolean;
+  readonly svg: SVGSVGElement;
+  readonly scroller: HTMLElement;
+  readonly figure: HTMLElement;
+  readonly states: readonly { readonly id: string; readonly box: SVGGElement }[];
+  readonly arrows: readonly (Arrow & { readonly group: SVGGElement })[];
+}
 
-  /** @param {object} described what `/chart.json` says */
-  static async load(described) {
+export class ChartView {
+  readonly #root: StateDescription;
+  #pictures: readonly Picture[] = [];
+  #shown: readonly Picture[] = [];
+  #active: ReadonlySet<string> = new Set();
+  #zoom = 1;
+  /** The active states that were last scrolled into view. */
+  #scrolledTo = '';
+  readonly #flashTimers = new Map<SVGGElement, number>();
+
+  static async load(described: ChartDescription): Promise<ChartView> {
     const view = new ChartView(described);
     view.#pictures = await Promise.all(described.pictures.map((picture) => view.#draw(picture)));
     view.#offerPictures();
@@ -33,55 +44,55 @@ export class ChartView {
     return view;
   }
 
-  constructor(described) {
-    this.#chart = described;
+  constructor(described: ChartDescription) {
+    this.#root = described.chart.root;
     byId('picture').addEventListener('change', () => this.#choose());
     byId('smaller').addEventListener('click', () => this.#setZoom(this.#zoom / 1.25));
     byId('larger').addEventListener('click', () => this.#setZoom(this.#zoom * 1.25));
     byId('fit').addEventListener('click', () => this.#setZoom(1));
   }
 
-  /** Marks the states that are active, and no other. */
-  show(ids) {
+  /** Highlights exactly the given states. */
+  show(ids: readonly string[]): void {
     this.#active = new Set(ids);
     for (const { states } of this.#pictures) {
-      for (const box of states) box.classList.toggle('active', this.#active.has(box.dataset.state));
+      for (const { id, box } of states) box.classList.toggle('active', this.#active.has(id));
     }
-    const names = leavesOf(ids).map((id) => spoken(shortId(id)));
+    const names = leavesOf(ids).map((id) => splitCamelCase(shortId(id)));
     for (const picture of this.#pictures) {
-      const what = picture.isOverview ? 'The chart' : spoken(shortId(picture.state));
+      const what = picture.isOverview ? 'The chart' : splitCamelCase(shortId(picture.state));
       picture.svg.setAttribute('aria-label', `${what}. Active: ${names.join(', ') || 'nothing'}.`);
     }
     this.#choose();
     const shownNames = names.join();
-    if (shownNames !== this.#sighted) this.#bringIntoSight();
-    this.#sighted = shownNames;
+    if (shownNames !== this.#scrolledTo) this.#scrollToActive();
+    this.#scrolledTo = shownNames;
   }
 
-  /** Lets the arrows that were taken and the states that were entered light up. */
-  flash(before, after, event, order = 0) {
+  /** Briefly highlights the arrows that a step took and the states that it entered. */
+  flash(before: readonly string[], after: readonly string[], event: string, order = 0): void {
     const entered = after.filter((id) => !before.includes(id));
     for (const { arrows, states } of this.#pictures) {
       for (const arrow of arrowsTaken(arrows, before, after, event))
         this.#light(arrow.group, 'taken', order);
-      for (const box of states) {
-        if (entered.includes(box.dataset.state)) this.#light(box, 'entered', order);
+      for (const { id, box } of states) {
+        if (entered.includes(id)) this.#light(box, 'entered', order);
       }
     }
   }
 
-  #light(group, name, order) {
-    clearTimeout(this.#flashes.get(group));
+  #light(group: SVGGElement, name: 'taken' | 'entered', order: number): void {
+    clearTimeout(this.#flashTimers.get(group));
     group.classList.remove(name);
-    // Asking for the box's size makes the browser forget the old animation.
+    // Reading the size forces a layout, which lets the animation restart.
     group.getBoundingClientRect();
-    group.style.setProperty('--order', Math.min(order, 5));
+    group.style.setProperty('--order', String(Math.min(order, 5)));
     group.classList.add(name);
     const end = () => group.classList.remove(name);
-    this.#flashes.set(group, setTimeout(end, flashMs + Math.min(order, 5) * 200));
+    this.#flashTimers.set(group, setTimeout(end, flashMs + Math.min(order, 5) * 200));
   }
 
-  async #draw({ file, state, isOverview }) {
+  async #draw({ file, state, isOverview }: PictureDescription): Promise<Picture> {
     const response = await fetch(`/${file}`);
     const text = (await response.text()).replace(/<style>[\s\S]*?<\/style>/, '');
     const parsed = new DOMParser().parseFromString(text, 'image/svg+xml').documentElement;
@@ -92,14 +103,18 @@ export class ChartView {
       left.remove();
     }
     const svg = document.importNode(parsed, true);
+    if (!(svg instanceof SVGSVGElement)) throw new Error(`${file} is not an SVG image.`);
     const { key, description } = this.#find(state) ?? { key: state, description: null };
     const caption = element(
       'figcaption',
-      element('strong', isOverview ? 'At a glance' : spoken(key)),
+      element('strong', isOverview ? 'At a glance' : splitCamelCase(key)),
       description === null ? null : ` ${description}`,
     );
     const scroller = element('section.scroller');
-    scroller.setAttribute('aria-label', `Picture of ${isOverview ? 'the chart' : spoken(key)}`);
+    scroller.setAttribute(
+      'aria-label',
+      `Picture of ${isOverview ? 'the chart' : splitCamelCase(key)}`,
+    );
     scroller.append(svg);
     return {
       state,
@@ -107,23 +122,26 @@ export class ChartView {
       svg,
       scroller,
       figure: element('figure', caption, scroller, { 'data-picture': file.replace(/\.svg$/, '') }),
-      states: [...svg.querySelectorAll('g[data-state]')],
-      arrows: [...svg.querySelectorAll('g[data-from]')].map((group) => ({
+      states: [...svg.querySelectorAll<SVGGElement>('g[data-state]')].map((box) => ({
+        id: box.dataset['state'] ?? '',
+        box,
+      })),
+      arrows: [...svg.querySelectorAll<SVGGElement>('g[data-from]')].map((group) => ({
         group,
-        from: group.dataset.from,
-        to: group.dataset.to,
-        events: group.dataset.event.split('|'),
+        from: group.dataset['from'] ?? '',
+        to: group.dataset['to'] ?? '',
+        events: group.dataset['event']?.split('|') ?? [],
       })),
     };
   }
 
-  #find(id, state = this.#chart.chart.root) {
+  #find(id: string, state = this.#root): StateDescription | null {
     if (state.id === id) return state;
     const next = state.states.find((one) => id === one.id || id.startsWith(`${one.id}.`));
     return next === undefined ? null : this.#find(id, next);
   }
 
-  #offerPictures() {
+  #offerPictures(): void {
     byId('picture').replaceChildren(
       element('option', { value: following }, 'Follow what is active'),
       ...this.#pictures.map(({ state, isOverview }, index) =>
@@ -132,9 +150,9 @@ export class ChartView {
     );
   }
 
-  #choose() {
-    const { value } = byId('picture');
-    const isShown = ({ isOverview, state }, index) =>
+  #choose(): void {
+    const { value } = byId('picture', HTMLSelectElement);
+    const isShown = ({ isOverview, state }: Picture, index: number) =>
       value === following ? isOverview || this.#active.has(state) : Number(value) === index;
     const shown = this.#pictures.filter(isShown);
     for (const picture of this.#pictures) picture.figure.hidden = !shown.includes(picture);
@@ -144,34 +162,34 @@ export class ChartView {
     if (changed) this.#resize();
   }
 
-  #setZoom(zoom) {
+  #setZoom(zoom: number): void {
     this.#zoom = Math.min(6, Math.max(0.4, zoom));
     this.#resize();
   }
 
-  #resize() {
+  #resize(): void {
     for (const { svg, scroller, figure, isOverview } of this.#shown) {
-      if (svg.dataset.wide === undefined) cropToDrawing(svg);
-      const wide = Number(svg.dataset.wide);
+      if (svg.dataset['width'] === undefined) cropToDrawing(svg);
+      const width = Number(svg.dataset['width']);
       const isAlone = this.#shown.length === 1;
-      figure.style.setProperty('--room', `${isOverview || isAlone ? 2000 : wide * partScale}px`);
+      figure.style.setProperty('--room', `${isOverview || isAlone ? 2000 : width * partScale}px`);
       const largest = isAlone ? 1.2 : isOverview ? 1 : 0.95;
-      const fitting = Math.min(largest, scroller.clientWidth / wide);
+      const fitting = Math.min(largest, scroller.clientWidth / width);
       const scale = Math.max(smallestScale, fitting) * this.#zoom;
-      svg.style.width = `${Math.floor(wide * scale)}px`;
+      svg.style.width = `${Math.floor(width * scale)}px`;
       svg.classList.toggle('small', scale < legibleScale);
       const overflows = scroller.scrollWidth > scroller.clientWidth + 1;
       const isTall = scroller.scrollHeight > scroller.clientHeight + 1;
       if (overflows || isTall) scroller.tabIndex = 0;
       else scroller.removeAttribute('tabindex');
     }
-    this.#bringIntoSight();
+    this.#scrollToActive();
   }
 
-  /** Where a picture is larger than its place, what is active in it is shown. */
-  #bringIntoSight() {
+  /** Centers the active state in each picture that is wider than its container. */
+  #scrollToActive(): void {
     for (const { scroller, states } of this.#shown) {
-      const box = states.findLast((one) => this.#active.has(one.dataset.state));
+      const box = states.findLast(({ id }) => this.#active.has(id))?.box;
       if (box === undefined || scroller.scrollWidth <= scroller.clientWidth) continue;
       const [inner, outer] = [box.getBoundingClientRect(), scroller.getBoundingClientRect()];
       scroller.scrollBy({
@@ -182,11 +200,11 @@ export class ChartView {
   }
 }
 
-/** What stood around the drawing is told elsewhere on the page: its room is taken back. */
-function cropToDrawing(svg) {
+/** Crops the space of the removed heading and legend, whose text the page shows elsewhere. */
+function cropToDrawing(svg: SVGSVGElement): void {
   for (const node of svg.querySelectorAll('g.node')) {
     const title = node.querySelector('text');
-    const frame = node.querySelector('path, polygon')?.getBBox();
+    const frame = node.querySelector<SVGGraphicsElement>('path, polygon')?.getBBox();
     if (title === null || frame === undefined) continue;
     const baseline = frame.y + frame.height / 2 + 6;
     title.style.setProperty('--shift', `${baseline - Number(title.getAttribute('y'))}px`);
@@ -195,5 +213,5 @@ function cropToDrawing(svg) {
   svg.setAttribute('viewBox', `${x - 8} ${y - 8} ${width + 16} ${height + 16}`);
   svg.removeAttribute('width');
   svg.removeAttribute('height');
-  svg.dataset.wide = Math.ceil(width + 16);
+  svg.dataset['width'] = String(Math.ceil(width + 16));
 }

@@ -1,38 +1,59 @@
-// Builds elements; text is always set as text.
+// Creates and finds DOM elements. Text is always inserted as text, never as HTML.
+
+type AttributeValue = string | number | boolean | null | undefined | EventListener;
+type Attributes = Readonly<Record<string, AttributeValue>>;
+type Child = Node | string | number | null | undefined;
+export type Content = Child | readonly Content[];
 
 /**
- * @param {string} tag optionally with classes: `span.rule.quiet`
- * @param {...(Node | string | number | null | undefined | Record<string, unknown> | Array)} parts
- *   attributes as a plain object, children otherwise
+ * @param tag a tag name, optionally with classes: `span.rule.quiet`
+ * @param parts plain objects are attributes, and everything else is content
  */
-export function element(tag, ...parts) {
-  const [name, ...classes] = tag.split('.');
-  const made = document.createElement(name);
-  if (classes.length > 0) made.className = classes.join(' ');
-  for (const part of parts.flat()) {
-    if (part === null || part === undefined) continue;
-    if (part instanceof Node || typeof part !== 'object') made.append(part);
-    else for (const [key, value] of Object.entries(part)) setAttribute(made, key, value);
+export function element(tag: string, ...parts: readonly (Content | Attributes)[]): HTMLElement {
+  const [name = tag, ...classes] = tag.split('.');
+  const created = document.createElement(name);
+  if (classes.length > 0) created.className = classes.join(' ');
+  for (const part of parts) {
+    if (isAttributes(part)) setAttributes(created, part);
+    else created.append(...toNodes(part));
   }
-  return made;
+  return created;
 }
 
-function setAttribute(made, key, value) {
-  if (key.startsWith('on')) made.addEventListener(key.slice(2), value);
-  else if (value === true) made.setAttribute(key, '');
-  else if (value !== false && value !== null && value !== undefined) made.setAttribute(key, value);
+function isAttributes(part: Content | Attributes): part is Attributes {
+  if (typeof part !== 'object' || part === null) return false;
+  return !(part instanceof Node) && !Array.isArray(part);
 }
 
-export function byId(id) {
-  return document.getElementById(id);
+function setAttributes(target: HTMLElement, attributes: Attributes): void {
+  for (const [key, value] of Object.entries(attributes)) {
+    if (value === false || value === null || value === undefined) continue;
+    if (typeof value === 'function') target.addEventListener(key.replace(/^on/, ''), value);
+    else target.setAttribute(key, value === true ? '' : String(value));
+  }
 }
 
-const shown = new Map();
+function toNodes(content: Content): readonly (Node | string)[] {
+  if (content === null || content === undefined) return [];
+  if (content instanceof Node) return [content];
+  return Array.isArray(content) ? content.flatMap(toNodes) : [String(content)];
+}
 
-/** Fills a place anew if what it is made from has changed, so that focus and selection stay. */
-export function fill(id, data, build) {
+/** Returns an element of index.html. Pass its class to get the more specific type. */
+export function byId(id: string): HTMLElement;
+export function byId<Found extends HTMLElement>(id: string, type: new () => Found): Found;
+export function byId(id: string, type: new () => HTMLElement = HTMLElement): HTMLElement {
+  const found = document.getElementById(id);
+  if (!(found instanceof type)) throw new Error(`The page has no ${type.name} with id "${id}".`);
+  return found;
+}
+
+const renderedData = new Map<string, string>();
+
+/** Rebuilds an element's content only if its data changed, which keeps focus and selection. */
+export function fill(id: string, data: unknown, build: () => Content): void {
   const key = JSON.stringify(data);
-  if (shown.get(id) === key) return;
-  shown.set(id, key);
-  byId(id).replaceChildren(...[build()].flat());
+  if (renderedData.get(id) === key) return;
+  renderedData.set(id, key);
+  byId(id).replaceChildren(...toNodes(build()));
 }

@@ -1,71 +1,76 @@
 // The page of `e2d inspect --web`: one node live, its recent past, or recorded logs.
 
-import { ChartView } from './chart-view.js';
-import { byId, element, fill } from './elements.js';
-import { Panel } from './panel.js';
-import { forgetProblem, tellProblem } from './problems.js';
-import { BadLog, readLog, readText } from './read-log.js';
-import { activeIds, leavesOf, shortId } from './state-path.js';
-import { StepsList } from './steps-list.js';
-import { takeFiles } from './take-files.js';
-import { isEventful, Timeline } from './timeline.js';
-import { viewOfReport, viewOfSilence, viewOfStep } from './view.js';
-import { dayOf, eventName, spoken, timeOfDay } from './words.js';
+import type { ChartDescription, PageReport, ReportEvent, TroubleEvent } from '../protocol.ts';
+import { ChartView } from './chart-view.ts';
+import { byId, element, fill } from './elements.ts';
+import { Panel } from './panel.ts';
+import { removeProblem, showProblem } from './problems.ts';
+import { BadLog, readLog, readText } from './read-log.ts';
+import { activeIds, leavesOf, shortId } from './state-path.ts';
+import type { Step } from './step.ts';
+import { StepsList } from './steps-list.ts';
+import { takeFiles } from './take-files.ts';
+import { isEventful, Timeline } from './timeline.ts';
+import { type View, viewOfReport, viewOfStep, viewOfUnreachable } from './view.ts';
+import { dayOf, eventName, splitCamelCase, timeOfDay } from './words.ts';
 
 const everyNode = '';
 
 class Page {
-  #chartView;
-  #panel;
-  #stepsList;
-  #root;
-  #hash;
-  #live = new Timeline();
-  #logs = null;
-  #report = null;
-  #reportCame = 0;
-  #trouble = null;
-  /** Where the reader stands among the visible steps; null follows the newest. */
-  #index = null;
-  #visible = [];
+  readonly #chartView: ChartView;
+  readonly #panel: Panel;
+  readonly #stepsList: StepsList;
+  readonly #root: string;
+  readonly #hash: string;
+  readonly #live = new Timeline();
+  #logs: Timeline | null = null;
+  #report: PageReport | null = null;
+  #reportReceivedAt = 0;
+  #error: string | null = null;
+  /** The index of the selected step in `#visible`. Null follows the newest step. */
+  #index: number | null = null;
+  /** The timeline indexes of the steps that pass the filters. */
+  #visible: readonly number[] = [];
   #announced = '';
 
-  async start() {
-    const described = await (await fetch('/chart.json')).json();
+  constructor(described: ChartDescription, chartView: ChartView) {
     this.#root = described.chart.root.id;
     this.#hash = described.definitionHash;
     this.#panel = new Panel(described);
     this.#stepsList = new StepsList(this.#root, (nth) => this.#goTo(nth));
-    this.#chartView = await ChartView.load(described);
-    this.#listenToReader();
+    this.#chartView = chartView;
+  }
+
+  start(): void {
+    this.#listenToUser();
     this.#listenToNode();
     setInterval(() => this.#tick(), 250);
   }
 
-  #listenToNode() {
+  #listenToNode(): void {
     const source = new EventSource('/live');
-    source.addEventListener('report', ({ data }) => this.#takeReport(JSON.parse(data).report));
-    source.addEventListener('trouble', ({ data }) => {
-      const { message, remedy } = JSON.parse(data);
-      this.#noteTrouble(message, remedy);
+    source.addEventListener('report', ({ data }: MessageEvent<string>) => {
+      const { report }: ReportEvent = JSON.parse(data);
+      this.#takeReport(report);
+    });
+    source.addEventListener('trouble', ({ data }: MessageEvent<string>) => {
+      const { message, remedy }: TroubleEvent = JSON.parse(data);
+      this.#showError(message, remedy);
     });
     source.addEventListener('error', () =>
-      this.#noteTrouble(
-        '"e2d inspect --web" has ended.',
-        'Start it again: this page then goes on.',
-      ),
+      this.#showError('"e2d inspect --web" has ended.', 'Start it again: this page then goes on.'),
     );
   }
 
-  #takeReport(report) {
+  #takeReport(report: PageReport): void {
     const isFirst = this.#report === null;
     const added = this.#live.addReport(report);
     this.#report = report;
-    this.#reportCame = performance.now();
-    if (this.#trouble !== null) forgetProblem(this.#trouble);
-    this.#trouble = null;
+    this.#reportReceivedAt = performance.now();
+    if (this.#error !== null) removeProblem(this.#error);
+    this.#error = null;
     if (isFirst && report.chart.definitionHash !== this.#hash) {
-      tellProblem('The node runs another version of e2d: its chart may differ from the picture.');
+      showProblem('The node runs another version of e2d: its chart may differ from the picture.');
     }
     if (this.#logs !== null) return;
     this.#render();
@@ -74,37 +79,36 @@ class Page {
     for (const [order, step] of moves.entries()) this.#flash(step, order);
   }
 
-  #noteTrouble(message, remedy) {
+  #showError(message: string, remedy: string | null): void {
     const text = [message, remedy].filter(Boolean).join(' ');
-    if (this.#trouble === text) return;
-    if (this.#trouble !== null) forgetProblem(this.#trouble);
-    this.#trouble = text;
-    tellProblem(text);
+    if (this.#error === text) return;
+    if (this.#error !== null) removeProblem(this.#error);
+    this.#error = text;
+    showProblem(text);
     this.#render();
   }
 
-  get #timeline() {
+  get #timeline(): Timeline {
     return this.#logs ?? this.#live;
   }
 
-  get #chosenNode() {
-    return this.#logs === null ? everyNode : byId('node').value;
+  get #chosenNode(): string {
+    return this.#logs === null ? everyNode : byId('node', HTMLSelectElement).value;
   }
 
-  #flash(step, order = 0) {
+  #flash(step: Step, order = 0): void {
     const before = activeIds(this.#root, step.from);
     this.#chartView.flash(before, activeIds(this.#root, step.to), step.event, order);
   }
 
-  #render() {
+  #render(): void {
     const { steps } = this.#timeline;
-    const showAll = byId('every').checked;
+    const showAll = byId('every', HTMLInputElement).checked;
     const chosen = this.#chosenNode;
-    const position = this.#index === null ? null : this.#visible[this.#index];
-    this.#visible = steps
-      .map((_, at) => at)
-      .filter((at) => showAll || isEventful(steps[at]))
-      .filter((at) => chosen === everyNode || steps[at].node === chosen);
+    const position = this.#index === null ? null : (this.#visible[this.#index] ?? -1);
+    const isVisible = (step: Step) =>
+      (showAll || isEventful(step)) && (chosen === everyNode || step.node === chosen);
+    this.#visible = steps.flatMap((step, at) => (isVisible(step) ? [at] : []));
     if (position !== null) this.#index = this.#nearest(position);
     this.#renderLine();
     this.#renderSteps();
@@ -112,25 +116,31 @@ class Page {
     this.#renderView();
   }
 
-  #nearest(position) {
+  #nearest(position: number): number | null {
     const found = this.#visible.findLastIndex((at) => at <= position);
     return found < 0 ? (this.#visible.length === 0 ? null : 0) : found;
   }
 
-  /** What is shown now; null while nothing is known. */
-  #view() {
-    if (this.#index === null && this.#logs === null) {
-      if (this.#report === null) return null;
-      return this.#trouble === null
-        ? viewOfReport(this.#report, performance.now() - this.#reportCame)
-        : viewOfSilence(this.#report);
-    }
-    const at = this.#visible[this.#index ?? this.#visible.length - 1];
-    const step = this.#timeline.steps[at];
-    return step && viewOfStep(this.#timeline, this.#root, step.node, at);
+  #visibleStep(nth: number): Step | undefined {
+    const at = this.#visible[nth];
+    return at === undefined ? undefined : this.#timeline.steps[at];
   }
 
-  #renderView() {
+  /** Returns the view to show, or null while there is no data. */
+  #view(): View | null {
+    if (this.#index === null && this.#logs === null) {
+      if (this.#report === null) return null;
+      return this.#error === null
+        ? viewOfReport(this.#report, performance.now() - this.#reportReceivedAt)
+        : viewOfUnreachable(this.#report);
+    }
+    const at = this.#visible[this.#index ?? this.#visible.length - 1];
+    if (at === undefined) return null;
+    const step = this.#timeline.steps[at];
+    return step === undefined ? null : viewOfStep(this.#timeline, this.#root, step.node, at);
+  }
+
+  #renderView(): void {
     const view = this.#view();
     if (!view) return;
     byId('node-name').textContent = view.node;
@@ -140,29 +150,29 @@ class Page {
     if (this.#index === null) this.#announce(view);
   }
 
-  #announce(view) {
+  #announce(view: View): void {
     const key = JSON.stringify([view.node, view.ids, view.decision]);
     if (key === this.#announced) return;
     this.#announced = key;
-    byId('announcer').textContent = this.#panel.sentence(view);
+    byId('announcer').textContent = this.#panel.announcement(view);
   }
 
-  #renderSource() {
+  #renderSource(): void {
     const [kind, text] =
       this.#logs !== null
         ? ['log', 'Recorded log']
         : this.#index !== null
           ? ['past', 'Looking back']
-          : this.#trouble !== null
+          : this.#error !== null
             ? ['silent', 'No answer']
             : this.#report === null
               ? ['connecting', 'Connecting']
               : ['live', 'Live'];
-    byId('source').dataset.kind = kind;
+    byId('source').dataset['kind'] = kind;
     byId('source').textContent = text;
     byId('now-title').textContent =
       kind === 'live' ? 'Now' : kind === 'silent' ? 'Last heard of' : 'Then';
-    byId('to-live').disabled = this.#logs === null && this.#index === null;
+    byId('to-live', HTMLButtonElement).disabled = this.#logs === null && this.#index === null;
     const nodes = this.#logs?.nodes ?? [];
     byId('node-field').hidden = nodes.length < 2;
     fill('node', nodes, () => [
@@ -171,16 +181,16 @@ class Page {
     ]);
   }
 
-  #renderLine() {
-    const line = byId('line');
+  #renderLine(): void {
+    const line = byId('line', HTMLInputElement);
     const last = Math.max(0, this.#visible.length - 1);
     const value = this.#index ?? last;
     line.max = String(last);
     line.value = String(value);
     line.disabled = this.#visible.length < 2;
-    byId('back').disabled = value <= 0;
-    byId('forth').disabled = value >= last;
-    const step = this.#timeline.steps[this.#visible[value]];
+    byId('back', HTMLButtonElement).disabled = value <= 0;
+    byId('forth', HTMLButtonElement).disabled = value >= last;
+    const step = this.#visibleStep(value);
     const text =
       step === undefined
         ? 'No step is known yet'
@@ -193,28 +203,29 @@ class Page {
     );
   }
 
-  #renderSteps() {
+  #renderSteps(): void {
     const { steps, nodes } = this.#timeline;
-    const visible = this.#visible.map((at) => steps[at]);
+    const visible = this.#visible.flatMap((at) => steps[at] ?? []);
     this.#stepsList.show(visible, this.#index, nodes.length > 1);
   }
 
-  #statesIn({ to }) {
-    const names = leavesOf(activeIds(this.#root, to)).map((id) => spoken(shortId(id)));
+  #statesIn({ to }: Step): string {
+    const names = leavesOf(activeIds(this.#root, to)).map((id) => splitCamelCase(shortId(id)));
     return names.join(', ');
   }
 
-  #goTo(nth) {
+  #goTo(nth: number): void {
     const last = this.#visible.length - 1;
     if (last < 0) return;
     const before = this.#index ?? last;
     this.#index = Math.min(last, Math.max(0, nth));
     this.#render();
-    const step = this.#timeline.steps[this.#visible[this.#index]];
+    const step = this.#visibleStep(this.#index);
+    if (step === undefined) return;
     if (this.#index === before + 1 && step.from !== step.to) this.#flash(step);
   }
 
-  #backToLive() {
+  #backToLive(): void {
     this.#index = null;
     this.#logs = null;
     this.#announced = '';
@@ -222,15 +233,18 @@ class Page {
     byId('line').focus();
   }
 
-  #tick() {
+  #tick(): void {
     if (this.#report === null || this.#logs !== null || this.#index !== null) return;
-    if (this.#trouble === null) {
-      this.#panel.tick(Date.parse(this.#report.askedAt) + performance.now() - this.#reportCame);
+    if (this.#error === null) {
+      this.#panel.tick(
+        Date.parse(this.#report.askedAt) + performance.now() - this.#reportReceivedAt,
+      );
     }
   }
 
-  #listenToReader() {
-    byId('line').addEventListener('input', () => this.#goTo(Number(byId('line').value)));
+  #listenToUser(): void {
+    const line = byId('line', HTMLInputElement);
+    line.addEventListener('input', () => this.#goTo(Number(line.value)));
     byId('back').addEventListener('click', () => this.#move(-1));
     byId('forth').addEventListener('click', () => this.#move(1));
     byId('to-live').addEventListener('click', () => this.#backToLive());
@@ -244,11 +258,11 @@ class Page {
     });
   }
 
-  #move(by) {
+  #move(by: number): void {
     this.#goTo((this.#index ?? this.#visible.length - 1) + by);
   }
 
-  async #open(files) {
+  async #open(files: readonly File[]): Promise<void> {
     if (files.length === 0) return;
     const logs = new Timeline();
     byId('problem').replaceChildren();
@@ -256,16 +270,16 @@ class Page {
       try {
         const log = readLog(file.name, await readText(file));
         logs.addLog(log);
-        if (log.note !== null) tellProblem(log.note);
-        const theirs = log.header.charts?.node;
-        if (theirs !== undefined && theirs !== this.#hash) {
-          tellProblem(
+        if (log.note !== null) showProblem(log.note);
+        const recordedHash = log.header.charts?.node;
+        if (recordedHash !== undefined && recordedHash !== this.#hash) {
+          showProblem(
             `${file.name} was recorded by e2d ${log.header.e2d}, whose chart may differ from the picture.`,
           );
         }
       } catch (problem) {
         if (!(problem instanceof BadLog)) throw problem;
-        tellProblem(problem.message);
+        showProblem(problem.message);
       }
     }
     if (logs.steps.length === 0) return;
@@ -277,4 +291,5 @@ class Page {
   }
 }
 
-await new Page().start();
+const description: ChartDescription = await (await fetch('/chart.json')).json();
+new Page(description, await ChartView.load(description)).start();

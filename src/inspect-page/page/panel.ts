@@ -1,29 +1,31 @@
-// The state in words: what the picture shows, and why.
+// The text part of the page: the node's state, its decision, and the cluster tables.
 
-import { byId, element, fill } from './elements.js';
-import { commonParent, leavesOf, parentOf, shortId } from './state-path.js';
-import { bytes, duration, spoken, timeOfDay } from './words.js';
+import type { ChartDescription, StateDescription } from '../protocol.ts';
+import { byId, type Content, element, fill } from './elements.ts';
+import { commonParent, leavesOf, parentOf, shortId } from './state-path.ts';
+import type { View } from './view.ts';
+import { bytes, duration, splitCamelCase, timeOfDay } from './words.ts';
 
 export class Panel {
-  #states = new Map();
-  #rules;
+  readonly #states = new Map<string, StateDescription>();
+  readonly #rules: ChartDescription['rules'];
 
-  constructor({ chart, rules }) {
+  constructor({ chart, rules }: ChartDescription) {
     this.#rules = rules;
-    const note = (state) => {
+    const register = (state: StateDescription): void => {
       this.#states.set(state.id, state);
-      state.states.forEach(note);
+      state.states.forEach(register);
     };
-    note(chart.root);
+    register(chart.root);
     const observer = new ResizeObserver((changes) => {
-      for (const { target } of changes) letScroll(target);
+      for (const { target } of changes) updateTabStop(target);
     });
-    for (const place of document.querySelectorAll('.table, #now')) observer.observe(place);
+    for (const target of document.querySelectorAll('.table, #now')) observer.observe(target);
   }
 
-  show(view) {
-    byId('glance').dataset.health = view.glance?.health ?? 'unknown';
-    fill('glance', [view.glance, view.next, view.mayStop], () => glanceAt(view));
+  show(view: View): void {
+    byId('glance').dataset['health'] = view.glance?.health ?? 'unknown';
+    fill('glance', [view.glance, view.next], () => glanceAt(view));
     fill('summary', [leavesOf(view.ids), view.path, view.next, view.warnings, view.leader], () =>
       this.#summary(view),
     );
@@ -42,36 +44,38 @@ export class Panel {
       view.membersAt ? `As the members were at ${timeOfDay(view.membersAt)}.` : '',
     );
     fill('peers', view.peers, () => peersTable(view.peers));
-    for (const place of document.querySelectorAll('.table, #now')) letScroll(place);
+    for (const target of document.querySelectorAll('.table, #now')) updateTabStop(target);
     this.tick(view.atMs);
   }
 
-  /** Lets ages grow and timers run down. */
-  tick(nowMs) {
-    for (const place of document.querySelectorAll('[data-since]')) {
-      place.textContent = `${place.dataset.before ?? ''}${duration(nowMs - Number(place.dataset.since))}`;
+  /** Updates the ages and the time left on timers. */
+  tick(nowMs: number): void {
+    for (const target of document.querySelectorAll<HTMLElement>('[data-since]')) {
+      const age = duration(nowMs - Number(target.dataset['since']));
+      target.textContent = `${target.dataset['before'] ?? ''}${age}`;
     }
-    for (const place of document.querySelectorAll('[data-due]')) {
-      const left = Number(place.dataset.due) - nowMs;
-      place.textContent = left <= 0 ? 'due' : `in ${duration(left)}`;
+    for (const target of document.querySelectorAll<HTMLElement>('[data-due]')) {
+      const left = Number(target.dataset['due']) - nowMs;
+      target.textContent = left <= 0 ? 'due' : `in ${duration(left)}`;
     }
   }
 
-  /** The state and the decision as a sentence, for those who listen. */
-  sentence({ node, ids, decision }) {
+  /** Describes the state and the decision for screen readers. */
+  announcement({ node, ids, decision }: View): string {
     const states = leavesOf(ids).map((id) => {
       const description = this.#states.get(id)?.description ?? '';
-      return `${spoken(shortId(id)).replaceAll('.', ', ')}. ${description}`;
+      return `${splitCamelCase(shortId(id)).replaceAll('.', ', ')}. ${description}`;
     });
     const why = decision === null ? '' : ` Decided by ${decision.rule}: ${decision.reason}`;
     return `${node} is now: ${states.join(' ')}${why}`;
   }
 
-  #summary({ ids, path, next, warnings, leader }) {
+  #summary({ ids, path, next, warnings, leader }: View): Content {
     const leaves = leavesOf(ids);
-    const shared = leaves.length === 1 ? leaves[0] : commonParent(leaves);
+    const [first] = leaves;
+    const shared = first !== undefined && leaves.length === 1 ? first : commonParent(leaves);
     return [
-      element('p.state', spoken(shortId(shared)).replaceAll('.', ' › ')),
+      element('p.state', splitCamelCase(shortId(shared)).replaceAll('.', ' › ')),
       element(
         'dl.facts',
         path === undefined ? null : pair('Path', path ?? 'none yet'),
@@ -82,14 +86,14 @@ export class Panel {
     ];
   }
 
-  #tree({ ids, since }) {
+  #tree({ ids, since }: View): Content {
     const roots = ids.filter((id) => !ids.includes(parentOf(id)));
-    const branch = (id) => {
+    const branch = (id: string): HTMLElement => {
       const inner = ids.filter((one) => parentOf(one) === id);
       const { key = id, description = null } = this.#states.get(id) ?? {};
       return element(
         inner.length === 0 ? 'li.leaf' : 'li',
-        element('span', spoken(key)),
+        element('span', splitCamelCase(key)),
         inner.length > 0 || since[id] === undefined
           ? null
           : [' ', element('span.age', { 'data-since': since[id], 'data-before': 'for ' })],
@@ -100,7 +104,7 @@ export class Panel {
     return element('ul', { 'aria-label': 'Active states' }, roots.map(branch));
   }
 
-  #decision(decision) {
+  #decision(decision: View['decision']): Content {
     if (decision === null) return element('p.quiet', 'None is known.');
     const facts = Object.entries(decision.facts ?? {});
     return [
@@ -117,12 +121,12 @@ export class Panel {
         ? null
         : element(
             'dl.facts',
-            facts.map(([name, value]) => pair(spoken(name), told(value))),
+            facts.map(([name, value]) => pair(splitCamelCase(name), formatFact(value))),
           ),
-    ].filter((part) => part !== null);
+    ];
   }
 
-  #waiting(waiting) {
+  #waiting(waiting: View['waiting']): Content {
     if (waiting === undefined) return element('p.quiet', 'Not recorded for this step.');
     if (waiting === null) return element('p.quiet', 'Nothing: it goes on by itself.');
     const { rule, sentence, command } = waiting;
@@ -134,7 +138,7 @@ export class Panel {
     ];
   }
 
-  #timers(timers) {
+  #timers(timers: View['timers']): Content {
     if (timers === null) return element('p.quiet', 'Not recorded for this step.');
     if (timers.length === 0) return element('p.quiet', 'None runs.');
     return element(
@@ -144,14 +148,14 @@ export class Panel {
         .map(({ name, state, dueMs }) =>
           element(
             'li',
-            element('span', spoken(name), element('small', spoken(shortId(state)))),
+            element('span', splitCamelCase(name), element('small', splitCamelCase(shortId(state)))),
             element('span', { 'data-due': dueMs }),
           ),
         ),
     );
   }
 
-  #actors(actors) {
+  #actors(actors: View['actors']): Content {
     if (actors === null) return element('p.quiet', 'Not recorded for this step.');
     if (actors.length === 0) return element('p.quiet', 'None runs.');
     return element(
@@ -161,7 +165,7 @@ export class Panel {
           'li',
           element(
             'span',
-            spoken(src),
+            splitCamelCase(src),
             id === src ? null : element('small', id),
             reason ? element('small', `${reason.rule}: ${reason.sentence}`) : null,
           ),
@@ -174,58 +178,62 @@ export class Panel {
   }
 }
 
-/** Is the cluster well, what comes next, may one more machine stop, and are there backups? */
-function glanceAt({ glance, next, mayStop }) {
+/** Shows the cluster's health, the next action, whether a node may stop, and the backups. */
+function glanceAt({ glance, next }: View): Content {
   if (!glance) return element('p.quiet', 'How the cluster stood then is not known.');
-  const { headline, backups, toldAt } = glance;
+  const { headline, backups, mayStop, reportedAt } = glance;
   return [
     element('p.headline', headline),
-    toldAt === undefined
+    reportedAt === undefined
       ? null
-      : element('p.quiet', `As told at ${timeOfDay(toldAt)}: this node does not answer now.`),
+      : element('p.quiet', `As told at ${timeOfDay(reportedAt)}: this node does not answer now.`),
     element(
       'dl.facts',
       next ? pair('Next', next) : null,
       pair('May one more stop?', `${mayStop.safe ? 'Yes' : 'No'}: ${mayStop.reason}`),
       pair('Backups', backups.length === 0 ? 'None are taken.' : backups.join('; ')),
     ),
-  ].filter((part) => part !== null);
+  ];
 }
 
-/** What is wider than its place can be scrolled with the keyboard too. */
-function letScroll(place) {
+/** Makes an element focusable while it overflows, so that the keyboard can scroll it. */
+function updateTabStop(target: Element): void {
   const isCut =
-    place.scrollWidth > place.clientWidth || place.scrollHeight > place.clientHeight + 1;
-  if (isCut) place.tabIndex = 0;
-  else place.removeAttribute('tabindex');
+    target.scrollWidth > target.clientWidth || target.scrollHeight > target.clientHeight + 1;
+  if (isCut) target.setAttribute('tabindex', '0');
+  else target.removeAttribute('tabindex');
 }
 
-function pair(name, value) {
+function pair(name: string, value: string): Content {
   return [element('dt', name), element('dd', value)];
 }
 
-function told(value) {
+function formatFact(value: string | number | boolean | null): string {
   return value === null ? 'not known' : String(value);
 }
 
-function copyButton(text) {
+function copyButton(text: string): HTMLElement {
   const button = element('button', { type: 'button', 'aria-label': 'Copy the command' }, 'Copy');
-  button.addEventListener('click', async () => {
+  const copy = async (): Promise<void> => {
     try {
       await navigator.clipboard.writeText(text);
       button.textContent = 'Copied';
     } catch {
-      getSelection().selectAllChildren(button.previousElementSibling);
+      const command = button.previousElementSibling;
+      if (command !== null) getSelection()?.selectAllChildren(command);
       button.textContent = 'Marked';
     }
     setTimeout(() => {
       button.textContent = 'Copy';
     }, 2000);
-  });
+  };
+  button.addEventListener('click', () => void copy());
   return button;
 }
 
-function table(heads, rows) {
+type Column = readonly [title: string, className?: string];
+
+function table(heads: readonly Column[], rows: Content): HTMLElement {
   return element(
     'table',
     element(
@@ -239,11 +247,11 @@ function table(heads, rows) {
   );
 }
 
-function cell(tag, kind) {
+function cell(tag: string, kind: string | undefined): string {
   return kind === undefined ? tag : `${tag}.${kind}`;
 }
 
-const memberHeads = [
+const memberHeads: readonly Column[] = [
   ['Member'],
   ['Role'],
   ['Health'],
@@ -254,7 +262,7 @@ const memberHeads = [
   ['Id'],
 ];
 
-function membersTable(members) {
+function membersTable(members: View['members']): HTMLElement {
   if (members === null || members.length === 0) {
     return element('p.quiet', 'The member list is not known.');
   }
@@ -276,9 +284,16 @@ function membersTable(members) {
   );
 }
 
-const peerHeads = [['Node'], ['Liveness'], ['Status'], ['Data'], ['Peer URL'], ['Cluster']];
+const peerHeads: readonly Column[] = [
+  ['Node'],
+  ['Liveness'],
+  ['Status'],
+  ['Data'],
+  ['Peer URL'],
+  ['Cluster'],
+];
 
-function peersTable(peers) {
+function peersTable(peers: View['peers']): HTMLElement {
   if (peers === null) return element('p.quiet', 'Not known.');
   if (peers.length === 0) return element('p.quiet', 'No other node is known.');
   return table(
@@ -297,8 +312,8 @@ function peersTable(peers) {
   );
 }
 
-function healthClass(word) {
-  const classes = {
+function healthClass(word: string): string | undefined {
+  const classes: Readonly<Record<string, string>> = {
     healthy: 'is-good',
     alive: 'is-good',
     leaderless: 'is-bad',

@@ -1,16 +1,16 @@
-// What the reader should know, in sentences that stay until they are dismissed or over.
+// Error messages that stay visible until the user dismisses them or the problem ends.
 
-import { byId, element } from './elements.js';
+import { byId, element } from './elements.ts';
 
-export function tellProblem(sentence) {
+export function showProblem(message: string): void {
   const close = element('button', { type: 'button' }, 'Dismiss');
-  const box = element('div', { 'data-text': sentence }, element('p', sentence), close);
+  const box = element('div', { 'data-text': message }, element('p', message), close);
   close.addEventListener('click', () => box.remove());
   byId('problem').append(box);
 }
 
-export function forgetProblem(sentence) {
+export function removeProblem(message: string): void {
   for (const box of [...byId('problem').children]) {
-    if (box.dataset.text === sentence) box.remove();
+    if (box.getAttribute('data-text') === message) box.remove();
   }
 }

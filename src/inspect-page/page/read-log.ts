@@ -1,21 +1,87 @@
 // Reads a recorded event log (docs/event-log.md) into the steps that the page shows.
 
-/** A file that cannot be shown, in a sentence for a person. */
+import type { Peer } from '../../../machines/facts.ts';
+import type { Reason } from '../../../machines/node/effects.ts';
+import type { LogActor, LogFacts, LogStep, LogTimer, Step } from './step.ts';
+
+/** A file cannot be shown. The message is written for the user. */
 export class BadLog extends Error {}
+
+export interface Log {
+  readonly header: LogHeader;
+  readonly steps: readonly LogStep[];
+  /** Tells the user what is missing from the log, if anything is. */
+  readonly note: string | null;
+}
+
+// The types below list the fields that the page reads. Only the outline of each line is validated.
+// Nested values are trusted to follow the format version in the header.
+
+interface LogHeader {
+  readonly run: string;
+  readonly node: string | null;
+  readonly begunAt: string;
+  readonly begunAtMs: number;
+  readonly e2d: string;
+  readonly charts?: { readonly node?: string };
+  readonly checkpoint?: {
+    readonly context?: Partial<LogFacts>;
+    readonly children?: readonly string[];
+  } | null;
+}
+
+interface LogEntry {
+  readonly seq: number;
+  readonly atMs: number;
+  readonly event: LogEvent;
+  readonly state: string;
+  readonly effects: readonly LogEffect[];
+}
+
+interface LogRepeat {
+  /** The sequence number of the entry that is repeated. */
+  readonly again: number;
+}
+
+interface LogEvent {
+  readonly type: string;
+  readonly peers?: readonly Peer[];
+  readonly observation?: LogFacts['observation'];
+  readonly output?: { readonly identity?: { readonly name?: unknown } | null } | null;
+}
+
+type LogEffect =
+  | {
+      readonly kind: 'start';
+      readonly id: string;
+      readonly src: string;
+      readonly input?: { readonly reason?: Reason } | null;
+    }
+  | { readonly kind: 'stop' | 'cancel'; readonly id: string }
+  | ScheduleEffect;
+
+interface ScheduleEffect {
+  readonly kind: 'schedule';
+  readonly id: string;
+  readonly delayMs: number;
+  readonly event: LogEvent;
+}
+
+type JsonObject = Readonly<Record<string, unknown>>;
 
 const formatName = 'e2d-events';
 const knownVersion = 1;
-const longestLog = 400 * 1024 * 1024;
+const maxLogBytes = 400 * 1024 * 1024;
 
-/** @returns {Promise<string>} the text of a file, unpacked where it is compressed */
-export async function readText(file) {
+/** Returns the text of a file, decompressed if necessary. */
+export async function readText(file: File): Promise<string> {
   if (file.size === 0) throw new BadLog(`${file.name} is empty.`);
-  if (file.size > longestLog) {
+  if (file.size > maxLogBytes) {
     throw new BadLog(`${file.name} is too long to be shown here: give a segment of it.`);
   }
   const start = new Uint8Array(await file.slice(0, 2).arrayBuffer());
-  const isPacked = start[0] === 0x1f && start[1] === 0x8b;
-  if (!isPacked) return file.text();
+  const isGzipped = start[0] === 0x1f && start[1] === 0x8b;
+  if (!isGzipped) return file.text();
   try {
     const unpacked = file.stream().pipeThrough(new DecompressionStream('gzip'));
     return await new Response(unpacked).text();
@@ -25,18 +91,18 @@ export async function readText(file) {
 }
 
 /**
- * @param {string} name of the file, for sentences
- * @param {string} text JSON lines: a header, then entries and repeats
- * @returns {{header: object, steps: object[], note: string | null}} `note` says what is missing
+ * @param name the file name, for messages
+ * @param text JSON lines: a header, then entries and repeats
  */
-export function readLog(name, text) {
+export function readLog(name: string, text: string): Log {
   const lines = text.split('\n');
   const header = readHeader(name, lines[0] ?? '');
   const reader = new LogReader(header);
-  let note = null;
+  let note: string | null = null;
   for (let number = 1; number < lines.length; number += 1) {
-    if (lines[number] === '') continue;
-    const entry = parse(lines[number]);
+    const line = lines[number];
+    if (!line) continue;
+    const entry = parse(line);
     if (isEntry(entry)) reader.take(entry);
     else if (isRepeat(entry)) reader.takeRepeat(entry);
     else if (number === lines.length - 1) note = `The last line of ${name} is cut off: left out.`;
@@ -49,26 +115,31 @@ export function readLog(name, text) {
   return { header, steps: reader.steps, note };
 }
 
-function readHeader(name, line) {
+function readHeader(name: string, line: string): LogHeader {
   const header = parse(line);
-  if (typeof header !== 'object' || header === null || header.format !== formatName) {
+  if (!isObject(header) || header['format'] !== formatName) {
     throw new BadLog(
       `${name} is not an event log of e2d: its first line is no header with "format": "${formatName}".`,
     );
   }
-  if (header.version !== knownVersion) {
+  if (header['version'] !== knownVersion) {
     throw new BadLog(
-      `${name} has format version ${JSON.stringify(header.version)}, and this page knows version ` +
+      `${name} has format version ${JSON.stringify(header['version'])}, and this page knows version ` +
         `${knownVersion}: use the e2d that recorded it, or a newer one.`,
     );
   }
-  if (!Number.isFinite(Date.parse(header.begunAt)) || !Number.isFinite(header.begunAtMs)) {
+  if (!hasStartTime(header)) {
     throw new BadLog(`${name} is damaged: its header does not say when it was begun.`);
   }
   return header;
 }
 
-function parse(line) {
+function hasStartTime(header: JsonObject): header is JsonObject & LogHeader {
+  const { begunAt, begunAtMs } = header;
+  return Number.isFinite(Date.parse(String(begunAt))) && Number.isFinite(begunAtMs);
+}
+
+function parse(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch {
@@ -76,38 +147,42 @@ function parse(line) {
   }
 }
 
-function isEntry(entry) {
+function isEntry(entry: unknown): entry is LogEntry {
+  if (!isObject(entry)) return false;
+  const { seq, atMs, state, event, effects } = entry;
   return (
-    isObject(entry) &&
-    Number.isInteger(entry.seq) &&
-    Number.isFinite(entry.atMs) &&
-    typeof entry.state === 'string' &&
-    isObject(entry.event) &&
-    typeof entry.event.type === 'string' &&
-    Array.isArray(entry.effects)
+    Number.isInteger(seq) &&
+    Number.isFinite(atMs) &&
+    typeof state === 'string' &&
+    isObject(event) &&
+    typeof event['type'] === 'string' &&
+    Array.isArray(effects)
   );
 }
 
-function isRepeat(entry) {
-  return isObject(entry) && Number.isInteger(entry.seq) && Number.isInteger(entry.again);
+function isRepeat(entry: unknown): entry is LogRepeat {
+  return isObject(entry) && Number.isInteger(entry['seq']) && Number.isInteger(entry['again']);
 }
 
-function isObject(value) {
+function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null;
 }
 
-/** Folds entries into what is known after each: the log holds facts, and the page shows views. */
+/** Turns entries into steps, and tracks the facts, timers and actors after each of them. */
 class LogReader {
-  steps = [];
-  #header;
-  #state;
-  #facts;
-  #bySeq = new Map();
-  #timers = new Map();
-  #actors = new Map();
+  readonly steps: LogStep[] = [];
+  readonly #header: LogHeader;
+  #node: string | null;
+  /** The previous state path. It is null before the first entry that follows a checkpoint. */
+  #state: string | null;
+  #facts: LogFacts;
+  readonly #bySeq = new Map<number, LogStep>();
+  readonly #timers = new Map<string, LogTimer>();
+  readonly #actors = new Map<string, LogActor>();
 
-  constructor(header) {
+  constructor(header: LogHeader) {
     this.#header = header;
+    this.#node = header.node;
     const { checkpoint } = header;
     const context = checkpoint?.context ?? {};
     this.#state = isObject(checkpoint) ? null : '';
@@ -120,14 +195,14 @@ class LogReader {
       this.#actors.set(id, { id, src: id, reason: null });
   }
 
-  take({ seq, atMs, event, state, effects }) {
-    this.#learn(event);
+  take({ seq, atMs, event, state, effects }: LogEntry): void {
+    this.#updateFacts(event);
     this.#timers.delete(event.type);
-    const ended = /^xstate\.(?:done|error)\.actor\.(.+)$/.exec(event.type);
-    if (ended !== null) this.#actors.delete(ended[1]);
-    const begun = effects.flatMap((effect) => this.#act(effect, atMs));
-    const step = {
-      node: this.#header.node ?? this.#nameIn(event),
+    const ended = /^xstate\.(?:done|error)\.actor\.(.+)$/.exec(event.type)?.[1];
+    if (ended !== undefined) this.#actors.delete(ended);
+    const started = effects.flatMap((effect) => this.#applyEffect(effect, atMs));
+    const step: LogStep = {
+      node: this.#node ?? this.#nameIn(event),
       run: this.#header.run,
       seq,
       atMs,
@@ -136,7 +211,7 @@ class LogReader {
       summary: summaryOf(event),
       from: this.#state ?? state,
       to: state,
-      effects: begun,
+      effects: started,
       decision: null,
       times: 1,
       facts: this.#facts,
@@ -148,29 +223,29 @@ class LogReader {
     this.#state = state;
   }
 
-  /** The same fact once more, to no effect: told with the step that said it first. */
-  takeRepeat({ again }) {
+  /** A repeated event has no effects, so it only increases the count of the original step. */
+  takeRepeat({ again }: LogRepeat): void {
     const first = this.#bySeq.get(again);
     if (first !== undefined) first.times += 1;
   }
 
-  #nameIn(event) {
+  #nameIn(event: LogEvent): string {
     const name = event.output?.identity?.name;
     if (typeof name === 'string' && name !== '') {
-      this.#header.node = name;
+      this.#node = name;
       for (const step of this.steps) step.node = name;
     }
-    return this.#header.node ?? 'unnamed node';
+    return this.#node ?? 'unnamed node';
   }
 
-  #learn(event) {
+  #updateFacts(event: LogEvent): void {
     if (Array.isArray(event.peers)) this.#facts = { ...this.#facts, peers: event.peers };
     if (isObject(event.observation)) {
       this.#facts = { ...this.#facts, observation: event.observation };
     }
   }
 
-  #act(effect, atMs) {
+  #applyEffect(effect: LogEffect, atMs: number): Step['effects'] {
     switch (effect.kind) {
       case 'start': {
         const reason = effect.input?.reason ?? null;
@@ -194,30 +269,33 @@ class LogReader {
 }
 
 /** A timer's id holds the delay's name and the state: `xstate.after.<delay>.<state id>`. */
-function timerOf({ id, delayMs }, atMs) {
+function timerOf({ id, delayMs }: ScheduleEffect, atMs: number): LogTimer {
   const [, name = id, state = ''] = /^xstate\.after\.([^.]+)\.(.+)$/.exec(id) ?? [];
   return { id, name, state, atMs, delayMs };
 }
 
-/** One line for a person: what an event says, where it is short enough to say. */
-function summaryOf({ type, ...said }) {
-  const parts = Object.entries(said)
+/** Summarizes an event in one line, and skips the fields that are too large for that. */
+function summaryOf({ type, ...fields }: LogEvent): string {
+  const parts = Object.entries(fields)
     .filter(([key]) => key !== 'atMs' && key !== 'actorId')
-    .map(([key, value]) => tell(key, value))
+    .map(([key, value]) => summarizeField(key, value))
     .filter((part) => part !== null);
   return parts.join(', ');
 }
 
-function tell(key, value) {
+function summarizeField(key: string, value: unknown): string | null {
   if (key === 'peers' && Array.isArray(value)) {
-    return value.length === 0 ? 'no peers' : value.map((p) => `${p.name} ${p.liveness}`).join(', ');
+    const peers: readonly Peer[] = value;
+    return peers.length === 0 ? 'no peers' : peers.map((p) => `${p.name} ${p.liveness}`).join(', ');
   }
   if (key === 'observation' && isObject(value)) {
-    return `${value.members?.length ?? 0} members, ${Object.keys(value.statuses ?? {}).length} answer`;
+    const { members, statuses } = value;
+    const memberCount = Array.isArray(members) ? members.length : 0;
+    return `${memberCount} members, ${Object.keys(statuses ?? {}).length} answer`;
   }
   if (isObject(value)) {
-    const sentence = value.sentence ?? value.message ?? value.kind ?? null;
-    return typeof sentence === 'string' ? `${key}: ${sentence}` : null;
+    const text = value['sentence'] ?? value['message'] ?? value['kind'];
+    return typeof text === 'string' ? `${key}: ${text}` : null;
   }
   return value === null || value === undefined ? null : `${key}: ${value}`;
 }

@@ -1,16 +1,18 @@
-// States as one line, as e2d writes them: `active.running`, parallel regions in parentheses.
+// Parses state paths as e2d writes them: `active.running`, with parallel regions in parentheses.
 
 /**
- * The ids of all states that a line names, parents included, in the order of the line.
- * @param {string} root the chart's own id
- * @param {string} line such as `active.running.(etcd.up.healthy quorum.held)`
- * @returns {string[]}
+ * Returns the ids of all states in a state path, parents included, in the order of the path.
+ * @param root the id of the chart
+ * @param line a state path such as `active.running.(etcd.up.healthy quorum.held)`
  */
-export function activeIds(root, line) {
+export function activeIds(root: string, line: string): readonly string[] {
   const ids = [root];
   let at = 0;
-  const readParts = (parent) => {
-    if (line[at] !== '(') return readPart(parent);
+  const readParts = (parent: string): void => {
+    if (line[at] !== '(') {
+      readPart(parent);
+      return;
+    }
     at += 1;
     while (at < line.length && line[at] !== ')') {
       if (line[at] === ' ') at += 1;
@@ -18,9 +20,9 @@ export function activeIds(root, line) {
     }
     at += 1;
   };
-  const readPart = (parent) => {
+  const readPart = (parent: string): void => {
     const start = at;
-    while (at < line.length && !'. ()'.includes(line[at])) at += 1;
+    while (at < line.length && !'. ()'.includes(line.charAt(at))) at += 1;
     if (at === start) {
       at += 1;
       return;
@@ -36,22 +38,22 @@ export function activeIds(root, line) {
   return ids;
 }
 
-/** The ids that have no other active one inside them. */
-export function leavesOf(ids) {
+/** Returns the states that have no active child. */
+export function leavesOf(ids: readonly string[]): readonly string[] {
   return ids.filter((id) => !ids.some((other) => other.startsWith(`${id}.`)));
 }
 
-/** `node.active.running` without the chart's own name. */
-export function shortId(id) {
+/** Removes the chart's name: `node.active.running` becomes `active.running`. */
+export function shortId(id: string): string {
   return id.slice(id.indexOf('.') + 1);
 }
 
-export function parentOf(id) {
+export function parentOf(id: string): string {
   return id.slice(0, Math.max(0, id.lastIndexOf('.')));
 }
 
-/** The innermost state that all of these are inside of. */
-export function commonParent(ids) {
+/** Returns the innermost state that contains all the given states. */
+export function commonParent(ids: readonly string[]): string {
   let shared = parentOf(ids[0] ?? '');
   while (!ids.every((id) => id.startsWith(`${shared}.`)) && shared !== '')
     shared = parentOf(shared);

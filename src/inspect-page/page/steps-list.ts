@@ -1,29 +1,30 @@
-// The steps around the one that is shown, newest first; each can be gone to.
+// Lists the steps around the selected one, newest first. A click on a step selects it.
 
-import { byId, element, fill } from './elements.js';
-import { activeIds, commonParent, leavesOf, shortId } from './state-path.js';
-import { eventName, timeOfDay } from './words.js';
+import { byId, element, fill } from './elements.ts';
+import { activeIds, commonParent, leavesOf, shortId } from './state-path.ts';
+import type { Step } from './step.ts';
+import { eventName, timeOfDay } from './words.ts';
 
-const mostListed = 15;
-const mostAhead = 5;
+const maxListed = 15;
+const maxAhead = 5;
 
 export class StepsList {
-  #root;
-  #goTo;
+  readonly #root: string;
+  readonly #goTo: (nth: number) => void;
 
-  /** @param {(nth: number) => void} goTo shows the step with this place among the visible ones */
-  constructor(root, goTo) {
+  /** @param goTo selects a step by its index among the visible steps */
+  constructor(root: string, goTo: (nth: number) => void) {
     this.#root = root;
     this.#goTo = goTo;
   }
 
-  /** @param {number | null} here the place of the step that is shown, or null for the newest */
-  show(steps, here, severalNodes) {
+  /** @param selected the index of the selected step, or null for the newest */
+  show(steps: readonly Step[], selected: number | null, severalNodes: boolean): void {
     const last = Math.min(
       steps.length - 1,
-      Math.max((here ?? steps.length) + mostAhead, mostListed - 1),
+      Math.max((selected ?? steps.length) + maxAhead, maxListed - 1),
     );
-    const first = Math.max(0, last - mostListed + 1);
+    const first = Math.max(0, last - maxListed + 1);
     const listed = steps
       .slice(first, last + 1)
       .map((step, index) => ({ step, nth: first + index }));
@@ -34,16 +35,23 @@ export class StepsList {
       seq,
       times,
     ]);
-    const focused = document.activeElement?.closest('#steps button')?.dataset.nth;
-    fill('steps', [here, key], () =>
+    const focused = document.activeElement?.closest<HTMLElement>('#steps button')?.dataset['nth'];
+    fill('steps', [selected, key], () =>
       listed
         .reverse()
-        .map(({ nth, step }) => this.#item(nth, step, { isHere: nth === here, severalNodes })),
+        .map(({ nth, step }) =>
+          this.#item(nth, step, { isSelected: nth === selected, severalNodes }),
+        ),
     );
-    if (focused !== undefined) byId('steps').querySelector(`[data-nth="${focused}"]`)?.focus();
+    if (focused !== undefined)
+      byId('steps').querySelector<HTMLElement>(`[data-nth="${focused}"]`)?.focus();
   }
 
-  #item(nth, step, { isHere, severalNodes }) {
+  #item(
+    nth: number,
+    step: Step,
+    { isSelected, severalNodes }: { readonly isSelected: boolean; readonly severalNodes: boolean },
+  ): HTMLElement {
     return element(
       'li',
       element(
@@ -51,7 +59,7 @@ export class StepsList {
         {
           type: 'button',
           'data-nth': nth,
-          'aria-current': isHere && 'step',
+          'aria-current': isSelected && 'step',
           onclick: () => this.#goTo(nth),
         },
         element('time', { datetime: new Date(step.wallMs).toISOString() }, timeOfDay(step.wallMs)),
@@ -67,25 +75,29 @@ export class StepsList {
     );
   }
 
-  #notes({ from, to, effects, decision }) {
+  #notes({ from, to, effects, decision }: Step): readonly string[] {
     const plain = effects.filter(({ reason }) => !reason).map(({ id }) => id);
     return [
       from === to ? null : this.#movement(from, to),
       decision === null ? null : `${decision.rule}: ${decision.reason}`,
-      ...effects
-        .filter(({ reason }) => reason && reason.sentence !== decision?.reason)
-        .map(({ id, reason }) => `begins ${id}, by ${reason.rule}: ${reason.sentence}`),
+      ...effects.map(({ id, reason }) =>
+        reason && reason.sentence !== decision?.reason
+          ? `begins ${id}, by ${reason.rule}: ${reason.sentence}`
+          : null,
+      ),
       plain.length === 0 ? null : `begins ${plain.join(', ')}`,
     ].filter((note) => note !== null);
   }
 
-  /** Only what differs: the rest of the chart stands still. */
-  #movement(from, to) {
-    const [before, after] = [from, to].map((line) => leavesOf(activeIds(this.#root, line)));
+  /** Names only the states that changed. */
+  #movement(from: string, to: string): string {
+    const before = leavesOf(activeIds(this.#root, from));
+    const after = leavesOf(activeIds(this.#root, to));
     const left = before.filter((id) => !after.includes(id));
     const entered = after.filter((id) => !before.includes(id));
     const shared = commonParent([...left, ...entered]).length + 1;
-    const names = (ids) => ids.map((id) => id.slice(shared) || shortId(id)).join(', ');
+    const names = (ids: readonly string[]) =>
+      ids.map((id) => id.slice(shared) || shortId(id)).join(', ');
     return `${names(left) || from} → ${names(entered) || to}`;
   }
 }

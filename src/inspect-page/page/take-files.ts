@@ -1,26 +1,25 @@
-// Files that a reader drops onto the page, or chooses.
+// Receives the files that the user drops onto the page or selects in the file dialog.
 
-import { byId } from './elements.js';
+import { byId } from './elements.ts';
 
-/** @param {(files: File[]) => void} take is given what was dropped or chosen */
-export function takeFiles(take) {
-  const chooser = byId('files');
+export function takeFiles(onFiles: (files: readonly File[]) => void): void {
+  const chooser = byId('files', HTMLInputElement);
   chooser.addEventListener('change', () => {
-    const files = [...chooser.files];
+    const files = [...(chooser.files ?? [])];
     chooser.value = '';
-    take(files);
+    onFiles(files);
   });
-  const veil = byId('drop');
+  const overlay = byId('drop');
   document.addEventListener('dragover', (event) => {
     event.preventDefault();
-    veil.hidden = false;
+    overlay.hidden = false;
   });
   document.addEventListener('dragleave', (event) => {
-    if (event.relatedTarget === null) veil.hidden = true;
+    if (event.relatedTarget === null) overlay.hidden = true;
   });
   document.addEventListener('drop', (event) => {
     event.preventDefault();
-    veil.hidden = true;
-    take([...event.dataTransfer.files]);
+    overlay.hidden = true;
+    onFiles([...(event.dataTransfer?.files ?? [])]);
   });
 }

@@ -1,18 +1,21 @@
-// All steps that the page knows, of one node or several, on one time line.
+// Keeps the steps of one or more nodes in time order.
 
-/** More than an hour of a busy node; the oldest go first. */
-const mostLiveSteps = 5000;
+import type { PageReport } from '../protocol.ts';
+import type { Step } from './step.ts';
+
+/** Enough for more than an hour of a busy node. The oldest steps are dropped first. */
+const maxLiveSteps = 5000;
 
 export class Timeline {
   /** Ordered by wall time; each node's own steps keep their order. */
-  steps = [];
-  #byKey = new Map();
+  readonly steps: Step[] = [];
+  readonly #byKey = new Map<string, Step>();
 
-  /** Adds the steps of a live report and says which of them are new. */
-  addReport(report) {
+  /** Adds the steps of a live report and returns the new ones. */
+  addReport(report: PageReport): readonly Step[] {
     const offset = Date.parse(report.askedAt) - report.atMs;
     const run = String(report.node.pid);
-    const added = [];
+    const added: Step[] = [];
     for (const step of report.recent) {
       const whole = { ...step, node: report.node.name, run, wallMs: offset + step.atMs };
       const known = this.#byKey.get(keyOf(whole));
@@ -22,48 +25,52 @@ export class Timeline {
     for (const step of added) this.#add(step);
     const last = this.steps.at(-1);
     if (last !== undefined) last.report = report;
-    for (const step of this.steps.splice(0, Math.max(0, this.steps.length - mostLiveSteps))) {
+    for (const step of this.steps.splice(0, Math.max(0, this.steps.length - maxLiveSteps))) {
       this.#byKey.delete(keyOf(step));
     }
     return added;
   }
 
   /** Adds the steps of a recorded log. */
-  addLog({ steps }) {
+  addLog({ steps }: { readonly steps: readonly Step[] }): void {
     for (const step of steps) if (!this.#byKey.has(keyOf(step))) this.#add(step);
     this.steps.sort((a, b) => a.wallMs - b.wallMs || a.seq - b.seq);
   }
 
-  get nodes() {
+  get nodes(): readonly string[] {
     return [...new Set(this.steps.map(({ node }) => node))].sort();
   }
 
-  /** The newest step of a node that is no younger than the step at an index. */
-  stepOf(node, index) {
-    for (let at = index; at >= 0; at -= 1) if (this.steps[at].node === node) return this.steps[at];
-    return null;
+  /** Returns a node's newest step at or before an index. */
+  stepOf(node: string, index: number): Step | null {
+    return this.findBack(node, index, (step) => step);
   }
 
-  /** The newest value of a node at an index, looking back. */
-  findBack(node, index, read) {
+  /** Returns the first value that `read` finds in a node's steps, going back from an index. */
+  findBack<Value>(
+    node: string,
+    index: number,
+    read: (step: Step) => Value | null | undefined,
+  ): Value | null {
     for (let at = index; at >= 0; at -= 1) {
-      const value = this.steps[at].node === node ? read(this.steps[at]) : null;
+      const step = this.steps[at];
+      const value = step?.node === node ? read(step) : null;
       if (value !== null && value !== undefined) return value;
     }
     return null;
   }
 
-  #add(step) {
+  #add(step: Step): void {
     this.#byKey.set(keyOf(step), step);
     this.steps.push(step);
   }
 }
 
-function keyOf({ node, run, seq }) {
+function keyOf({ node, run, seq }: Step): string {
   return `${node} ${run} ${seq}`;
 }
 
-/** Whether a step changed something that a person may want to see. */
-export function isEventful({ from, to, effects, decision }) {
+/** Tells whether a step changed the state, started an effect or made a decision. */
+export function isEventful({ from, to, effects, decision }: Step): boolean {
   return from !== to || effects.length > 0 || decision !== null;
 }

@@ -1,9 +1,77 @@
-// What the page shows of one node at one moment, whether it comes from a report or from a log.
+// The data that the page shows for one node at one time, built from a report or from a log.
 
-import { activeIds } from './state-path.js';
+import type { InspectedDecision } from '../../../machines/inspect-report.ts';
+import type { Reason } from '../../../machines/node/effects.ts';
+import type { MemberReport, PeerReport, WaitReport } from '../../../machines/status-report.ts';
+import type { PageReport } from '../protocol.ts';
+import { activeIds } from './state-path.ts';
+import { isLogStep, type LogFacts, type LogStep, type Step } from './step.ts';
+import type { Timeline } from './timeline.ts';
 
-/** The newest report, as of now. `elapsedMs` has passed since it came. */
-export function viewOfReport(report, elapsedMs) {
+/** All times are wall-clock milliseconds. A list is `null` if its content is unknown. */
+export interface View {
+  readonly node: string;
+  readonly atMs: number;
+  /** The ids of the active states. */
+  readonly ids: readonly string[];
+  /** When each active state was entered, if known. */
+  readonly since: Readonly<Record<string, number>>;
+  /** `null` if the node has no path yet, and `undefined` if the path was not recorded. */
+  readonly path: string | null | undefined;
+  readonly decision: DecisionView | null;
+  /** `null` if the node waits for nothing, and `undefined` if this was not recorded. */
+  readonly waiting: WaitReport | null | undefined;
+  readonly next: string | null;
+  /** Absent for a past step. */
+  readonly glance?: GlanceView;
+  readonly warnings: readonly string[];
+  readonly timers: readonly TimerView[] | null;
+  readonly actors: readonly ActorView[] | null;
+  readonly members: readonly MemberView[] | null;
+  readonly membersAt?: number | null;
+  readonly peers: readonly PeerView[] | null;
+  readonly leader: string | null;
+  /** The time of the report that members and peers come from, if it is not current. */
+  readonly asOf: number | null;
+}
+
+interface DecisionView extends Omit<InspectedDecision, 'kind'> {
+  /** `null` if the decision was inferred from the reason of an effect in a log. */
+  readonly kind: InspectedDecision['kind'] | null;
+}
+
+interface GlanceView extends Omit<PageReport['glance'], 'health'> {
+  readonly health: PageReport['glance']['health'] | 'unknown';
+  readonly mayStop: PageReport['safeToStopOne'];
+  /** The time of the last report. Present only while the node is unreachable. */
+  readonly reportedAt?: number;
+}
+
+interface TimerView {
+  readonly name: string;
+  readonly state: string;
+  readonly dueMs: number;
+}
+
+interface ActorView {
+  readonly id: string;
+  readonly src: string;
+  readonly reason: Reason | null;
+  readonly sinceMs: number | null;
+}
+
+type MemberView = Omit<MemberReport, 'clientUrl' | 'silentMs'>;
+
+interface PeerView
+  extends Pick<PeerReport, 'name' | 'liveness' | 'status' | 'peerUrl' | 'clusterId'> {
+  readonly data: string;
+}
+
+/** The view of the newest report, which arrived `elapsedMs` ago. */
+export function viewOfReport(
+  report: PageReport,
+  elapsedMs: number,
+): View & { readonly glance: GlanceView } {
   return {
     node: report.node.name,
     atMs: Date.parse(report.askedAt) + elapsedMs,
@@ -15,8 +83,7 @@ export function viewOfReport(report, elapsedMs) {
     decision: report.decision,
     waiting: report.waitingFor,
     next: report.next,
-    glance: report.glance,
-    mayStop: report.safeToStopOne,
+    glance: { ...report.glance, mayStop: report.safeToStopOne },
     warnings: report.warnings,
     timers: report.timers.map((timer) => ({
       ...timer,
@@ -33,51 +100,60 @@ export function viewOfReport(report, elapsedMs) {
         : null,
     peers: report.peers,
     leader: report.leader,
-    quorum: report.quorum.state,
     asOf: null,
   };
 }
 
-/** A node that does not answer: what it told last, and when. How the cluster is now is not known. */
-export function viewOfSilence(report) {
-  const toldAt = Date.parse(report.askedAt);
-  const glance = { ...report.glance, health: 'unknown', toldAt };
-  return { ...viewOfReport(report, 0), glance, asOf: toldAt };
+/** The view of an unreachable node: its last report, with the cluster's health as unknown. */
+export function viewOfUnreachable(report: PageReport): View {
+  const view = viewOfReport(report, 0);
+  const reportedAt = Date.parse(report.askedAt);
+  return { ...view, glance: { ...view.glance, health: 'unknown', reportedAt }, asOf: reportedAt };
 }
 
-/** A node after one of its steps. Only what was known then is shown; the rest is `null`. */
-export function viewOfStep(timeline, root, node, index) {
+/** The view of a node after one of its steps. It contains only what was known at that time. */
+export function viewOfStep(
+  timeline: Timeline,
+  root: string,
+  node: string,
+  index: number,
+): View | null {
   const step = timeline.stepOf(node, index);
   if (step === null) return null;
   const report = timeline.findBack(node, index, (one) => one.report);
-  const isReported = step.report !== undefined;
   const ids = activeIds(root, step.to);
-  const shown = {
+  const loggedPath = isLogStep(step) ? step.facts.path : null;
+  const view: View = {
     node,
     atMs: step.wallMs,
     ids,
     since: sinceIn(timeline, node, index, ids, root),
-    path: report === null ? (step.facts?.path ?? undefined) : report.path,
+    path: report === null ? (loggedPath ?? undefined) : report.path,
     decision:
       timeline.findBack(node, index, (one) => one.decision) ??
       report?.decision ??
       timeline.findBack(node, index, latestReason),
-    waiting: isReported ? step.report.waitingFor : undefined,
-    next: isReported ? step.report.next : null,
-    warnings: isReported ? step.report.warnings : [],
+    waiting: step.report?.waitingFor,
+    next: step.report?.next ?? null,
+    warnings: step.report?.warnings ?? [],
     timers: null,
     actors: null,
     members: report?.members ?? null,
     peers: report?.peers ?? null,
     leader: report?.leader ?? null,
-    quorum: null,
     asOf: report === null ? null : Date.parse(report.askedAt),
   };
-  return step.facts === undefined ? shown : { ...shown, ...viewOfFacts(step) };
+  return isLogStep(step) ? { ...view, ...viewOfFacts(step) } : view;
 }
 
-/** A log says what the node learnt: its views follow from it. */
-function viewOfFacts({ facts, timers, actors, wallMs, atMs }) {
+/** A log has no reports, so these fields are derived from the facts that the node observed. */
+function viewOfFacts({
+  facts,
+  timers,
+  actors,
+  wallMs,
+  atMs,
+}: LogStep): Pick<View, 'timers' | 'actors' | 'members' | 'peers' | 'asOf'> {
   const offset = wallMs - atMs;
   return {
     timers: timers.map((timer) => ({ ...timer, dueMs: offset + timer.atMs + timer.delayMs })),
@@ -91,7 +167,7 @@ function viewOfFacts({ facts, timers, actors, wallMs, atMs }) {
   };
 }
 
-function membersIn(observation) {
+function membersIn(observation: LogFacts['observation']): readonly MemberView[] | null {
   if (observation === null) return null;
   const { members = [], statuses = {} } = observation;
   const newest = Math.max(0, ...Object.values(statuses).map(({ raftIndex }) => raftIndex));
@@ -111,19 +187,25 @@ function membersIn(observation) {
   });
 }
 
-/** A log holds no decisions, but the reasons of the effects that followed from them. */
-function latestReason({ effects }) {
+/** A log has no decisions, only the reasons of the effects that followed from them. */
+function latestReason({ effects }: Step): DecisionView | null {
   const reason = effects.findLast((effect) => effect.reason)?.reason;
   return reason ? { kind: null, rule: reason.rule, reason: reason.sentence, facts: {} } : null;
 }
 
-/** Since when each active state has been so without a break, as far back as the steps are known. */
-function sinceIn(timeline, node, index, ids, root) {
-  const since = {};
+/** Finds when each active state was last entered, as far as the known steps show it. */
+function sinceIn(
+  timeline: Timeline,
+  node: string,
+  index: number,
+  ids: readonly string[],
+  root: string,
+): View['since'] {
+  const since: Record<string, number> = {};
   const open = new Set(ids);
   for (let at = index; at >= 0 && open.size > 0; at -= 1) {
     const step = timeline.steps[at];
-    if (step.node !== node || step.from === step.to) continue;
+    if (step?.node !== node || step.from === step.to) continue;
     const before = new Set(activeIds(root, step.from));
     for (const id of open) {
       if (before.has(id)) continue;

@@ -3,9 +3,9 @@ import { E2dError } from '../../../src/errors/e2d-error.ts';
 import {
   type AskReport,
   followReports,
-  type LiveNews,
   type PageReport,
 } from '../../../src/inspect-page/live-reports.ts';
+import type { LiveEvent } from '../../../src/inspect-page/protocol.ts';
 
 /** As much of a report as following it needs. */
 function report(pid: number, seqs: readonly number[], more: object = {}): PageReport {
@@ -25,7 +25,7 @@ async function follow(...answers: readonly (PageReport | Error)[]) {
     if (answer === undefined || answer instanceof Error) throw answer ?? new Error('over');
     return answer;
   };
-  const told: LiveNews[] = [];
+  const told: LiveEvent[] = [];
   for await (const news of followReports({ ask, pollMs: 1, signal: end.signal })) told.push(news);
   return { asked, told };
 }

@@ -1,15 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { charts } from '../../../machines/index.ts';
 import { statePath } from '../../../machines/state-path.ts';
+import { arrowsTaken } from '../../../src/inspect-page/page/arrows.ts';
+import { readLog } from '../../../src/inspect-page/page/read-log.ts';
+import { activeIds, commonParent } from '../../../src/inspect-page/page/state-path.ts';
+import { bytes, duration, eventName } from '../../../src/inspect-page/page/words.ts';
 import { EntryEncoder } from '../../../src/journal/entry-encoder.ts';
 import { activeStates, readChart } from '../../../src/visualize/read-chart.ts';
 import { settledVoter } from '../../support/chart-run.ts';
-import { pageModule } from './page-modules.ts';
-
-const { activeIds, commonParent } = await pageModule('state-path');
-const { arrowsTaken } = await pageModule('arrows');
-const { readLog } = await pageModule('read-log');
-const { bytes, duration, eventName } = await pageModule('words');
 
 describe('a state as one line', () => {
   test('is read back into all the states that are active', () => {

@@ -1,0 +1,51 @@
+// The data that the server sends to the page. The page imports this file too, so it must contain
+// only types and must not depend on Node.js or the DOM.
+
+import type { InspectReport } from '../../machines/inspect-report.ts';
+
+/** A node's report, plus the cluster summary that `e2d status` would print for it. */
+export interface PageReport extends InspectReport {
+  readonly glance: {
+    readonly health: 'well' | 'degraded' | 'down';
+    readonly headline: string;
+    /** Empty if snapshots are not configured. */
+    readonly backups: readonly string[];
+  };
+}
+
+/** An event of `/live`: a report that differs from the last one, or why there is no report. */
+export type LiveEvent = ReportEvent | TroubleEvent;
+
+export interface ReportEvent {
+  readonly kind: 'report';
+  readonly report: PageReport;
+}
+
+export interface TroubleEvent {
+  readonly kind: 'trouble';
+  readonly message: string;
+  readonly remedy: string | null;
+}
+
+/** The fields of `/chart.json` that the page reads. */
+export interface ChartDescription {
+  readonly chart: { readonly root: StateDescription };
+  readonly definitionHash: string;
+  readonly pictures: readonly PictureDescription[];
+  /** The text of each safety rule, by rule id. */
+  readonly rules: Readonly<Record<string, string>>;
+}
+
+export interface StateDescription {
+  readonly id: string;
+  readonly key: string;
+  readonly description: string | null;
+  readonly states: readonly StateDescription[];
+}
+
+export interface PictureDescription {
+  readonly file: string;
+  /** The id of the state that the picture shows. */
+  readonly state: string;
+  readonly isOverview: boolean;
+}
