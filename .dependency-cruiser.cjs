@@ -1,5 +1,14 @@
 /** The rooms and who may import whom: cli -> node -> adapters -> pure core. */
-const rooms = ['gossip', 'etcd', 'control', 'journal', 'snapshots', 'visualize', 'inspect-page', 'pki'];
+const rooms = [
+  'gossip',
+  'etcd',
+  'control',
+  'journal',
+  'snapshots',
+  'visualize',
+  'inspect-page',
+  'pki',
+];
 
 module.exports = {
   forbidden: [
@@ -39,7 +48,8 @@ module.exports = {
     },
     {
       name: 'shadows-have-nothing-to-act-with',
-      comment: 'Neither the effects of a node that acts, nor its host, nor etcd as it would launch it.',
+      comment:
+        'Neither the effects of a node that acts, nor its host, nor etcd as it would launch it.',
       severity: 'error',
       from: { path: '^src/node/shadow/' },
       to: {
@@ -62,7 +72,8 @@ module.exports = {
     },
     {
       name: 'stores-limit-their-calls-on-files',
-      comment: 'S19: a call on a share that hangs would hold a thread that the node needs for its own disk.',
+      comment:
+        'S19: a call to a hung network share would block a thread needed for the local disk.',
       severity: 'error',
       from: { path: '^src/snapshots/store/', pathNot: '/limited-files[.]ts$' },
       to: { path: '^(node:)?fs/promises$' },
@@ -72,7 +83,10 @@ module.exports = {
       comment: 'Applications use it without the daemon.',
       severity: 'error',
       from: { path: '^src/e2db/' },
-      to: { pathNot: '^src/e2db/|(^|/)node_modules/(etcd3|rxjs|@grpc)/', dependencyTypesNot: ['core'] },
+      to: {
+        pathNot: '^src/e2db/|(^|/)node_modules/(etcd3|rxjs|@grpc)/',
+        dependencyTypesNot: ['core'],
+      },
     },
     {
       name: 'e2db-only-in-its-commands',
@@ -80,15 +94,45 @@ module.exports = {
       from: { pathNot: '^(src/(e2db|cli/db)|test|bench)/' },
       to: { path: '^src/e2db/' },
     },
-    { name: 'cac-only-in-cli', severity: 'error', from: { pathNot: '^src/cli/' }, to: { path: '^node_modules/cac/' } },
-    { name: 'etcd3-only-in-etcd', severity: 'error', from: { pathNot: '^(src/(etcd|e2db)|test|bench)/' }, to: { path: '^node_modules/etcd3/' } },
-    { name: 'aws-only-in-stores-and-discovery', severity: 'error', from: { pathNot: '^(src/snapshots/store|src/discovery|test|bench)/' }, to: { path: '^node_modules/@(aws-sdk|smithy)/' } },
-    { name: 'azure-and-google-only-in-stores', severity: 'error', from: { pathNot: '^(src/snapshots/store|test|bench)/' }, to: { path: '^node_modules/(@azure|google-auth-library)/' } },
-    { name: 'x509-only-in-pki', severity: 'error', from: { pathNot: '^src/pki/' }, to: { path: '^node_modules/(pkijs|asn1js)/' } },
-    { name: 'pino-only-in-log', severity: 'error', from: { pathNot: '^(src/log|test|bench)/' }, to: { path: '^node_modules/pino(-pretty)?/' } },
+    {
+      name: 'cac-only-in-cli',
+      severity: 'error',
+      from: { pathNot: '^src/cli/' },
+      to: { path: '^node_modules/cac/' },
+    },
+    {
+      name: 'etcd3-only-in-etcd',
+      severity: 'error',
+      from: { pathNot: '^(src/(etcd|e2db)|test|bench)/' },
+      to: { path: '^node_modules/etcd3/' },
+    },
+    {
+      name: 'aws-only-in-stores-and-discovery',
+      severity: 'error',
+      from: { pathNot: '^(src/snapshots/store|src/discovery|test|bench)/' },
+      to: { path: '^node_modules/@(aws-sdk|smithy)/' },
+    },
+    {
+      name: 'azure-and-google-only-in-stores',
+      severity: 'error',
+      from: { pathNot: '^(src/snapshots/store|test|bench)/' },
+      to: { path: '^node_modules/(@azure|google-auth-library)/' },
+    },
+    {
+      name: 'x509-only-in-pki',
+      severity: 'error',
+      from: { pathNot: '^src/pki/' },
+      to: { path: '^node_modules/(pkijs|asn1js)/' },
+    },
+    {
+      name: 'pino-only-in-log',
+      severity: 'error',
+      from: { pathNot: '^(src/log|test|bench)/' },
+      to: { path: '^node_modules/pino(-pretty)?/' },
+    },
     {
       name: 'no-developer-tool-at-run-time',
-      comment: 'Pictures are drawn by `npm run visualize`; the product is installed without what that needs.',
+      comment: 'Only `npm run visualize` draws pictures. Its packages are not installed with e2d.',
       severity: 'error',
       from: { path: '^(src|machines)/', pathNot: '^src/visualize/(svg|files|write)\\.ts$' },
       to: { dependencyTypes: ['npm-dev'] },
@@ -99,7 +143,12 @@ module.exports = {
       from: { path: '^src/', pathNot: '^src/visualize/(files|write)\\.ts$' },
       to: { path: '^src/visualize/(svg|files|write)\\.ts$' },
     },
-    { name: 'product-does-not-import-tests', severity: 'error', from: { path: '^(src|machines)/' }, to: { path: '^(test|bench)/' } },
+    {
+      name: 'product-does-not-import-tests',
+      severity: 'error',
+      from: { path: '^(src|machines)/' },
+      to: { path: '^(test|bench)/' },
+    },
     { name: 'not-to-unresolvable', severity: 'error', from: {}, to: { couldNotResolve: true } },
   ],
   options: {
@@ -108,6 +157,10 @@ module.exports = {
     preserveSymlinks: true,
     tsPreCompilationDeps: true,
     tsConfig: { fileName: 'tsconfig.json' },
-    enhancedResolveOptions: { exportsFields: ['exports'], conditionNames: ['import', 'require', 'node', 'default', 'types'], extensions: ['.ts', '.js', '.json'] },
+    enhancedResolveOptions: {
+      exportsFields: ['exports'],
+      conditionNames: ['import', 'require', 'node', 'default', 'types'],
+      extensions: ['.ts', '.js', '.json'],
+    },
   },
 };

@@ -15,7 +15,10 @@ const folder = join(root, 'dist/src/cli');
 /** A file for each: the modules named and all that they import, but for what is in one above. */
 const files = [
   { name: 'command-line', test: /\/src\/cli\/run-cli\.ts$/ },
-  { name: 'short-commands', test: /\/src\/cli\/(help|status\/(status|metrics)|commands\/version)\.ts$/ },
+  {
+    name: 'short-commands',
+    test: /\/src\/cli\/(help|status\/(status|metrics)|commands\/version)\.ts$/,
+  },
   { name: 'node', test: /\/src\/(cli\/commands\/run|log\/create-log|node\/run)\.ts$/ },
   { name: 'etcd-client', test: /\/src\/etcd\/client\/vendor\.ts$/ },
 ];
@@ -200,9 +203,8 @@ createRequire(import.meta.url)('./code-cache.cjs').load('main.cjs');
 `;
 
 /**
- * Runs what a start runs, as far as that goes without an etcd, and keeps the code of it. It is made
- * below one seed, so that the same sources give the same bytes, and marked as of none: V8 takes only
- * code of an engine with its own flags.
+ * Runs the startup code that needs no etcd, and saves V8's code cache. A fixed hash seed makes the
+ * cache reproducible. The flag is then reset, because V8 rejects a cache made with other flags.
  */
 const seed = '--hash-seed=7';
 const warmUp = (/** @type {readonly string[]} */ names) => `

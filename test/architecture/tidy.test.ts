@@ -41,7 +41,7 @@ const impurities: readonly Ban[] = [
 ];
 
 const CODE = /^(src|machines|bench)\/.*\.ts$/;
-const TEXT = /\.(ts|cjs|json|md|mmd|yaml|yml|service|sh)$|^Dockerfile$|^\.ci\/|^\.[\w-]+$/;
+const TEXT = /\.(ts|[cm]?js|json|md|mmd|yaml|yml|service|sh)$|^Dockerfile$|^\.ci\/|^\.[\w-]+$/;
 
 describe('the code', () => {
   test('has functions that fit on a page', () => {

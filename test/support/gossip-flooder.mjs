@@ -1,4 +1,4 @@
-// Sends to gossip nodes as fast as it can, until it is killed. What to send is on its standard input.
+// Sends to gossip nodes as fast as it can until it is killed. It reads what to send from stdin.
 import { createSocket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';

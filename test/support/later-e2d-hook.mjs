@@ -2,7 +2,7 @@
 // into etcd, into gossip or into a request has a field more.
 const { stringify } = JSON;
 
-/** Announcements are known by position: what these hold is absent, by the field's own sign for it. */
+/** Announcement fields are positional. Each of these values means "absent" for its field. */
 const absent = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', ''];
 const appendedFrom = 14;
 
