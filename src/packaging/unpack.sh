@@ -1,21 +1,22 @@
 #!/bin/sh
-# e2d with its Node.js and its etcd, for one kind of machine. The first start of each user unpacks them
-# into the user's cache; the archive stands below these lines.
+# e2d, Node.js and etcd for one platform. The archive follows this script, and the first run by
+# each user unpacks it into that user's cache directory.
 set -eu
 cache=${CACHE_DIRECTORY:-${XDG_CACHE_HOME:-${HOME:?names no folder to unpack into}/.cache}}
 place=${cache%%:*}/e2d-DIGEST
 if [ ! -d "$place" ]; then
   half=$place.$$
-  # 2 would tell the unit that no later start can mend it.
-  mkdir -p "$half" && tail -n +LINES "$0" | tar -xz -C "$half" && sync -f "$half" || {
+  if ! { mkdir -p "$half" && tail -n +LINES "$0" | tar -xz -C "$half" && sync -f "$half"; }; then
     rm -rf "$half"
+    # Do not pass on tar's exit code 2: the systemd unit does not restart after that code.
     exit 1
-  }
+  fi
   # Of two first starts the earlier one has it.
   mv -T "$half" "$place" 2> /dev/null || rm -rf "$half"
   # Earlier versions go after a week, unless an etcd or an e2d still runs from them.
   find "${cache%%:*}" -maxdepth 1 -name 'e2d-*' -ctime +7 2> /dev/null | while read -r old; do
-    ls -l /proc/[0-9]*/exe 2> /dev/null | grep -qF "$old/" || rm -rf "$old"
+    for exe in /proc/[0-9]*/exe; do readlink "$exe" || :; done 2> /dev/null |
+      grep -qF "$old/" || rm -rf "$old"
   done
 fi
 export PATH="$place/etcd:$PATH"

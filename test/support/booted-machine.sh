@@ -1,6 +1,7 @@
-# Boots systemd in namespaces of its own, on the programs of this machine, and again when it reboots.
-# What is written there is in memory, and ends with it; of the kernel it may change nothing. Called with
-# a folder, into which it writes the id of the first process.
+# shellcheck shell=bash
+# Boots systemd in new namespaces on an overlay of this machine's files, and again after a reboot.
+# All writes go to memory and are discarded at exit. Kernel settings are read-only.
+# The argument is a directory, into which the script writes the PID of systemd.
 set -euo pipefail
 folder=$1 root=$1/root
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # A machine to run the lines of the documents on, as they are printed: /etc, /var/lib, /tmp/e2d and
 # the network are its own, and end with it. Called in namespaces of its own, with the program of e2d
 # and a folder: it has the lines, and takes what is written.
@@ -66,9 +67,12 @@ systemctl() {
   [[ "$verb" =~ ^(stop|disable)$ ]] && return
   line=$(sed -n 's/^ExecStart=//p' "$file.service")
   line=${line//%i/$instance}
+  # The command line of the unit must be split into words.
   # shellcheck disable=SC2086
   node "$main" ${line#/usr/local/bin/e2d } 2>> "$folder/$unit.log" &
   echo $! > "$folder/$unit.pid"
 }
 
+# The test writes this file, so there is nothing for ShellCheck to follow.
+# shellcheck source=/dev/null
 source "$folder/lines"
