@@ -164,7 +164,29 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     },
   );
 
-  test.each(Object.keys(damages) as Damage[])(
+  // A short file may still be being copied, and a newer etcd can open its own snapshot. Falling
+  // back automatically would discard writes that are not known to be lost.
+  test.each(['truncated', 'empty', 'of a newer etcd'] as const)(
+    'S1: the newest is %s: e2d waits, and restores the one before it on request',
+    async (damage) => {
+      const { folder, shelf } = copyOf(library);
+      const { id } = library.newer.snapshot;
+      damages[damage](join(folder, id));
+      const cluster = started(shelf);
+      await cluster.node(0).isInState(/awaitingOperator/);
+      const waiting = await waits(cluster, 'S1');
+      expect(waiting?.sentence).toContain(id);
+      expect(waiting?.command).toContain('e2d restore');
+      const older = library.older.snapshot.id;
+      const restored = await cluster
+        .node(0)
+        .run('restore', older, '--yes', '--lineage', library.lineage);
+      expect(restored, restored.stderr).toMatchObject({ code: 0 });
+      await comesBack(cluster, shelf, library.older);
+    },
+  );
+
+  test.each(['flipped', 'without its record'] as const)(
     'the newest is %s: the one before it comes back, and the log says why',
     async (damage) => {
       const { folder, shelf } = copyOf(library);
