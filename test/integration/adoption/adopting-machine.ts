@@ -34,7 +34,7 @@ export class AdoptingMachine {
       cp ${home}/docs/deploy/e2d@.service ${home}/docs/deploy/e2d.service /etc/systemd/system
       chmod 644 /etc/systemd/system/e2d*.service
       useradd --system --home-dir /var/lib/e2d --shell /usr/sbin/nologin e2d
-      useradd --system --home-dir /var/lib/etcd --shell /usr/sbin/nologin etcd
+      id etcd || useradd --system --home-dir /var/lib/etcd --shell /usr/sbin/nologin etcd
       install -d -m 0750 -g e2d /etc/e2d`);
     return new AdoptingMachine(machine);
   }
