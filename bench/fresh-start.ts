@@ -14,6 +14,12 @@ import { childEnvironment } from '../test/support/test-node.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
 import { alternate, printTable, runsOf } from './compare.ts';
 
+/** Unlike a test node, npm may need an extra CA to reach its registry. */
+const npmEnvironment = {
+  ...childEnvironment(),
+  NODE_EXTRA_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'],
+};
+
 const run = promisify(execFile);
 const root = resolve(import.meta.dirname, '..');
 const hosts = new LoopbackBlock();
@@ -36,7 +42,7 @@ async function startUntilServed(clone: string): Promise<void> {
   const gateway = new EtcdGateway(`${host}:2379`);
   const npm = spawn('npm', ['start', '--', '--host', host], {
     cwd: clone,
-    env: { ...childEnvironment(), STATE_DIRECTORY: join(clone, 'machine') },
+    env: { ...npmEnvironment, STATE_DIRECTORY: join(clone, 'machine') },
     stdio: ['ignore', 'ignore', 'inherit'],
     // In a group of their own, npm and what it starts can be ended together.
     detached: true,
@@ -59,7 +65,7 @@ async function startUntilServed(clone: string): Promise<void> {
 }
 
 const install = () =>
-  secondsInClone((clone) => run('npm', ['run', 'setup'], { cwd: clone, env: childEnvironment() }));
+  secondsInClone((clone) => run('npm', ['run', 'setup'], { cwd: clone, env: npmEnvironment }));
 
 await install();
 const figures = await alternate(runsOf(process.argv, 3), {
