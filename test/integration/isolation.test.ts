@@ -26,7 +26,7 @@ test("the developer's cloud accounts and e2d settings do not reach the tests", (
     'KUBERNETES_SERVICE_HOST',
     'E2D_SNAPSHOT_BACKUP_URL',
     'ETCDCTL_ENDPOINTS',
-    'XDG_CONFIG_HOME',
+    'XDG_STATE_HOME',
   ];
   const outer = Object.fromEntries(secrets.map((name) => [name, 'personal']));
   const place = { url: 'http://127.0.0.1:1', home: '/empty' };

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { homedir, tmpdir } from 'node:os';
@@ -41,7 +41,9 @@ export function isolatedEnvironment(
   );
   const outerHome = outer['HOME'] ?? homedir();
   return {
-    // The packaging tests install from the developer's npm registry, and read the git history.
+    // Tests build and install with the developer's own npm, Go and git settings.
+    GOENV: join(outer['XDG_CONFIG_HOME'] ?? join(outerHome, '.config'), 'go', 'env'),
+    GOPATH: join(outerHome, 'go'),
     npm_config_userconfig: join(outerHome, '.npmrc'),
     npm_config_cache: join(outerHome, '.npm'),
     GIT_CONFIG_GLOBAL: join(outerHome, '.gitconfig'),
@@ -57,6 +59,16 @@ export function isolatedEnvironment(
 export function testCacheHome(env: Environment = process.env): string {
   const cache = env['XDG_CACHE_HOME'] ?? join(env['HOME'] ?? homedir(), '.cache');
   return env['TEST_CLOUD_MOCK'] === undefined ? join(cache, 'e2d-test') : cache;
+}
+
+/**
+ * e2d keeps a marker file on another disk than its data if it can. With test data on a separate
+ * `/tmp`, the markers would go to the developer's own `/var/lib/e2d` or `~/.local/state/e2d`.
+ */
+function temporaryDirectory(): string {
+  const disk = statSync(process.geteuid?.() === 0 ? '/var/lib' : homedir()).dev;
+  const candidates = [tmpdir(), '/var/tmp'].filter((path) => existsSync(path));
+  return candidates.find((path) => statSync(path).dev === disk) ?? tmpdir();
 }
 
 /** The smallest environment for a child process that still keeps it on this machine. */
@@ -78,6 +90,7 @@ export default async function isolate(): Promise<() => void> {
   });
   await once(mock.listen(0, '127.0.0.1').unref(), 'listening');
   const url = `http://127.0.0.1:${(mock.address() as AddressInfo).port}`;
+  process.env['TMPDIR'] = temporaryDirectory();
   const home = mkdtempSync(join(tmpdir(), 'e2d-home-'));
   // Some tests run e2d as another user, who must be able to see that the directory is empty.
   chmodSync(home, 0o755);

@@ -90,7 +90,8 @@ describe('secrets are nowhere that others may look (S20)', () => {
       'with-environment.sh',
       `export E2D_AWS_SECRET_KEY='${accessKey.secretAccessKey}'\n` +
         `export HTTPS_PROXY='http://proxy:${proxyPassword}@127.0.0.1:9' NO_PROXY='*'\n` +
-        'exec "$@"\n',
+        // The test run's variable would override the URL in the config file.
+        'unset E2D_ETCD_RELEASES_URL\nexec "$@"\n',
     );
     const block = new LoopbackBlock();
     const places = Array.from({ length: 3 }, () => ({
