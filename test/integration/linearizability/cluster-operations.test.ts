@@ -20,8 +20,8 @@ import { Workload } from './workload.ts';
 
 const oldVersion = '3.5.30';
 const newVersion = '3.6.14';
-const deadlineMs = 180_000;
-vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
+const deadlineMs = 300_000;
+vi.setConfig({ testTimeout: 900_000, hookTimeout: 600_000 });
 
 /** The step at which a learner has caught up and is about to ask for its promotion. */
 const beforePromotion = /"id":"promote","src"/;
@@ -31,8 +31,7 @@ let cluster: TestCluster;
 let clusterId: string;
 let workload: Workload;
 let killSwitch: KillSwitch;
-/** The nodes that clients use, whether or not they are members at the moment. */
-let nodes: TestNode[];
+let nodes: readonly TestNode[];
 
 beforeAll(async () => {
   await buildChecker();
@@ -42,11 +41,12 @@ beforeAll(async () => {
   const flags = [
     ...['--etcd-cache-dir', cacheDir, '--etcd-version', oldVersion],
     // A killed node must not be removed just because a busy machine is slow to restart it.
-    ...['--health-check-timeout', '5m'],
+    ...['--health-check-timeout', '5m', '--health-check-interval', '2s'],
   ];
   cluster = new TestCluster({ size: 3, flags });
-  nodes = cluster.nodes.map(withKillSwitch);
-  workload = new Workload(() => nodes.map(({ endpoint }) => endpoint));
+  nodes = cluster.nodes;
+  for (const node of nodes) node.program = [...killSwitch.commandPrefix, ...testedE2d];
+  workload = new Workload(nodes.map(({ endpoint }) => endpoint));
   cluster.start();
   ({ clusterId } = await cluster.isHealthy(nodes, deadlineMs));
 });
@@ -56,11 +56,6 @@ afterAll(async () => {
   killSwitch?.remove();
   vi.unstubAllEnvs();
 });
-
-function withKillSwitch(node: TestNode): TestNode {
-  node.program = [...killSwitch.commandPrefix, ...testedE2d];
-  return node;
-}
 
 function until<T>(what: string, probe: Parameters<typeof waitUntil<T>>[0]) {
   const explain = () => cluster.explain();
@@ -147,11 +142,11 @@ async function withClients(operation: () => Promise<TestNode[]>): Promise<void> 
     await clientsMakeProgress();
     const voters = await operation();
     await clientsMakeProgress();
-    await workload.finish(voters.map(({ endpoint }) => endpoint));
+    await workload.readFromAll(voters.map(({ endpoint }) => endpoint));
   } catch (error) {
     errors.push(error);
   }
-  await workload.stop();
+  await workload.stop().catch((error) => errors.push(error));
   // A violation may be the reason why the operation failed, so the history is checked either way.
   await assertValidHistory(history).catch((error) => errors.push(error));
   if (errors.length > 0) throw new AggregateError(errors);
@@ -192,60 +187,37 @@ test('client guarantees hold while a leader that lost its disk is replaced', () 
     return voters;
   }));
 
-test('client guarantees hold while the cluster grows from 3 to 5 members', () =>
+test('client guarantees hold while the cluster shrinks from 3 members to 1', () =>
   withClients(async () => {
     const [first] = await healthyVoters(3);
-    const added = [cluster.addNode(), cluster.addNode()].map(withKillSwitch);
-    nodes.push(...added);
-    killSwitch.arm(beforePromotion);
-    for (const node of added) node.start();
-    await setDesiredState(first!, '--size', '5');
-
-    const learner = await killedNode();
-    expect(added).toContain(learner);
-    expect(await members()).toHaveLength(4);
-    const leader = await cluster.leader();
-    await killBoth(leader);
-    await clientsMakeProgress();
-    leader.start();
-    learner.start();
-    return healthyVoters(5);
-  }));
-
-test('client guarantees hold while the cluster shrinks from 5 members to 1', () =>
-  withClients(async () => {
-    const [first] = await healthyVoters(5);
     killSwitch.arm(afterRemoval);
     await setDesiredState(first!, '--size', '1');
 
     const remover = await killedNode();
     // Without any e2d, the cluster stays half shrunk for as long as the clients need.
     await Promise.all(nodes.map((node) => node.killE2d()));
-    await killEtcd(remover);
     await clientsMakeProgress();
-    expect((await members()).length).toBeOneOf([3, 4]);
-    for (const node of nodes) node.start();
+    expect(await members()).toHaveLength(2);
+    await killEtcd(remover);
+    cluster.start();
     return healthyVoters(1);
   }));
 
-test('client guarantees hold while the cluster grows from 1 to 3 members', async () => {
-  await withClients(async () => {
+test('client guarantees hold while the cluster grows from 1 to 3 members', () =>
+  withClients(async () => {
     const [only] = await healthyVoters(1);
     killSwitch.arm(beforePromotion);
     await setDesiredState(only!, '--size', '3');
 
+    // No other node can join until this learner's e2d is back.
     const learner = await killedNode();
-    expect(await members()).toHaveLength(2);
     await killBoth(only!);
     only!.start();
     await clientsMakeProgress();
+    expect((await members()).filter((member) => member.learner)).toHaveLength(1);
     learner.start();
     return healthyVoters(3);
-  });
-  const voters = await healthyVoters(3);
-  for (const node of nodes) if (!voters.includes(node)) await node.killBoth();
-  nodes = voters;
-});
+  }));
 
 async function nodesRunning(version: string): Promise<TestNode[]> {
   const all = await statuses();

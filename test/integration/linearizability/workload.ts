@@ -3,7 +3,13 @@ import { Agent } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 import { waitUntil } from '../../support/wait-until.ts';
 import { send, watch } from './etcd-requests.ts';
-import type { History, Operation, Request, WatchEvent } from './history.ts';
+import {
+  type History,
+  isAcknowledgedWrite,
+  type Operation,
+  type Request,
+  type WatchEvent,
+} from './history.ts';
 
 const directory = '/history';
 const keys = ['a', 'b', 'c'].map((name) => `${directory}/${name}`);
@@ -22,7 +28,7 @@ export class Workload {
     operations: [],
     watches: watchDurationsMs.map(() => ({ events: [] })),
   };
-  readonly #endpoints: () => readonly string[];
+  readonly #endpoints: readonly string[];
   readonly #agent = new Agent({ keepAlive: true });
   #clients: Loops | undefined;
   #watchers: Loops | undefined;
@@ -30,7 +36,7 @@ export class Workload {
   #lastWatchError = '';
 
   /** Clients use all `endpoints`, including those of learners and of dead or removed members. */
-  constructor(endpoints: () => readonly string[]) {
+  constructor(endpoints: readonly string[]) {
     this.#endpoints = endpoints;
   }
 
@@ -40,22 +46,23 @@ export class Workload {
     this.#watchers = new Loops(watchDurationsMs.length, (id, stop) => this.#runWatcher(id, stop));
   }
 
+  /** Stops the clients, then stops the watchers once they have reached the last write. */
   async stop(): Promise<void> {
     await this.#clients?.stop();
-    await this.#watchers?.stop();
-    this.#agent.destroy();
+    const writes = this.history.operations.filter(isAcknowledgedWrite);
+    try {
+      await this.watchersReach(Math.max(0, ...writes.map(({ revision = 0 }) => revision)));
+    } finally {
+      await this.#watchers?.stop();
+      this.#agent.destroy();
+    }
   }
 
-  /** Stops the clients, reads every key from every member, and lets the watchers catch up. */
-  async finish(members: readonly string[]): Promise<void> {
-    await this.#clients?.stop();
-    for (const endpoint of members) {
-      for (const key of keys) await this.#recordUntilOk(endpoint, () => ({ kind: 'get', key }));
+  /** Reads every key from each of these members, so that none of them goes unchecked. */
+  async readFromAll(endpoints: readonly string[]): Promise<void> {
+    for (const endpoint of endpoints) {
+      for (const key of keys) await this.#readUntilOk(endpoint, key);
     }
-    const key = `${directory}/end`;
-    const lastWrite = () => ({ kind: 'put', key, value: this.#uniqueValue() }) as const;
-    const { revision = 0 } = await this.#recordUntilOk(members[0]!, lastWrite);
-    await this.watchersReach(revision);
   }
 
   async watchersReach(revision: number): Promise<void> {
@@ -71,15 +78,14 @@ export class Workload {
     const lastSeen = new Map<string, string>();
     while (!stop.aborted) {
       await pause(beatMs - (performance.now() % beatMs) + 2);
-      const endpoints = this.#endpoints();
       const key = keys[randomInt(keys.length)]!;
       // Sometimes a second request follows at once, to another member. A lagging member is most
       // likely to be stale right after a write was acknowledged.
-      const first = randomInt(endpoints.length);
+      const first = randomInt(this.#endpoints.length);
       const count = randomInt(3) === 0 ? 2 : 1;
       for (let index = 0; index < count; index += 1) {
         const request = this.#randomRequest(key, lastSeen.get(key) ?? '');
-        const endpoint = endpoints[(first + index) % endpoints.length]!;
+        const endpoint = this.#endpoint(first + index);
         const done = await this.#record(client, endpoint, request);
         if (done.found !== undefined) lastSeen.set(key, done.found.value);
         else if (done.outcome === 'ok' && done.kind !== 'get') lastSeen.set(key, done.value);
@@ -92,6 +98,10 @@ export class Workload {
     if (roll < 4) return { kind: 'get', key };
     const value = this.#uniqueValue();
     return roll < 6 ? { kind: 'put', key, value } : { kind: 'cas', key, value, expected };
+  }
+
+  #endpoint(index: number): string {
+    return this.#endpoints[index % this.#endpoints.length]!;
   }
 
   #uniqueValue(): string {
@@ -108,10 +118,10 @@ export class Workload {
     return operation;
   }
 
-  /** Every attempt is a new request with its own entry in the history. */
-  #recordUntilOk(endpoint: string, nextRequest: () => Request): Promise<Operation> {
+  /** Every attempt has its own entry in the history. */
+  #readUntilOk(endpoint: string, key: string): Promise<Operation> {
     const attempt = async () => {
-      const operation = await this.#record(clientCount, endpoint, nextRequest());
+      const operation = await this.#record(clientCount, endpoint, { kind: 'get', key });
       if (operation.outcome !== 'ok') throw new Error(operation.error);
       return operation;
     };
@@ -121,8 +131,7 @@ export class Workload {
   async #runWatcher(id: number, stop: AbortSignal): Promise<void> {
     const { events } = this.history.watches[id]!;
     for (let attempt = id; !stop.aborted; attempt += 1) {
-      const endpoints = this.#endpoints();
-      const endpoint = endpoints[attempt % endpoints.length]!;
+      const endpoint = this.#endpoint(attempt);
       const end = new AbortController();
       const abort = () => end.abort();
       const timer = setTimeout(abort, watchDurationsMs[id]);
