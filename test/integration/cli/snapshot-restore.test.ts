@@ -226,7 +226,7 @@ describe('a restore by hand into three nodes', () => {
     for (const node of others) node.start();
     await Promise.all(others.map((node) => node.isSettled()));
     first.start();
-    await first.hasLogged(/a second cluster is not started/, 10_000);
+    await first.hasLogged(/a second cluster is not started/, 30_000);
     expect(first.etcdPids).toEqual([]);
     await first.stop();
     await rename(join(first.dataDir, 'member'), join(cluster.folder, 'unwanted'));

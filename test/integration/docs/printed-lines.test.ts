@@ -75,7 +75,7 @@ const start3 = [start(5), start(6), 'systemctl start e2d'];
 
 /** Waits until this machine asks for a person by that rule. */
 function asksBy(rule: string): string {
-  return `until e2d status | tr '\\n' ' ' | grep 'awaitingOperator.*(rule ${rule})'; do sleep 0.1; done`;
+  return `until e2d status | tr '\\n' ' ' | grep 'awaitingOperator.*(rule ${rule})'; do sleep 1; done`;
 }
 
 /** The options of a node with TLS, for the commands that need more of them than its socket. */
@@ -179,7 +179,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
       printed('docs/pki-rotation.md: How to, 3'),
     ]);
     expect(said).toContain('e2d_up');
-  }, 300_000);
+  });
 
   test('the runbooks take a cluster back, and rebuild it from the only member left', async () => {
     const said = await run(
@@ -195,6 +195,8 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
         printed('docs/runbooks.md: The database is full'),
         printed('docs/runbooks.md: The database is full, 2'),
         'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
+        // While gossip still shows one of them, "e2d recover" rightly proposes nothing.
+        `until [ "$(e2d status --json | grep -o '"liveness": *"failed"' | wc -l)" = 2 ]; do sleep 1; done`,
         printed('docs/runbooks.md: Majority lost for good'),
         start(5),
         start(6),
@@ -234,7 +236,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
       ],
       join(projectFolder, 'docs/deploy'),
     );
-  }, 300_000);
+  });
 
   test('the runbooks bring a machine back whose e2d, port, data or disk is gone', async () => {
     const back = 'e2d status --wait';
@@ -262,7 +264,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
         // The distribution's own etcd is up first.
         'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
         'systemctl start e2d',
-        'until e2d status | grep S22; do sleep 0.1; done',
+        'until e2d status | grep S22; do sleep 1; done',
         printed("docs/runbooks.md: Another program has etcd's port"),
         back,
         `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
@@ -277,7 +279,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
       ],
       join(projectFolder, 'docs/deploy'),
     );
-  }, 300_000);
+  });
 
   test('the runbooks restore one of two clusters whose snapshots are in one store', async () => {
     await run(
@@ -299,7 +301,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
       ],
       join(projectFolder, 'docs/deploy'),
     );
-  }, 150_000);
+  });
 
   test('the runbooks give files back to the user that e2d runs as', async () => {
     // That user may see neither the home of root nor the project.
@@ -341,7 +343,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
         'lineage=$(e2d status --json | sed -n \'s/^ *"lineage": "\\(.*\\)",*/\\1/p\' | head -n 1)',
         'e2d_ordered() { node "$main" restore latest --yes --lineage "$lineage"; }',
         'e2d_ordered > "$folder/order.log" 2>&1 &',
-        'until e2d status | grep restoringFromSnapshot; do sleep 0.1; done',
+        'until e2d status | grep restoringFromSnapshot; do sleep 1; done',
         printed('docs/runbooks.md: Bad data written by a client, 2'),
         'e2d status --wait',
         'echo "etcd-version: 3.4" >> /etc/e2d.yaml',
@@ -353,7 +355,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
         'ip address flush dev lan; ip address add 10.0.1.4/24 dev lan',
         'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
         'systemctl start e2d',
-        'until e2d status | grep "look for this member at its old address"; do sleep 0.1; done',
+        'until e2d status | grep "look for this member at its old address"; do sleep 1; done',
         printed('docs/runbooks.md: All machines have other addresses')
           .replaceAll('10.0.0.1', '10.0.0.4')
           .replace('eth0', 'lan'),
@@ -361,7 +363,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
       ],
       join(projectFolder, 'docs/deploy'),
     );
-  }, 300_000);
+  });
 
   test('a shadow is started, asked and removed as its page says', async () => {
     const said = await run(
@@ -379,7 +381,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
         printed('docs/observe.md: Several clusters on one machine'),
         'observed="--config /etc/e2d-observe.yaml"',
         `for of in "" -events; do
-           until e2d status --json --config /etc/e2d-observe$of.yaml | grep standing.voting; do sleep 0.1; done
+           until e2d status --json --config /etc/e2d-observe$of.yaml | grep standing.voting; do sleep 1; done
          done`,
         'e2d status $observed || true',
         printed('docs/observe.md: Every morning, and after two weeks'),
@@ -462,7 +464,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
       'if kill -0 "$etcd"; then exit 1; fi',
     ]);
     expect(said).toContain('That is as many as it is to have.');
-  }, 120_000);
+  });
 
   test('the page of CKE moves its etcd to e2d, under its certificates and users, and back', async () => {
     const said = await run([
@@ -505,5 +507,5 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
     expect(said).toMatch(/^kept\n1\n$/m);
     expect(said).toMatch(/^\["snapshot-\d{8}_\d{6}\.db\.gz"/m);
     expect(said.match(/^created backup etcd-\d{8}-\d{6}\.backup$/gm)).toHaveLength(2);
-  }, 120_000);
+  });
 });

@@ -51,4 +51,4 @@ test('killed at any moment of its first start, etcd leaves what is told apart an
   const states = [...seen.keys()];
   expect(states.some((state) => state.startsWith('none'))).toBe(true);
   if (process.env['E2D_TEST_VERBOSE'] !== undefined) console.log(seen);
-}, 300_000);
+});

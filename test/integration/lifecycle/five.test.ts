@@ -37,6 +37,7 @@ describe('five nodes', () => {
 
   test('three are killed with their leader: with one of them back, all is there', async () => {
     const { writer } = witnesses;
+    await writer.hasWritten(51);
     const leader = await cluster.leader();
     const others = cluster.nodes.filter((node) => node !== leader);
     const [asked, back, another] = others as [TestNode, TestNode, TestNode];

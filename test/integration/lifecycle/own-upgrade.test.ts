@@ -84,4 +84,4 @@ test('S12, S16: e2d is replaced by a version of weeks ago and back, and both hea
     node.start();
     await cluster.isHealthy();
   }
-}, 300_000);
+});

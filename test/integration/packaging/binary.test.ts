@@ -58,4 +58,4 @@ test('one file runs a node where there is neither Node.js nor etcd', () => {
   expect(execFileSync(file, ['status', ...until, ...data], options)).toContain('healthy (1 of 1');
   const [etcd] = processesIn(folder, 'etcd');
   expect(readlinkSync(`/proc/${etcd}/exe`)).toContain(`${folder}/.cache/e2d-`);
-}, 300_000);
+});

@@ -112,4 +112,4 @@ test('a cluster changes its authority while it is written to, and the command is
     const { members } = await gateway.members({ linearizable: true });
     expect(members.map(({ id }) => id).sort()).toEqual(before.members.map(({ id }) => id).sort());
   }
-}, 240_000);
+});

@@ -37,5 +37,4 @@ test.each(['gone back', 'one or the other', 'as before'])(
       expect([came, 'one or the other'], name).toContain(outcome);
     }
   },
-  600_000,
 );

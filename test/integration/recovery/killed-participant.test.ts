@@ -26,4 +26,4 @@ test('its e2d is killed at every step: all is as before, or all have gone back',
   expect(launched, 'who is to launch is never left behind').toEqual(
     launched.map(() => 'gone back'),
   );
-}, 600_000);
+});

@@ -47,4 +47,4 @@ test('S15: members that were given up wait for the new cluster while that is wit
     },
     { what: 'one of them joins', withinMs: 45_000, explain: () => cluster.explain() },
   );
-}, 150_000);
+});

@@ -38,4 +38,4 @@ test('S15: a majority that thaws after its cluster was rebuilt without it gives 
   const pairs = Object.fromEntries(await allPairs(survivor.endpoint));
   expect(pairs).toMatchObject({ '/app/before': 'kept', '/app/after': 'recovered' });
   await expectEqualData(cluster.nodes);
-}, 90_000);
+});

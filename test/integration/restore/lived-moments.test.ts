@@ -70,4 +70,4 @@ test('what a cluster was is found again after it went back, lost all, and undid 
   expect(await ask('get-key', '/app/b')).toBe('value of /app/b\n');
   await goBack('--to-time', then);
   expect((await node.gateway.list('/app/')).map(({ key }) => key)).toEqual(['/app/a']);
-}, 150_000);
+});

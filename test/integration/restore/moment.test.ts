@@ -57,7 +57,7 @@ beforeAll(async () => {
   moments.push({ revision: last, pairs: await lastingPairs(url, last) });
   await storeChanges(store, record, history.changes);
   await node.stop();
-}, 60_000);
+});
 afterAll(() => cluster.destroy());
 
 function look(...args: readonly string[]) {
@@ -145,7 +145,7 @@ test('missing, cut and foreign changes are told before anything is changed', asy
   });
   await damaged(third, (path) => truncate(path, 100), refused);
   await damaged(third, async (path) => writeFile(path, await readFile(fourth)), refused);
-}, 60_000);
+});
 
 test('a cluster goes on from any moment, twice from the same changes', async () => {
   const node = cluster.node(0);
@@ -160,7 +160,7 @@ test('a cluster goes on from any moment, twice from the same changes', async () 
     expect(await lastingPairs(`http://${node.endpoint}`)).toEqual(pairs);
     await node.stop();
   }
-}, 60_000);
+});
 
 test('a lost cluster goes on from the last change, and back to any moment by a word', async () => {
   await cp(another, join(store, basename(another)), { recursive: true });
@@ -198,4 +198,4 @@ test('a lost cluster goes on from the last change, and back to any moment by a w
   await heirs.isHealthy();
   await newLineage(heirs, lineage);
   await expectPairsOf(moments[1]);
-}, 120_000);
+});

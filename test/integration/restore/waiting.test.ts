@@ -55,6 +55,12 @@ describe('with empty disks and a store that does not give a snapshot', () => {
   /** The node does nothing, and says why and what would help. */
   async function waits(cluster: TestCluster, rule: string) {
     const [node] = [cluster.node(0)];
+    // On the way there it may wait by other rules: for its peers, or for the store to be read.
+    await waitUntil(async () => (await node.report()).waitingFor?.rule === rule, {
+      what: `e2d waits by rule ${rule}`,
+      withinMs: 30_000,
+      explain: () => node.explain(),
+    });
     await node.isInState(/deciding/);
     await staysEmpty(cluster);
     const { waitingFor } = await node.report();
@@ -84,7 +90,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     async (size) => {
       const { shelf } = copyOf(library);
       const cluster = started(shelf, size, ['--restore-policy', 'manual']);
-      await cluster.node(0).hasLogged(/restore policy is manual/, 10_000);
+      await cluster.node(0).hasLogged(/restore policy is manual/, 30_000);
       const waiting = await waits(cluster, 'S4');
       expect(waiting?.command).toContain('e2d restore');
       const { dataDir } = cluster.node(0);

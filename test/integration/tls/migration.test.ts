@@ -16,102 +16,95 @@ const electionMs = 4_000;
 
 const flags = ['--health-check-timeout', '60s', '--health-check-interval', '1s'];
 
-/** Nine restarts, one after the other: a slow machine needs twenty seconds for each. */
-const restartsMs = 300_000;
+test('a cluster of 3 goes from plain HTTP to TLS while clients write', async () => {
+  const cluster = new TestCluster({ size: 3, flags });
+  onTestFinished(() => cluster.destroy());
+  const tls = new ClusterTls(cluster.folder);
+  const tlsFlags = new Map(cluster.nodes.map((node) => [node, tls.flagsFor(node.host)] as const));
+  const before = await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  const recorder = cluster.recorder();
+  const inPlain = cluster.writer();
+  const [first] = cluster.nodes;
+  if (first === undefined) throw new Error('the cluster has no nodes');
 
-test(
-  'a cluster of 3 goes from plain HTTP to TLS while clients write',
-  async () => {
-    const cluster = new TestCluster({ size: 3, flags });
-    onTestFinished(() => cluster.destroy());
-    const tls = new ClusterTls(cluster.folder);
-    const tlsFlags = new Map(cluster.nodes.map((node) => [node, tls.flagsFor(node.host)] as const));
-    const before = await cluster.startHealthy();
-    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    const recorder = cluster.recorder();
-    const inPlain = cluster.writer();
-    const [first] = cluster.nodes;
-    if (first === undefined) throw new Error('the cluster has no nodes');
+  const startAt = (node: TestNode, ...step: readonly string[]) =>
+    node.start(...(tlsFlags.get(node) ?? []), ...gatewayFlags(tls), ...step);
+  const restartAt = async (node: TestNode, ...step: readonly string[]) => {
+    await node.stop();
+    startAt(node, ...step);
+  };
+  const secure = () => cluster.nodes.map(({ endpoint }) => new EtcdGateway(endpoint));
 
-    const startAt = (node: TestNode, ...step: readonly string[]) =>
-      node.start(...(tlsFlags.get(node) ?? []), ...gatewayFlags(tls), ...step);
-    const restartAt = async (node: TestNode, ...step: readonly string[]) => {
-      await node.stop();
-      startAt(node, ...step);
-    };
-    const secure = () => cluster.nodes.map(({ endpoint }) => new EtcdGateway(endpoint));
+  // Out of its turn: the others would not find this node any more.
+  await restartAt(first, '--tls-migration', 'switch');
+  expect(await first.hasExited(20_000)).toMatchObject({ code: 1 });
+  expect(first.log).toMatch(/The other members look for this node over plain HTTP only/);
 
-    // Out of its turn: the others would not find this node any more.
-    await restartAt(first, '--tls-migration', 'switch');
-    expect(await first.hasExited(20_000)).toMatchObject({ code: 1 });
-    expect(first.log).toMatch(/The other members look for this node over plain HTTP only/);
+  startAt(first, '--tls-migration', 'prepare');
+  await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [first]);
+  const { peers } = await first.report();
+  expect(peers.map(({ liveness }) => liveness)).toEqual(['alive', 'alive']);
+  for (const node of cluster.nodes.slice(1)) {
+    await restartAt(node, '--tls-migration', 'prepare');
+    await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [node]);
+  }
+  await hasWarning(first, /TLS migration: n\d, n\d, n\d prepared\. Next: restart .*=switch/);
 
-    startAt(first, '--tls-migration', 'prepare');
-    await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [first]);
-    const { peers } = await first.report();
-    expect(peers.map(({ liveness }) => liveness)).toEqual(['alive', 'alive']);
-    for (const node of cluster.nodes.slice(1)) {
-      await restartAt(node, '--tls-migration', 'prepare');
-      await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [node]);
-    }
-    await hasWarning(first, /TLS migration: n\d, n\d, n\d prepared\. Next: restart .*=switch/);
+  // Whose certificates are of another authority nobody could talk to any more.
+  const stranger = new ClusterTls(join(cluster.folder, 'n1'));
+  await first.stop();
+  first.start(...stranger.flagsFor(first.host), '--tls-migration', 'switch');
+  await first.hasLogged(/This node and n\d and n\d have certificates of different auth/, 20_000);
+  await first.hasExited(20_000);
+  startAt(first, '--tls-migration', 'prepare');
+  await first.isInState(/voting/);
 
-    // Whose certificates are of another authority nobody could talk to any more.
-    const stranger = new ClusterTls(join(cluster.folder, 'n1'));
-    await first.stop();
-    first.start(...stranger.flagsFor(first.host), '--tls-migration', 'switch');
-    await first.hasLogged(/This node and n\d and n\d have certificates of different auth/, 20_000);
-    await first.hasExited(20_000);
-    startAt(first, '--tls-migration', 'prepare');
-    await first.isInState(/voting/);
+  for (const { endpoint } of cluster.nodes) reachOverTls(endpoint, tls.client);
+  const endpoints = cluster.nodes.map(({ endpoint }) => endpoint);
+  const overTls = new ContinuousWriter(endpoints, 50, '/over-tls/');
+  onTestFinished(() => overTls.stop());
+  for (const node of cluster.nodes) {
+    await restartAt(node, '--tls-migration', 'switch');
+    await isListed(cluster, (one) => one.clientUrls.join().startsWith('https:'), [node]);
+    await answers(new EtcdGateway(node.endpoint));
+  }
+  await hasWarning(first, /switched to TLS among members\. Plain HTTP is still served/);
+  await inPlain.hasWritten(5);
+  await inPlain.stop();
 
-    for (const { endpoint } of cluster.nodes) reachOverTls(endpoint, tls.client);
-    const endpoints = cluster.nodes.map(({ endpoint }) => endpoint);
-    const overTls = new ContinuousWriter(endpoints, 50, '/over-tls/');
-    onTestFinished(() => overTls.stop());
-    for (const node of cluster.nodes) {
-      await restartAt(node, '--tls-migration', 'switch');
-      await isListed(cluster, (one) => one.clientUrls.join().startsWith('https:'), [node]);
-      await answers(new EtcdGateway(node.endpoint));
-    }
-    await hasWarning(first, /switched to TLS among members\. Plain HTTP is still served/);
-    await inPlain.hasWritten(5);
-    await inPlain.stop();
+  for (const node of cluster.nodes) {
+    await restartAt(node);
+    await waitUntil(
+      async () => {
+        const { members } = await new EtcdGateway(node.endpoint).members({ linearizable: true });
+        return peerSchemes(members.find(({ name }) => name === node.name)) === 'https';
+      },
+      {
+        what: `${node.name} is reached over TLS only`,
+        withinMs: 30_000,
+        explain: explain(cluster),
+      },
+    );
+  }
+  await waitUntil(() => cluster.nodes.every((node) => !existsSync(registerOf(node))), {
+    what: 'every node has seen the end of it',
+    withinMs: 20_000,
+    explain: explain(cluster),
+  });
+  expect((await first.report()).warnings.join()).not.toMatch(/TLS migration/);
+  await expect(first.gateway.status()).rejects.toThrow();
 
-    for (const node of cluster.nodes) {
-      await restartAt(node);
-      await waitUntil(
-        async () => {
-          const { members } = await new EtcdGateway(node.endpoint).members({ linearizable: true });
-          return peerSchemes(members.find(({ name }) => name === node.name)) === 'https';
-        },
-        {
-          what: `${node.name} is reached over TLS only`,
-          withinMs: 30_000,
-          explain: explain(cluster),
-        },
-      );
-    }
-    await waitUntil(() => cluster.nodes.every((node) => !existsSync(registerOf(node))), {
-      what: 'every node has seen the end of it',
-      withinMs: 20_000,
-      explain: explain(cluster),
-    });
-    expect((await first.report()).warnings.join()).not.toMatch(/TLS migration/);
-    await expect(first.gateway.status()).rejects.toThrow();
-
-    await overTls.hasWritten(5);
-    for (const gateway of secure()) {
-      expect(await inPlain.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
-      expect(await overTls.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
-    }
-    await expectEqualData(secure().map((gateway) => ({ gateway })));
-    expect(Math.max(inPlain.longestGapMs(), overTls.longestGapMs())).toBeLessThan(electionMs);
-    expect([...recorder.clusterIds]).toEqual([before.clusterId]);
-    expect([...recorder.memberIds].sort()).toEqual(before.members.map(({ id }) => id).sort());
-  },
-  restartsMs,
-);
+  await overTls.hasWritten(5);
+  for (const gateway of secure()) {
+    expect(await inPlain.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
+    expect(await overTls.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
+  }
+  await expectEqualData(secure().map((gateway) => ({ gateway })));
+  expect(Math.max(inPlain.longestGapMs(), overTls.longestGapMs())).toBeLessThan(electionMs);
+  expect([...recorder.clusterIds]).toEqual([before.clusterId]);
+  expect([...recorder.memberIds].sort()).toEqual(before.members.map(({ id }) => id).sort());
+});
 
 /** This test asks etcd in JSON, over TLS too. */
 function gatewayFlags({ client: { certificate, key } }: ClusterTls): readonly string[] {

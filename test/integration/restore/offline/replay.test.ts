@@ -102,7 +102,6 @@ async function hashOf(
 
 test.each(Array.from({ length: randomRuns(4) }, (_, index) => 100 + index))(
   'a random history comes out with the hashes of the live etcd (seed %i)',
-  { timeout: 120_000 },
   async (seed) => {
     const running = await live(seed, (history) => history.steps(100));
     const { history } = running;
@@ -134,7 +133,7 @@ test('so do transactions and values of any size, in several portions', async () 
   for (const hash of history.hashes) {
     expect(await hashOf(running, hash, { portionBytes: 1 })).toEqual(hash);
   }
-}, 60_000);
+});
 
 test('what was written over takes no room, and leases keep their time', async () => {
   const running = await live(4, (history) => history.steps(5));
@@ -163,7 +162,7 @@ test('what was written over takes no room, and leases keep their time', async ()
   }
   expect(seconds).toEqual(['7']);
   expect((await stat(join(folder, 'replayed.db'))).size).toBeLessThan(30_000_000);
-}, 60_000);
+});
 
 const putAt = (revision: number, version = 1): StoredRevision => {
   const key = Buffer.from(`new-${version === 1 ? revision : 0}`);
@@ -197,7 +196,7 @@ test('neither users nor an alarm of the snapshot keep changes out', async () => 
   };
   const running = await live(2, before, ['--user=root:secret']);
   expect(await replay(running, [putAt(3), putAt(4)])).toBe(4);
-}, 60_000);
+});
 
 test('changes that do not fit are refused', async () => {
   const running = await live(3, (history) =>
@@ -206,4 +205,4 @@ test('changes that do not fit are refused', async () => {
   const refused = { code: 'E2D_CHAIN_BROKEN' };
   await expect(replay(running, [putAt(3), putAt(4, 7), putAt(5)])).rejects.toMatchObject(refused);
   await expect(replay(running, [putAt(3), putAt(5)])).rejects.toMatchObject(refused);
-}, 60_000);
+});
