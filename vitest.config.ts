@@ -1,46 +1,66 @@
 import { defineConfig } from 'vitest/config';
+import SlowestFirst from './test/support/slowest-first.ts';
 
-/** Tests of pure functions, which leave nothing in the process that another test could find. */
-const ofPureCode = [
+/** These tests leave no state in the process, so their files can share one. */
+const statelessTests = [
   'test/{simulation,replay}/**/*.test.ts',
   'test/unit/{machines,simulation}/**/*.test.ts',
 ];
-/** They run beside the real ones, which go first. */
-const unitTests = { testTimeout: 120_000, maxWorkers: 2, sequence: { groupOrder: 0 } };
+
+/**
+ * `npm run test:faults`: tests that take minutes or need more than Node.js, git and apt. Every
+ * other integration test is part of `npm test`.
+ */
+const faultTests = [
+  '{adoption,docs,linearizability,recovery,shadow}/*',
+  'lifecycle/!(bootstrap|single|lost-disk)',
+  'pki/{life-of-certificates,missed-rotation,rotate}',
+  'restore/*',
+  'restore/offline/copy-for-version',
+  'tls/!(refusals)',
+  'users/{cluster,versions}',
+].map((pattern) => `test/integration/${pattern}.test.ts`);
+
+const pure = { testTimeout: 120_000, maxWorkers: 2, sequence: { groupOrder: 0 } };
+
+/** Three clusters keep two cores busy. A fourth saves no time, and makes etcd miss heartbeats. */
+const real = { maxWorkers: 3, hookTimeout: 300_000, sequence: { groupOrder: 1 } };
 
 export default defineConfig({
   test: {
     reporters: ['default', './test/support/count-reporter.ts'],
     globalSetup: ['test/support/isolation.ts'],
+    sequence: { sequencer: SlowestFirst },
     projects: [
       {
         test: {
-          ...unitTests,
+          ...pure,
           name: 'pure',
           include: ['test/{unit,architecture}/**/*.test.ts'],
-          exclude: ofPureCode,
+          exclude: statelessTests,
         },
       },
+      { test: { ...pure, name: 'pure-machines', include: statelessTests, isolate: false } },
       {
         test: {
-          ...unitTests,
-          name: 'pure-machines',
-          include: ofPureCode,
-          // Each module is loaded once for each worker, not for each file.
-          isolate: false,
-        },
-      },
-      {
-        test: {
+          ...real,
           name: 'real',
           include: ['test/integration/**/*.test.ts'],
+          exclude: faultTests,
           globalSetup: ['test/support/prepare-real-tools.ts'],
-          testTimeout: 180_000,
-          hookTimeout: 180_000,
-          fileParallelism: true,
-          // With a third one, a slow machine of two cores lets clusters miss their time limits.
-          maxWorkers: 2,
-          sequence: { groupOrder: 1 },
+          testTimeout: 300_000,
+        },
+      },
+      {
+        test: {
+          ...real,
+          name: 'faults',
+          include: faultTests,
+          globalSetup: [
+            'test/support/prepare-real-tools.ts',
+            'test/support/prepare-etcd-versions.ts',
+          ],
+          testTimeout: 600_000,
         },
       },
     ],

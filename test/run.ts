@@ -1,7 +1,7 @@
 /**
- * Runs all that continuous integration checks, in two lanes side by side. Tests with real etcd wait
- * for much of their time; what they leave of the machine goes to the static checks and the tests of
- * pure code. Ends with `N passed, N failed, N skipped`, the line that continuous integration reads.
+ * `npm test`. Tests with real processes spend much of their time waiting, so the static checks and
+ * the pure tests run alongside them at a lower priority. The last line of the output is
+ * `N passed, N failed, N skipped`.
  */
 import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';

@@ -52,7 +52,7 @@ async function testWith(
   const vitest = createRequire(import.meta.url).resolve('vitest/package.json');
   const script = join(dirname(vitest), 'vitest.mjs');
   const env = { ...process.env, E2D_ETCD_BIN_DIR: binaries.dir };
-  const args = [script, 'run', '--project', 'real', tests];
+  const args = [script, 'run', tests];
   const child = spawn(process.execPath, args, { env, stdio: 'inherit' });
   // Vitest ends its own workers when it is told to stop.
   signal.addEventListener('abort', () => child.kill('SIGINT'), { once: true });

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { obstacleToBoot } from '../../support/booted-machine.ts';
@@ -61,9 +60,8 @@ describe.skipIf(obstacleToBoot() !== null)('the pages on moving to e2d', () => {
     await endEtcd();
   });
 
-  test('take over the data of the first e2d, and leave it to etcd alone', async ({ skip }) => {
+  test('take over the data of the first e2d, and leave it to etcd alone', async () => {
     const programs = join(cacheDir, '3.4.23');
-    if (!existsSync(programs)) skip('there is no etcd 3.4');
     await machine.run('mkdir /opt/first');
     for (const program of ['etcd', 'etcdctl']) {
       await machine.copy(join(programs, program), `/opt/first/${program}`);

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, openSync } from 'node:fs';
+import { openSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
@@ -14,10 +14,7 @@ import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const versions = ['3.4.23', '3.5.30', '3.6.14'].map((version) => join(cacheDir, version));
-const folders = [
-  `${process.env['E2D_ETCD_BIN_DIR']}`,
-  ...versions.filter((one) => existsSync(one)),
-];
+const folders = [`${process.env['E2D_ETCD_BIN_DIR']}`, ...versions];
 
 /** One life of three members of plain etcd, which nobody looks after. */
 describe.each(folders)('the etcd of %s', (programs) => {

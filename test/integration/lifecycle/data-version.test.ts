@@ -4,13 +4,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { readVersions } from '../../../src/etcd/client/upkeep.ts';
 import { readDataVersion } from '../../../src/etcd/data-dir/data-version.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { cacheDir, needEtcd } from '../../support/etcd-versions.ts';
+import { cacheDir } from '../../support/etcd-versions.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('S23: data is of the newer version until all of it was taken down', async (context) => {
+test('S23: data is of the newer version until all of it was taken down', async () => {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   onTestFinished(() => void vi.unstubAllEnvs());
-  await needEtcd(context, '3.6.14');
   const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', '3.6.14'];
   const cluster = new TestCluster({ size: 1, flags });
   onTestFinished(() => cluster.destroy());

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { admitToCache, withWorkDir } from '../../../src/etcd/binaries/admit.ts';
 import { parseEtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { cacheDir, needEtcd } from '../../support/etcd-versions.ts';
+import { cacheDir } from '../../support/etcd-versions.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -47,16 +47,15 @@ const walks: readonly (readonly [string, Walk])[] = [
 test.for(walks)(
   'S23: %s, under a client that writes',
   { timeout: 2 * walkWithinMs },
-  async ([, walk], context) => {
+  async ([, walk]) => {
     vi.stubEnv('E2D_ETCD_BIN_DIR', '');
     onTestFinished(() => void vi.unstubAllEnvs());
-    await needEtcd(context, walk.from, ...walk.by);
     const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', walk.from];
     const cluster = new TestCluster({ size: 3, flags });
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
     for (const node of cluster.nodes) await node.isSettled();
-    const writer = cluster.writer();
+    const writer = cluster.writer(cluster.nodes, 200);
     await writer.hasWritten(100);
     const order = () => set(cluster, walk.by.at(-1) ?? '');
     const members = await walk.mishap({ cluster, walk, order });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { lockKey } from '../../../src/etcd/membership/keys.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { cacheDir, needEtcd } from '../../support/etcd-versions.ts';
+import { cacheDir } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
 import { childEnvironment, type TestNode, testedE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -36,7 +36,6 @@ let nodes: readonly TestNode[];
 beforeAll(async () => {
   await buildChecker();
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
-  await needEtcd({ skip: (reason) => expect.fail(String(reason)) }, oldVersion, newVersion);
   killSwitch = new KillSwitch();
   const flags = [
     ...['--etcd-cache-dir', cacheDir, '--etcd-version', oldVersion],

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { ContinuousWriter } from '../../support/continuous-writer.ts';
-import { cacheDir, needEtcd } from '../../support/etcd-versions.ts';
+import { cacheDir } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { expectOneAtATime, giveOrder, hasLeft, identityOf } from '../../support/recovery.ts';
@@ -33,8 +33,7 @@ async function runningCluster(killed?: KillSwitch) {
 
 test('S2: the keys go on in an etcd that has no other way, with every write that was acknowledged', {
   timeout: 240_000,
-}, async (context) => {
-  await needEtcd(context, from, to);
+}, async () => {
   const { cluster, lineage } = await runningCluster();
   const writers = cluster.nodes.map(
     ({ endpoint }, at) => new ContinuousWriter([endpoint], 10, `/written/${at}/`),
@@ -73,9 +72,7 @@ const moments = [
 /** Once its keys are copied there is no more to kill: the last moment takes another cluster. */
 test.for([moments.slice(0, -1), moments.slice(-1)])(
   'S2: whenever the e2d that does it is killed, clients write on, and nothing is lost (%#)',
-  { timeout: 420_000 },
-  async (toTry, context) => {
-    await needEtcd(context, from, to);
+  async (toTry) => {
     const killed = new KillSwitch();
     onTestFinished(() => killed.remove());
     const { cluster, lineage } = await runningCluster(killed);

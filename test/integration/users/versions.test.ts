@@ -1,14 +1,13 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { askE2d } from '../../support/call-e2d.ts';
-import { cacheDir, needEtcd } from '../../support/etcd-versions.ts';
+import { cacheDir } from '../../support/etcd-versions.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { GuardedCluster } from './guarded-cluster.ts';
 
-test('S23: a cluster with users and TLS goes a version down, and up again', async (context) => {
+test('S23: a cluster with users and TLS goes a version down, and up again', async () => {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   onTestFinished(() => void vi.unstubAllEnvs());
-  await needEtcd(context, '3.6.14', '3.5.30');
   const guarded = new GuardedCluster(['--etcd-version', '3.6.14', '--etcd-cache-dir', cacheDir]);
   onTestFinished(() => guarded.destroy());
   guarded.cluster.start();
@@ -37,4 +36,4 @@ test('S23: a cluster with users and TLS goes a version down, and up again', asyn
     await guarded.isWhole();
   }
   expect(await root.get('/mine')).toMatchObject({ value: 'kept' });
-}, 400_000);
+});

@@ -14,7 +14,6 @@ import {
 import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
 import { refuseWrittenOn } from '../../../../src/node/restore/version-copy.ts';
 import { refuseUnknownFlags } from '../../../../src/node/unknown-flags.ts';
-import { needEtcd } from '../../../support/etcd-versions.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { binaries, keyCount, type Snapshot, takeSnapshot } from './snapshots.ts';
 
@@ -28,8 +27,7 @@ afterAll(() => snapshot.clear());
 
 test.for([binaries.version, '3.4.23'])(
   'S5: etcd %s gets all keys and leases, above every revision that was seen',
-  async (version, context) => {
-    if (version !== binaries.version) await needEtcd(context, version);
+  async (version) => {
     const { E2D_ETCD_BIN_DIR: _, ...env } = process.env;
     const search = { version, env, signal, onProgress: () => undefined };
     const to = version === binaries.version ? binaries : await locateEtcd(search);

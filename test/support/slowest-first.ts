@@ -1,0 +1,22 @@
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+
+/** Files that take several minutes. Started last, one of them would run on alone at the end. */
+const slowest = [
+  'docs/printed-lines',
+  'lifecycle/version-walks',
+  'recovery/refusals',
+  'linearizability/cluster-operations',
+  'tls/whole-life',
+  'adoption/bare-etcd',
+  'recovery/killed-coordinator',
+];
+
+export default class SlowestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification) => {
+      const index = slowest.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`));
+      return index === -1 ? slowest.length : index;
+    };
+    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
+  }
+}
