@@ -39,6 +39,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/snapshots.md: Without e2d, 2': 'test/integration/cli/snapshot-stock-tools.test.ts runs it',
   'docs/snapshots.md: Restoring by hand':
     'it names a snapshot; test/integration/cli/snapshot-restore.test.ts restores others so',
+  'docs/testing.md: Testing': 'it runs the tests',
   'docs/users.md: The JSON gateway': 'it leaves out the options of the node',
 };
 
