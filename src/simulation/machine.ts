@@ -1,6 +1,6 @@
 import type { LogReach } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
-import type { Identity } from '../../machines/facts.ts';
+import type { ClusterId, Identity } from '../../machines/facts.ts';
 import type { Issuer, RotationPhase } from '../../machines/rotation/progress.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -24,6 +24,10 @@ export interface SharedWorld {
   readonly etcd: EtcdModel;
   /** The snapshot store of all machines; null when none is configured. */
   readonly store: SimulatedStore | null;
+  /** Clusters that an operator declared lost, and asked e2d to rebuild. */
+  readonly replaced: ReadonlySet<ClusterId>;
+  /** Tells whether another cluster of ours first ran after this one. */
+  hasSuccessor(clusterId: ClusterId): boolean;
   /** Tells the watchers of the world about an event. */
   happened(event: WorldEvent): void;
   /** True only when somebody is to change the cluster's authority during the run. */

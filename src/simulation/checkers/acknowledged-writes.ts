@@ -1,11 +1,14 @@
 import type { ClusterId } from '../../../machines/facts.ts';
+import { metaKey } from '../../snapshots/catalogue/layout.ts';
 import type { AcknowledgedWrite } from '../etcd/events.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import { writeName } from '../etcd/writes.ts';
+import type { WorldEvent } from '../events.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { lineageIn } from './store-kept.ts';
+import { intactSnapshots } from './stored-changes.ts';
 
 /**
  * Checks that no acknowledged write is missing from the log that the voters would elect, unless
@@ -18,8 +21,21 @@ export class AcknowledgedWrites implements Checker {
   /** The keyspace that each restored cluster began with, and the time at which this was seen. */
   readonly #origins = new Map<ClusterId, { readonly keyspace: Keyspace; readonly atMs: number }>();
 
+  /** The writes that intact snapshots held when e2d automatically chose a content, by its hash. */
+  readonly #available = new Map<string, ReadonlySet<string>>();
+  #store: World['store'] = null;
+
+  happened(event: WorldEvent): void {
+    const store = this.#store;
+    if (event.kind !== 'chosen' || event.order !== null || store === null) return;
+    const listed = intactSnapshots(store).filter(({ id }) => store.isListed(metaKey(id)));
+    const writes = listed.flatMap(({ keyspace }) => keyspace.writes);
+    this.#available.set(event.keyspace.sha256, new Set(writes));
+  }
+
   /** To be called at short intervals: the disks of a restored cluster may be lost again. */
-  look({ machines, time }: World): void {
+  look({ machines, time, store }: World): void {
+    this.#store = store;
     for (const { disk } of machines) {
       const { data } = disk;
       if (data === null || this.#origins.has(data.clusterId)) continue;
@@ -51,15 +67,19 @@ export class AcknowledgedWrites implements Checker {
 
   #checkHeir(world: World, writes: readonly AcknowledgedWrite[], heir: Keyspace): void {
     const kept = new Set(heir.writes);
-    // A cluster that is lost just after a roll-back has stored only what was undone by it.
+    // A cluster that is lost just after a roll-back may have stored only the undone history.
+    // That excuses the loss of later writes, except those that a snapshot already held.
     const undoneAtMs = world.etcd.acknowledged.find(
       (write) =>
         write.clusterId === heir.clusterId &&
         world.isForgotten(write) &&
         kept.has(writeName(write.key, write.value ?? '')),
     )?.atMs;
-    const before = writes.filter(
-      ({ revision, atMs }) => Number(revision) <= heir.revision && atMs <= (undoneAtMs ?? atMs),
+    const available = this.#available.get(heir.sha256);
+    const before = writes.filter(({ key, value, revision, atMs }) =>
+      atMs <= (undoneAtMs ?? atMs)
+        ? Number(revision) <= heir.revision
+        : available?.has(writeName(key, value ?? '')),
     );
     this.#blame(world, missing(before, kept));
     const after = writes.filter(({ revision }) => Number(revision) > heir.revision);

@@ -23,7 +23,9 @@ export class InService implements Checker {
     });
     const [first] = missing;
     if (first === undefined) return;
-    const sentence = `${missing.length} acknowledged writes are on a disk that is there, and not served, the first of them ${first.key} at revision ${first.revision}`;
+    const sentence =
+      `${missing.length} acknowledged writes are on a disk that is there, and not served, ` +
+      `the first of them ${first.key} at revision ${first.revision}`;
     this.violations.push({ rule: 'S2', sentence, atMs: world.time.nowMs() });
   }
 }

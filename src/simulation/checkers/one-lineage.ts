@@ -81,7 +81,8 @@ export class OneLineage implements Checker {
         backAtMs.set(clusterId, sinceMs);
         if (mayContinue.has(clusterId)) continue;
         if (replaced.has(clusterId) && atMs - sinceMs <= stepDownMs) continue;
-        const sentence = `cluster ${clusterId} acknowledges writes beside ${current}, which follows it`;
+        const successor = `${current}, which follows it`;
+        const sentence = `cluster ${clusterId} acknowledges writes beside ${successor}`;
         this.violations.push({ rule: 'S7', sentence, atMs });
         return;
       }

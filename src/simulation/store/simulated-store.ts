@@ -133,7 +133,12 @@ export class SimulatedStore {
 
   /** The keys of the segments that a listing shows now. */
   get shownSegments(): readonly string[] {
-    return this.segments.map(([key]) => key).filter((key) => this.#staleKeys?.has(key) ?? true);
+    return this.segments.map(([key]) => key).filter((key) => this.isListed(key));
+  }
+
+  /** Tells whether a listing shows this object now; a stale listing lacks the latest ones. */
+  isListed(key: string): boolean {
+    return this.#staleKeys?.has(key) ?? true;
   }
 
   listSegments(
