@@ -1,6 +1,7 @@
 import { effectSentences, observerSentences } from '../../../machines/node/actor-sentences.ts';
 import { rules } from '../../../machines/rules.ts';
 import { codes } from '../../errors/codes.ts';
+import { retiredCodes } from '../../errors/retired-codes.ts';
 import { newsMeanings } from '../../node/reports/news.ts';
 import {
   type Chart,
@@ -54,7 +55,7 @@ export function topicsOf(chart: Chart): readonly Topic[] {
     ),
     ...guardTopics(book),
     ...delayTopics(book),
-    ...Object.entries(codes).map(([id, { sentence, remedy, exit }]) =>
+    ...Object.entries({ ...codes, ...retiredCodes }).map(([id, { sentence, remedy, exit }]) =>
       topic('error code', id, sentence, { 'what to do': [remedy], 'exit code': [String(exit)] }),
     ),
   ];

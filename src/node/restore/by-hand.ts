@@ -207,7 +207,7 @@ export class HandRestore {
       before: { lineage: identity?.lineage ?? null, clusterId: owner?.clusterId ?? null },
       after: { lineage: plan.id, clusterId: null, revision: null },
       ...{ leftBehind: this.leftBehind(facts), freshSnapshot: null, movedAside: [] },
-      ...{ plan, from, snapshot: facts, dataDir, peerUrl },
+      ...{ name, plan, from, snapshot: facts, dataDir, peerUrl },
       ...{ etcdVersion: binaries.version, e2dVersion: e2dVersion(), begunAt: now() },
       ...{ installedAt: null, movedTo: null, replacedIdentity: identity },
     };

@@ -14,8 +14,8 @@ const receiptSchema = z.object({
   /** UTC, ISO 8601. */
   writtenAt: z.string(),
   node: z.string(),
-  /** A snapshot's id, or `data of <node>`. */
-  source: z.object({ name: z.string(), revision: count, lineage: text }),
+  /** A snapshot's id, or `data of <node>`. The first release wrote no lineage here. */
+  source: z.object({ name: z.string(), revision: count, lineage: text.default(null) }),
   before: z.object({ lineage: text, clusterId: text }),
   /** The restored cluster. Its id and revision are known once it runs. */
   after: z.object({ lineage: z.string(), clusterId: text, revision: count }),
@@ -72,6 +72,8 @@ const anyReceiptSchema = z.union([
 
 /** The receipt of a restore by hand, with all that it was made of. */
 export interface HandRestoreReceipt extends RestoreReceipt {
+  /** The same as `node`. Programs written for the first release read this field. */
+  readonly name: string;
   readonly plan: BootstrapPlan;
   /** The source of the snapshot: a store, or a file. */
   readonly from: string;
