@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freePort } from './free-port.ts';
 import { LoopbackBlock } from './loopback.ts';
 import { waitUntil } from './wait-until.ts';
 
@@ -207,19 +207,4 @@ function unsafeNoFsync(): boolean {
     knowsUnsafeNoFsync = `${stdout}${stderr}`.includes('--unsafe-no-fsync');
   }
   return knowsUnsafeNoFsync;
-}
-
-function freePort(address: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(0, address, () => {
-      const bound = server.address();
-      server.close(() =>
-        typeof bound === 'object' && bound !== null
-          ? resolve(bound.port)
-          : reject(new Error(`no port on ${address}`)),
-      );
-    });
-  });
 }

@@ -162,6 +162,8 @@ describe('S23: what this version of etcd does wrong', () => {
 
   test('explains why no member is added while another one is down', async () => {
     await cluster.member(2).kill();
+    // It may have been the leader.
+    await healthy(cluster.member(0));
     const change = { kind: 'addLearner', peerUrl: elsewhere } as const;
     const outcome = await changeMembership(change, depsOf({ requiredSize: 5 }));
     if (!(await isKnown('membership'))) return expect(outcome).toMatchObject({ kind: 'done' });

@@ -1,6 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type EtcdVersion, parseEtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
@@ -8,6 +7,7 @@ import { etcdArguments } from '../../../src/etcd/flags/etcd-arguments.ts';
 import { etcdEnvironment } from '../../../src/etcd/flags/etcd-environment.ts';
 import type { LaunchOptions } from '../../../src/etcd/process/launch.ts';
 import { processesIn, signal } from '../../../src/playground/processes.ts';
+import { freePort } from '../../support/free-port.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const binDir = process.env['E2D_ETCD_BIN_DIR'];
@@ -19,18 +19,6 @@ function versionOf(output: string): EtcdVersion {
   const version = parseEtcdVersion(/etcd Version: (\S+)/.exec(output)?.[1] ?? '');
   if (version === null) throw new Error(`no version in ${output}`);
   return version;
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((done, fail) => {
-    server.once('error', fail);
-    server.listen(0, '127.0.0.1', done);
-  });
-  const address = server.address();
-  await new Promise((done) => server.close(done));
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
 }
 
 /** A directory for one test, and an end to every etcd whose data lies in it. */

@@ -9,8 +9,9 @@ import { createEffects } from '../../../src/node/effects.ts';
 import { RealHost } from '../../../src/node/real-host.ts';
 import type { NodeResources } from '../../../src/node/resources.ts';
 import { identity } from '../../support/builders.ts';
+import { freePort } from '../../support/free-port.ts';
 import { load } from '../../unit/config/machine.ts';
-import { etcdExe, etcdVersion, freePort, Place } from './real-etcd.ts';
+import { etcdExe, etcdVersion, Place } from './real-etcd.ts';
 
 let place: Place;
 beforeEach(() => {

@@ -1,5 +1,4 @@
 import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -9,16 +8,9 @@ import { E2dError } from '../../../src/errors/e2d-error.ts';
 import { createLog } from '../../../src/log/create-log.ts';
 import { NodeControl } from '../../../src/node/control.ts';
 import { markPlaceOf, writeMark } from '../../../src/node/disk/machine-mark.ts';
+import { freePort } from '../../support/free-port.ts';
 import { degraded } from '../cli/status-example.ts';
 import { load } from '../config/machine.ts';
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await new Promise((done) => server.once('listening', done));
-  const { port } = server.address() as { port: number };
-  await new Promise((done) => server.close(done));
-  return port;
-}
 
 test('a node answers while it waits for what it needs to run, and takes the ways over', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
