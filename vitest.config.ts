@@ -21,6 +21,9 @@ const faultTests = [
   'users/{cluster,versions}',
 ].map((pattern) => `test/integration/${pattern}.test.ts`);
 
+/** Vitest sets up projects before the root, so a project with its own setup lists this first. */
+const isolation = 'test/support/isolation.ts';
+
 const pure = { testTimeout: 120_000, maxWorkers: 2, sequence: { groupOrder: 0 } };
 
 /** Three clusters keep two cores busy. A fourth saves no time, and makes etcd miss heartbeats. */
@@ -29,7 +32,7 @@ const real = { maxWorkers: 3, hookTimeout: 300_000, sequence: { groupOrder: 1 } 
 export default defineConfig({
   test: {
     reporters: ['default', './test/support/count-reporter.ts'],
-    globalSetup: ['test/support/isolation.ts'],
+    globalSetup: [isolation],
     sequence: { sequencer: SlowestFirst },
     projects: [
       {
@@ -47,7 +50,7 @@ export default defineConfig({
           name: 'real',
           include: ['test/integration/**/*.test.ts'],
           exclude: faultTests,
-          globalSetup: ['test/support/prepare-real-tools.ts'],
+          globalSetup: [isolation, 'test/support/prepare-real-tools.ts'],
           testTimeout: 300_000,
         },
       },
@@ -57,6 +60,7 @@ export default defineConfig({
           name: 'faults',
           include: faultTests,
           globalSetup: [
+            isolation,
             'test/support/prepare-real-tools.ts',
             'test/support/prepare-etcd-versions.ts',
           ],

@@ -50,15 +50,16 @@ export function isolatedEnvironment(
     ...Object.fromEntries(kept),
     ...mockEndpoints(url),
     HOME: home,
-    XDG_CACHE_HOME: testCacheHome(outer),
+    XDG_CACHE_HOME: join(outer['XDG_CACHE_HOME'] ?? join(outerHome, '.cache'), 'e2d-test'),
     TEST_CLOUD_MOCK: url,
   };
 }
 
 /** Where downloaded test tools stay between runs, apart from the developer's own e2d cache. */
-export function testCacheHome(env: Environment = process.env): string {
-  const cache = env['XDG_CACHE_HOME'] ?? join(env['HOME'] ?? homedir(), '.cache');
-  return env['TEST_CLOUD_MOCK'] === undefined ? join(cache, 'e2d-test') : cache;
+export function testCacheHome(): string {
+  const { XDG_CACHE_HOME: cache, TEST_CLOUD_MOCK: mock } = process.env;
+  if (cache === undefined || mock === undefined) throw new Error('The tests are not isolated yet.');
+  return cache;
 }
 
 /**
@@ -81,7 +82,8 @@ export function minimalEnvironment(home: string): Record<string, string> {
  * Vitest's global setup: replaces this process's environment, which every test inherits. The mock
  * answers 404 to everything, like a machine outside any cloud. `GET /requests` lists what it got.
  */
-export default async function isolate(): Promise<() => void> {
+export default async function isolate(): Promise<(() => void) | undefined> {
+  if (process.env['TEST_CLOUD_MOCK'] !== undefined) return;
   const requests = new Set<string>();
   const mock = createServer(({ method, url }, response) => {
     if (url === '/requests') return void response.end(JSON.stringify([...requests]));

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir, userInfo } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { testCacheHome } from '../../support/isolation.ts';
@@ -34,8 +34,6 @@ async function build(): Promise<string> {
   if (existsSync(binary)) return binary;
   await mkdir(cache, { recursive: true });
   const env = {
-    // Tests run with an empty HOME, where Go would miss a proxy that was set with `go env -w`.
-    GOENV: join(userInfo().homedir, '.config', 'go', 'env'),
     ...process.env,
     GOPATH: join(cache, 'go'),
     GOMODCACHE: join(cache, 'go', 'modules'),
