@@ -1,0 +1,209 @@
+import { copyFileSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { TestCluster } from '../../support/cluster.ts';
+import { type TestNode, testedE2d } from '../../support/test-node.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+import { fixturePath, readFixture, releases, unpack } from '../../unit/compatibility/releases.ts';
+import { askLocalNode, deadlineMs, runProgram } from './clients.ts';
+
+const keyFlags = ['--snapshot-encryption-key-file', 'snapshot.key'];
+
+/** A machine with a copy of the release's config file, keys and backup store. */
+class Machine {
+  readonly #cluster = new TestCluster({ size: 1, defaultTimeouts: true });
+  readonly node: TestNode = this.#cluster.node(0);
+  readonly directory = dirname(this.node.dataDir);
+  readonly #storeFlags: readonly string[];
+
+  constructor(release: string) {
+    unpack(release, 'store', this.directory);
+    copyFileSync(fixturePath(release, 'e2d.yaml'), join(this.directory, 'e2d.yaml'));
+    this.#storeFlags = ['--snapshot-backup-url', `file://${join(this.directory, 'store')}`];
+  }
+
+  /** Runs a command on the backup store, and returns its output. */
+  async e2d(...args: string[]): Promise<string> {
+    const command = [...testedE2d, ...args, ...this.#storeFlags];
+    const { code, stdout, stderr } = await runProgram(command, this.directory);
+    expect(code, `e2d ${args.join(' ')}: ${stderr}${stdout}`).toBe(0);
+    return stdout;
+  }
+
+  async json(...args: string[]) {
+    return JSON.parse(await this.e2d(...args, '--json'));
+  }
+
+  /** Starts e2d with the release's config file, and returns its status once etcd serves. */
+  start() {
+    this.#launch();
+    return this.#serving();
+  }
+
+  /** The lost member had another address, so e2d asks an operator before it restores (rule S2). */
+  async startAndApproveRestore(id: string, lineage: string) {
+    this.#launch();
+    await this.#waitFor('the node asks', async () => (await this.node.report()).needsOperator);
+    const confirmation = ['--yes', '--lineage', lineage];
+    await this.e2d('restore', id, '--config', 'e2d.yaml', ...confirmation, ...keyFlags);
+    return this.#serving();
+  }
+
+  #launch(): void {
+    this.node.start('--config', 'e2d.yaml', ...this.#storeFlags, ...keyFlags);
+  }
+
+  #serving() {
+    return this.#waitFor('the node serves', async () => {
+      const status = await this.node.report();
+      const { etcd, quorum, cluster } = status;
+      return etcd.state === 'healthy' && quorum.state === 'held' && cluster.lineage && status;
+    });
+  }
+
+  /** Returns every key except e2d's own, in the form of contents.json. */
+  keys() {
+    const bytes = (base64 = '') => Buffer.from(base64, 'base64').toString('latin1');
+    return this.#waitFor('etcd lists its keys', async () => {
+      const response = await fetch(`http://${this.node.endpoint}/v3/kv/range`, {
+        method: 'POST',
+        body: JSON.stringify({ key: 'AA==', range_end: 'AA==' }),
+      });
+      const { kvs } = await response.json();
+      return kvs
+        .map((pair) => ({
+          key: bytes(pair.key),
+          value: bytes(pair.value),
+          createRevision: Number(pair.create_revision),
+          modRevision: Number(pair.mod_revision),
+          version: Number(pair.version),
+          ...(pair.lease === undefined ? {} : { hasLease: true }),
+        }))
+        .filter(({ key }) => !key.startsWith('/_e2d'));
+    });
+  }
+
+  destroy(): Promise<void> {
+    return this.#cluster.destroy();
+  }
+
+  #waitFor<T>(what: string, probe: () => Promise<T>) {
+    return waitUntil(probe, { what, withinMs: deadlineMs, explain: () => this.node.explain() });
+  }
+}
+
+function machineForTest(release: string): Machine {
+  const machine = new Machine(release);
+  onTestFinished(() => machine.destroy());
+  return machine;
+}
+
+describe.each(releases)('the backup store of %s', (release) => {
+  const { node, latestKeys, snapshots, points, listed } = readFixture(release, 'contents.json');
+
+  test('lists the same snapshots, and verifies each of them', async () => {
+    const machine = machineForTest(release);
+    expect(await machine.json('snapshot', 'list')).toMatchObject(listed);
+    const { verdicts, problems } = await machine.json('snapshot', 'verify', '--all');
+    expect(problems).toEqual([]);
+    const verified = verdicts.filter(({ sound }) => sound).map(({ id }) => id);
+    expect(verified.sort()).toEqual(listed.entries.map(({ id }) => id).sort());
+  });
+
+  test('passes a restore test against the hash that the release recorded', async () => {
+    const machine = machineForTest(release);
+    const { id } = snapshots[1];
+    const { verdicts } = await machine.json('snapshot', 'verify', id, '--restore');
+    expect(verdicts).toMatchObject([{ id, sound: true }]);
+  });
+
+  const restores = [
+    ...snapshots.map(({ name, id, keys }) => {
+      const flags = name.includes('CA key') ? ['--ca-key', 'ca.key'] : keyFlags;
+      return { name: `the snapshot "${name}"`, args: [id, ...flags], keys };
+    }),
+    ...points.map(({ name, time, lineage, keys }) => ({
+      name: `a point in time from ${name}`,
+      args: ['--to-time', time, '--lineage', lineage, ...keyFlags],
+      keys,
+    })),
+  ];
+  for (const { name, args, keys } of restores) {
+    test(`restores ${name}`, async () => {
+      const machine = machineForTest(release);
+      const { host } = machine.node;
+      const member = ['--name', 'n1', '--host', host, '--peer-addr', `${host}:2380`];
+      await machine.e2d('snapshot', 'restore', ...args, ...member, '--data-dir', 'data', '--yes');
+      await machine.start();
+      expect(await machine.keys()).toEqual(keys);
+    });
+  }
+
+  test('restores the latest keys after the loss of all disks', async () => {
+    const machine = machineForTest(release);
+    await machine.startAndApproveRestore(listed.entries[0].id, node.lineage);
+    expect(await machine.keys()).toEqual(latestKeys);
+  });
+});
+
+test('the control files of 3c31f5e0 keep the specification and the pending command', async () => {
+  const machine = machineForTest('3c31f5e0');
+  const { control } = readFixture('3c31f5e0', 'contents.json');
+  for (const [command, output] of Object.entries(control)) {
+    const store = join(machine.directory, 'store');
+    const ctl = [...testedE2d, 'ctl', '-backup-store', store, command];
+    const { stdout, stderr } = await runProgram(ctl, machine.directory);
+    expect(stdout, stderr).toBe(`Backup Store: ${store}\n${output}`);
+  }
+  expect(Object.keys(control)).toEqual(['get', 'list-commands', 'list-backups']);
+});
+
+describe.each(releases)('the node of %s', (release) => {
+  const { node: recorded } = readFixture(release, 'contents.json');
+  let machine: Machine;
+  afterAll(() => machine?.destroy());
+
+  const receipts = () => {
+    const directory = join(machine.node.dataDir, 'e2d/receipts');
+    return readdirSync(directory).map((name) => readFileSync(join(directory, name), 'utf8'));
+  };
+
+  test('restarts as the same member of the same lineage, with the same keys', async () => {
+    machine = new Machine(release);
+    unpack(release, 'node', machine.directory);
+    const before = receipts();
+    const { node, etcd, cluster } = await machine.start();
+    expect({
+      name: node.name,
+      memberId: etcd.memberId,
+      clusterId: cluster.id,
+      lineage: cluster.lineage,
+      keys: await machine.keys(),
+    }).toEqual(recorded);
+    expect(await machine.node.movedAside()).toEqual([]);
+    expect(receipts()).toEqual(before);
+  });
+
+  test('returns the receipt of the restore that the release ran', async () => {
+    const [receipt] = receipts();
+    const { result } = JSON.parse(await askLocalNode(machine.node.dataDir, { method: 'receipt' }));
+    expect(result.receipt).toMatchObject(JSON.parse(receipt!));
+  });
+
+  if (release !== 'e8a18a6') {
+    test('serves the e2db application that wrote its namespace', async () => {
+      const application = fixturePath(release, 'shop.mjs');
+      const command = [process.execPath, application, 'use', `http://${machine.node.endpoint}`];
+      const { stdout, stderr } = await runProgram(command, machine.directory);
+      expect(stdout, stderr).toBe('ok\n');
+    });
+  }
+
+  test('continues to back up into the same lineage', async () => {
+    await machine.node.gateway.put('/app/upgraded', 'yes', deadlineMs);
+    const { host } = machine.node;
+    const flags = ['--config', 'e2d.yaml', '--host', host, '--client-addr', `${host}:2379`];
+    const { record } = await machine.json('snapshot', 'save', ...flags, ...keyFlags);
+    expect(record.lineage).toBe(recorded.lineage);
+  });
+});

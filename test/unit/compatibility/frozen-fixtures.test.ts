@@ -1,0 +1,43 @@
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { fixturePath, fixturesDirectory, releases } from './releases.ts';
+
+/** Never update these sums. If a compatibility test fails, change e2d and not the fixture. */
+const sha256 = {
+  '3c31f5e0': {
+    'commands.json': '4a039c920f3503d4429c6bf8ceadf94fd1ed77b7d73aaa3427c35ee4f8139d01',
+    'contents.json': 'c8f7e18a62c6c20faf607a3ffc8c0feb48e2f9dbac2b3e63243f08653393b7c8',
+    'e2d.yaml': 'c65849e4a534e3879ffcc5ea447dfca915e9a34e0cff93b5e04b089555201ff3',
+    'names.json': 'ec1276c88dc710c678b022c386286c152a0fbcd86b6e81811e0e22c875750322',
+    'node.tar.gz': '0563e6d3603b7fb97d2e64ba11267e023c31fb4df370d54af00f7e24849d1e5e',
+    'responses.json': '3b7b0f26148312beed2a8660cfacac17a7072b0b2815bd0ad5e9fa4b9b70cd80',
+    'shop.mjs': 'c9b1556c862eac6fbad42d73e5573eb37345b6744773c1be436b4bbb5dcac882',
+    'store.tar.gz': '75b4d9e7f0a68166289a926cb67a372d78ee3a6cd53c093536091b8272635f1b',
+    'types.json': 'bd65107d3f900d6bbb6b26af191cebb2efd4db4a137e3ddb592b07b69397f53e',
+  },
+  e8a18a6: {
+    'commands.json': 'c753f4c6492c16b56b775edccf42bdc04a1bde166216af2e1bbd0b8e6e61426d',
+    'contents.json': 'b72df534fc759615f849f3c6bf7c130a930eb2eb1aaac35b091d5a571353d6d4',
+    'e2d.yaml': 'b19026f8e9b1a21db92c756987751620085e56d55e4f46f902c6f0b038da0f7c',
+    'names.json': '8a1c53d24bcf8276f36d19d809b57f29d57ceb8098c3fdb1b8c4671225e1ca33',
+    'node.tar.gz': '31da1bc7ae565a18663ffa6cc4b8e4de6aacc43bc0e4dfc0abb0d453fdf49cc6',
+    'responses.json': '15cba6edfa503771b910f199145ad18b2e5699baca49daa31db10c68ccbbeeec',
+    'store.tar.gz': '685d3aad19331541c7ab81dd660c5b2d678bc963379ff82222fa3fe1b5ff022f',
+    'types.json': '0a85027b321889bd0be45e1faf5ec4ea4039c23f8477fdf77fe251ad99448387',
+  },
+};
+
+test.each(releases)('the fixtures of %s are unchanged', (release) => {
+  const sums = readdirSync(fixturePath(release, '.')).map((name) => [
+    name,
+    createHash('sha256')
+      .update(readFileSync(fixturePath(release, name)))
+      .digest('hex'),
+  ]);
+  expect(Object.fromEntries(sums)).toEqual(sha256[release]);
+});
+
+test('every release that has fixtures is tested', () => {
+  expect(readdirSync(fixturesDirectory).sort()).toEqual([...releases, 'README.md'].sort());
+});

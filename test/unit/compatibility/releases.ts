@@ -1,0 +1,24 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+/** The released commits, newest first. */
+export const releases = ['3c31f5e0', 'e8a18a6'] as const;
+
+export const fixturesDirectory = resolve(import.meta.dirname, '../../fixtures/releases');
+
+export function fixturePath(release: string, name: string): string {
+  return join(fixturesDirectory, release, name);
+}
+
+export function readFixture(release: string, name: string) {
+  return JSON.parse(readFileSync(fixturePath(release, name), 'utf8'));
+}
+
+/** Unpacks `NAME.tar.gz` into the directory, so that a test never changes the fixture itself. */
+export function unpack(release: string, name: 'node' | 'store', directory: string): string {
+  mkdirSync(directory, { recursive: true });
+  const archive = fixturePath(release, `${name}.tar.gz`);
+  execFileSync('tar', ['-xzf', archive, '--no-same-owner', '-C', directory]);
+  return directory;
+}
