@@ -116,6 +116,6 @@ function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return String(value);
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
   if (Array.isArray(value)) return value.map(plain);
-  const isNested = Object.getPrototypeOf(Object(value)) === Object.prototype;
+  const isNested = value != null && Object.getPrototypeOf(value) === Object.prototype;
   return isNested ? plainRow(value as Row) : value;
 }
