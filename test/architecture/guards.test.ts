@@ -103,7 +103,7 @@ test('a few guards are taken out for real, and one that nothing would miss is na
       { guard: { id: 'idle' }, doubt: expect.stringContaining('nothing notices that it is gone') },
     ],
   });
-}, 60_000);
+});
 
 describe('each of these checks', () => {
   const { test: name } = catcherOf(known);

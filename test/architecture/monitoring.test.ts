@@ -12,11 +12,7 @@ test.each(['alerts.yaml', 'dashboard.json'])('%s names metrics that there are', 
   expect([...new Set(named)].filter((name) => !known.includes(`'${name}'`))).toEqual([]);
 });
 
-test.runIf(hasPromtool)(
-  'each alert is set off by what it is about',
-  () => {
-    const ran = spawnSync('promtool', ['test', 'rules', 'alerts_test.yaml'], { cwd: folder });
-    expect(`${ran.stdout}${ran.stderr}`).toContain('SUCCESS');
-  },
-  120_000,
-);
+test.runIf(hasPromtool)('each alert is set off by what it is about', () => {
+  const ran = spawnSync('promtool', ['test', 'rules', 'alerts_test.yaml'], { cwd: folder });
+  expect(`${ran.stdout}${ran.stderr}`).toContain('SUCCESS');
+});

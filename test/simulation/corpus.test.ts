@@ -4,11 +4,7 @@ import { readCorpus } from './corpus.ts';
 
 const corpus = readCorpus().map(({ sentence, scenario }) => [sentence, scenario] as const);
 
-test.each(corpus)(
-  'never again: %s',
-  async (_, scenario) => {
-    const { violations } = await runScenario(scenario);
-    expect(violations).toEqual([]);
-  },
-  120_000,
-);
+test.each(corpus)('never again: %s', async (_, scenario) => {
+  const { violations } = await runScenario(scenario);
+  expect(violations).toEqual([]);
+});

@@ -11,4 +11,4 @@ test('the same seed gives the same trace, whatever ran in between; another seed 
   const other = await hashOf(37);
   expect(await hashOf(18)).toBe(first);
   expect(other).not.toBe(first);
-}, 120_000);
+});

@@ -22,7 +22,7 @@ const swap = (expected: string, value: string, revision: number): Step => ({
 });
 const unknownPut = (value: string): Step => ({ kind: 'put', value, outcome: 'unknown' });
 
-/** Runs the steps one after the other, unless they have times. Each watch maps value to revision. */
+/** Runs the steps in turn, unless they have times. Each watch maps value to revision. */
 function historyOf(steps: Step[], ...watches: Record<string, number>[]): History {
   const common = { endpoint: 'n1', key: 'k' };
   return {

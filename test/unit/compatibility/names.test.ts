@@ -18,7 +18,7 @@ const supersededExitCodes = {
 let topics: { kind: string; id: string; details: Record<string, string[]> }[];
 beforeAll(async () => {
   topics = JSON.parse((await callE2d('explain', '--json')).out);
-}, 120_000);
+});
 
 const topicsOf = (kind: string) => topics.filter((topic) => topic.kind === kind);
 

@@ -35,4 +35,4 @@ test('a quiet day of a cluster of three takes less than 10 MB, and is read in se
   for await (const line of run?.lines() ?? []) if (!isHeader(line)) last = line.seq;
   expect(last).toBe(recording.last.seq);
   expect(last).toBeGreaterThan(44_640);
-}, 120_000);
+});

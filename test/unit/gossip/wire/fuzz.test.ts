@@ -120,7 +120,7 @@ describe('arbitrary input', () => {
         checkStream(bytes.subarray(0, length), length >> 1);
       }
     }
-  }, 120_000);
+  });
 });
 
 describe('hostile lengths', () => {
