@@ -12,11 +12,15 @@ const statelessTests = [
  * other integration test is part of `npm test`.
  */
 const faultTests = [
-  '{adoption,docs,linearizability,recovery,shadow}/*',
+  '{adoption,docs,linearizability,packaging,recovery,shadow}/*',
+  'cli/snapshot-restore',
+  'inspect-page/{for-everybody,recorded-logs}',
   'lifecycle/!(bootstrap|single|lost-disk)',
   'pki/{life-of-certificates,missed-rotation,rotate}',
   'restore/*',
   'restore/offline/copy-for-version',
+  'snapshots/changes/{hours,story}',
+  'snapshots/taking/*',
   'tls/!(refusals)',
   'users/{cluster,versions}',
 ].map((pattern) => `test/integration/${pattern}.test.ts`);
