@@ -103,7 +103,20 @@ describe('bash offers', () => {
 describe.skipIf(!has('fish'))('fish offers', () => {
   test.each([
     ['e2d s', ['simulate', 'snapshot', 'status', 'switchover']],
-    ['e2d etcd ', ['auth', 'check', 'install', 'issue', 'list', 'root-issue', 'user-add']],
+    [
+      'e2d etcd ',
+      [
+        'auth',
+        'backup',
+        'check',
+        'install',
+        'issue',
+        'list',
+        'local-backup',
+        'root-issue',
+        'user-add',
+      ],
+    ],
     ['e2d completion b', ['bash']],
     ['e2d run --on-exit ', ['keep-etcd', 'leave', 'stop-etcd']],
     ['e2d run --snapshot-c', ['--snapshot-compression']],

@@ -27,6 +27,15 @@ test('S6: every write is stored within seconds, though the leader is killed mean
   const cluster = new TestCluster({ size: 3, flags: kept.shelf.flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
+  // A new cluster may take a second snapshot once all of its members have started.
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  await waitUntil(
+    async () => {
+      await cluster.node(0).gateway.put('/app/before', 'the writer');
+      return (await revisionsIn(kept)).size >= 3;
+    },
+    { what: 'changes are being stored', withinMs: 60_000, everyMs: 1_000 },
+  );
   const first = await kept.shelf.hasSnapshot(1, { cluster });
   const writer = cluster.writer();
   await writer.hasWritten(100);
@@ -47,7 +56,7 @@ test('S6: every write is stored within seconds, though the leader is killed mean
     const keys = stored.get(revision)?.events.map(({ key }) => Buffer.from(key).toString());
     expect(keys, String(revision)).toContain(`/written/${String(sequence).padStart(8, '0')}`);
   }
-  const revisions = [...stored.keys()].sort((a, b) => a - b);
+  const revisions = [...stored.keys()].filter((one) => one > first.revision).sort((a, b) => a - b);
   const from = revisions[0] ?? 0;
   expect(from).toBeLessThanOrEqual(first.revision + 1);
   expect(revisions, 'none is missing').toEqual(revisions.map((_, at) => from + at));
