@@ -29,7 +29,7 @@ export class Liveness implements Checker {
   /** For each node that is not healthy at the end: its name, its state and what it waits for. */
   stands: readonly string[] = [];
   readonly #isolation = new Isolation();
-  /** The members that were removed from each cluster. */
+  /** The removed members of each cluster that may count toward the hourly limit (S14). */
   readonly #removed = new Map<ClusterId, Set<MemberId>>();
 
   /** To be called at short intervals. */
@@ -37,8 +37,11 @@ export class Liveness implements Checker {
     this.#isolation.look(world);
   }
 
-  configChanged({ kind, clusterId, memberId }: ConfigChangeEvent): void {
-    if (kind !== 'remove') return;
+  configChanged(event: ConfigChangeEvent): void {
+    const { kind, clusterId, memberId, votersBefore, healthyBefore } = event;
+    // Learners do not count, and a healthy voter leaves only on request (S25).
+    if (kind !== 'remove' || !votersBefore.includes(memberId)) return;
+    if (healthyBefore.includes(memberId)) return;
     this.#removed.set(clusterId, (this.#removed.get(clusterId) ?? new Set()).add(memberId));
   }
 
