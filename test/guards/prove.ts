@@ -30,6 +30,7 @@ export async function proveGuards(guards: readonly Guard[]): Promise<Proofs> {
     root: projectFolder,
     config: false,
     watch: false,
+    globalSetup: ['test/support/isolation.ts'],
     reporters: [{}],
     maxWorkers: 2,
     testNamePattern: new RegExp(tests.map(literally).join('|')),
@@ -68,8 +69,9 @@ function projectOf(name: string, include: readonly string[], seed: number | null
   return {
     name,
     include: [...include],
-    testTimeout: 30_000,
-    // What is to notice may not be in the sample that a run of all tests takes.
+    // A test that times out would count as a proof, so the limit only catches a hang.
+    testTimeout: 300_000,
+    // The input that exposes the missing guard may be among those that CI leaves out.
     env: { TEST_LONG: '1', ...(seed === null ? {} : { E2D_GUARD_SEED: String(seed) }) },
   };
 }

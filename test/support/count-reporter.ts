@@ -15,6 +15,7 @@ export default class CountReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
     const count = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
     const failed: string[] = [];
+    const skipped: string[] = [];
     for (const module of modules) {
       const file = relative(projectFolder, module.moduleId);
       if (module.errors().length > 0) {
@@ -25,9 +26,13 @@ export default class CountReporter implements Reporter {
         const { state } = test.result();
         if (state !== 'pending') count[state] += 1;
         if (state === 'failed') failed.push(`${file}: ${test.fullName}`);
+        if (state === 'skipped') skipped.push(`${file}: ${test.fullName}`);
       }
     }
     reportTimes(modules);
+    if (skipped.length <= shown) {
+      process.stdout.write(skipped.map((name) => `\nskipped: ${name}`).join(''));
+    }
     process.stdout.write(failed.map((name) => `\nfailed: ${name}`).join(''));
     process.stdout.write(
       `\n${count.passed} passed, ${count.failed} failed, ${count.skipped} skipped\n`,

@@ -12,7 +12,7 @@ export const laterE2d: readonly string[] = [
   ...testedE2d,
 ];
 
-/** A commit of weeks before the first release, as that has none before it. */
+/** The first release. */
 const earlierCommit = 'e8a18a6e0faab0cb9f719b058e8304f3bf50ae4b';
 
 /** Tells whether the history goes back that far. */

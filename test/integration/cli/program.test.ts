@@ -143,7 +143,10 @@ test('Ctrl-C at a question ends with 130, and says that nothing was done', async
 describe('e2d run on a machine that is still starting', () => {
   const begin = (...args: readonly string[]) => {
     const program = [main, 'run', ...args];
-    const child = spawn(process.execPath, program, { cwd: folder, env: { HOME: folder } });
+    const child = spawn(process.execPath, program, {
+      cwd: folder,
+      env: minimalEnvironment(folder),
+    });
     const ended = once(child, 'close').then(([exit]) => exit as unknown);
     const lines = createInterface({ input: child.stderr })[Symbol.asyncIterator]();
     return { child, ended, line: async () => String((await lines.next()).value) };

@@ -105,9 +105,6 @@ describe.each([
     await first.waitForStatus('ours', 'failed', 2000);
   });
 
-  /** What is the same with and without a key is tried with one. */
-  const keyedTest = keyBytes === 32 ? test : test;
-
   test('each finds out that the other was killed, and sees it come back', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, secondAddr, ourAddr] = [block.next(), block.next(), block.next()];
@@ -134,7 +131,7 @@ describe.each([
     await first.waitForStatus('ours', 'alive', 5000);
   });
 
-  keyedTest('an agent that was stopped for a while refutes, and so do we', async () => {
+  test('an agent that was stopped for a while refutes, and so do we', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, ourAddr] = [block.next(), block.next()];
     const first = await agent({ name: 'serf1', addr: firstAddr, ...serfKey });

@@ -55,7 +55,7 @@ test.for(walks)(
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
     for (const node of cluster.nodes) await node.isSettled();
-    const writer = cluster.writer(cluster.nodes, 200);
+    const writer = cluster.writer();
     await writer.hasWritten(100);
     const order = () => set(cluster, walk.by.at(-1) ?? '');
     const members = await walk.mishap({ cluster, walk, order });

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { killAllIn, processesIn } from '../../../src/playground/processes.ts';
+import { minimalEnvironment } from '../../support/isolation.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 
 const project = resolve(import.meta.dirname, '../../..');
@@ -48,7 +49,10 @@ test('one file runs a node where there is neither Node.js nor etcd', () => {
     const path = execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
     symlinkSync(path, join(programs, name));
   }
-  const options = { env: { HOME: folder, PATH: programs }, encoding: 'utf8' } as const;
+  const options = {
+    env: { ...minimalEnvironment(folder), PATH: programs },
+    encoding: 'utf8',
+  } as const;
   const data = ['--data-dir', join(folder, 'data')];
   const host = new LoopbackBlock().next();
   const node = spawn(file, ['run', '--host', host, ...data], { ...options, stdio: 'ignore' });

@@ -28,7 +28,7 @@ const moments = [
 ] as const;
 
 test.each(['gone back', 'one or the other', 'as before'])(
-  'its e2d is killed at every step that leaves all %s',
+  'its e2d is killed at a step that leaves all %s',
   async (outcome) => {
     const scene = await openScene();
     const tried = killPoints(moments.filter(([, , end]) => end === outcome));

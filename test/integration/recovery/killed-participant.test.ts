@@ -16,7 +16,7 @@ const moments = [
   ['having installed', /"xstate.done.actor.installSnapshot"/],
 ] as const;
 
-test('its e2d is killed at every step: all is as before, or all have gone back', async () => {
+test('its e2d is killed at a step: all is as before, or all have gone back', async () => {
   const scene = await openScene();
   const came = new Map<string, string>();
   for (const [name, moment] of killPoints(moments)) {

@@ -29,7 +29,7 @@ const onceItMoves = [
   /"xstate.done.actor.installSnapshot"/,
 ];
 
-test('its e2d is killed at every step of a rebuild: nothing has changed, or it goes on', async () => {
+test('its e2d is killed at a step of a rebuild: nothing has changed, or it goes on', async () => {
   const scene = await openScene();
   const { cluster, shelf, switches } = scene;
   const survivor = cluster.node(0);

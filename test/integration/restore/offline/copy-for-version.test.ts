@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -12,6 +13,7 @@ import {
   startScratchEtcd,
 } from '../../../../src/node/restore/offline/scratch-etcd.ts';
 import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
+import { snapshotTool } from '../../../../src/node/restore/offline/snapshot-tool.ts';
 import { refuseWrittenOn } from '../../../../src/node/restore/version-copy.ts';
 import { refuseUnknownFlags } from '../../../../src/node/unknown-flags.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
@@ -25,12 +27,32 @@ beforeAll(async () => {
 });
 afterAll(() => snapshot.clear());
 
+function locate(version: string) {
+  const { E2D_ETCD_BIN_DIR: _, ...env } = process.env;
+  return locateEtcd({ version, env, signal, onProgress: () => undefined });
+}
+
+test('a restore with a revision bump is refused on etcd 3.4, which cannot bump', async () => {
+  const dataDir = join(snapshot.dir, 'bumped');
+  const restoring = snapshotTool(await locate('3.4.23')).restore({
+    file: snapshot.file,
+    dataDir,
+    name: 'a',
+    peerUrl: 'http://127.0.0.1:2380',
+    initialCluster: 'a=http://127.0.0.1:2380',
+    token: 'a-token',
+    integrity: 'trailer',
+    bumpRevision: 1_000,
+    signal,
+  });
+  await expect(restoring).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
+  expect(existsSync(dataDir)).toBe(false);
+});
+
 test.for([binaries.version, '3.4.23'])(
   'S5: etcd %s gets all keys and leases, above every revision that was seen',
   async (version) => {
-    const { E2D_ETCD_BIN_DIR: _, ...env } = process.env;
-    const search = { version, env, signal, onProgress: () => undefined };
-    const to = version === binaries.version ? binaries : await locateEtcd(search);
+    const to = version === binaries.version ? binaries : await locate(version);
     const seenRevision = 1_000_000_050;
     const request = { file: snapshot.file, from: binaries, to, seenRevision, signal };
     const found = await copyForVersion({ ...request, workDir: snapshot.dir }, async (copy) => {

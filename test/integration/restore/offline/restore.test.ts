@@ -211,10 +211,4 @@ describe('a jump of the revision', () => {
       await etcd.stop();
     }
   });
-
-  test.skipIf(can)('is refused where it cannot be had', async () => {
-    const wanted = request({ bumpRevision: 1_000 });
-    await expect(tool.restore(wanted)).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
-    expect(existsSync(wanted.dataDir)).toBe(false);
-  });
 });

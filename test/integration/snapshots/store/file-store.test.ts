@@ -262,10 +262,16 @@ describe('a disk that fails', () => {
     });
   });
 
-  test.skipIf(isRoot)('says that access is denied', async () => {
+  test('says that access is denied', async () => {
     await mkdir(folder, { mode: 0o500 });
-    const created = openFileStore(folder).objects.create('a/b', textOf('x'), anyTime());
-    await expect(created).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
+    // Root may write anywhere.
+    if (isRoot) process.seteuid?.(65_534);
+    try {
+      const created = openFileStore(folder).objects.create('a/b', textOf('x'), anyTime());
+      await expect(created).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
+    } finally {
+      if (isRoot) process.seteuid?.(0);
+    }
     await chmod(folder, 0o700);
   });
 
