@@ -84,6 +84,10 @@ export function minimalEnvironment(home: string): Record<string, string> {
  */
 export default async function isolate(): Promise<(() => void) | undefined> {
   if (process.env['TEST_CLOUD_MOCK'] !== undefined) return;
+  // A command that names no node reads this file, and would reach that node and its backup store.
+  if (existsSync('/etc/e2d.yaml')) {
+    throw new Error('/etc/e2d.yaml exists. Run the tests on a machine that is not an e2d node.');
+  }
   const requests = new Set<string>();
   const mock = createServer(({ method, url }, response) => {
     if (url === '/requests') return void response.end(JSON.stringify([...requests]));

@@ -50,7 +50,7 @@ test('one file runs a node where there is neither Node.js nor etcd', () => {
     symlinkSync(path, join(programs, name));
   }
   const options = {
-    env: { ...minimalEnvironment(folder), PATH: programs },
+    env: { ...minimalEnvironment(folder), PATH: programs, STATE_DIRECTORY: folder },
     encoding: 'utf8',
   } as const;
   const data = ['--data-dir', join(folder, 'data')];
