@@ -99,6 +99,10 @@ export async function chooseFromListing(
       const preferred = listing.entries.filter((one) => before.has(one));
       return { choice, passedOver: toldOf(unused, preferred) };
     } catch (problem) {
+      // An older snapshot falls short because a newer one was passed over: report that cause.
+      if (order === null && problem instanceof E2dError && problem.code === 'E2D_CHAIN_BROKEN') {
+        refuseUnconfirmed({ id: entry.id, insteadOf, foundFit, newestSeen });
+      }
       if (wanted !== null || !isUnfit(problem)) throw problem;
       unused.push({ id: entry.id, sentence: problem.message });
       insteadOf.push({ id: entry.id, sentence: problem.message });
