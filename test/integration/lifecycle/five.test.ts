@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   expectNoMembershipChange,
@@ -61,16 +61,22 @@ describe('five nodes', () => {
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
-  test('a node started with -n 3 beside them is refused once, with a sentence', async () => {
+  test('S22: a node started with -n 3 beside them does not join, and says why', async () => {
     const members = [...cluster.nodes];
     const stranger = cluster.addNode({ size: 3, name: 'stranger' });
+    onTestFinished(() => {
+      stranger.destroy();
+      cluster.nodes.pop();
+    });
     stranger.start();
-    const exit = await stranger.hasExited(20_000);
-    cluster.nodes.pop();
-    expect(exit, stranger.log).toEqual({ code: 1, signal: null });
-    expect(stranger.log.match(/configured for a cluster of 3/g), stranger.log).toHaveLength(1);
-    expect(stranger.log).toMatch(/"level":"fatal".*\b3\b.*\b5\b/);
+    const waitingFor = async () => (await stranger.report()).waitingFor;
+    await expect.poll(waitingFor, { timeout: 45_000, interval: 200 }).toMatchObject({
+      rule: 'S22',
+      sentence: expect.stringContaining('cluster of 3 (-n 3), and the one that runs here is of 5'),
+      command: expect.stringContaining('start it with -n 5'),
+    });
     expect(stranger.etcdPids).toEqual([]);
+    expect(await stranger.stop()).toEqual({ code: 0, signal: null });
     const view = await expectNothingLost(cluster, witnesses, members);
     expect(view.members).toEqual(before.members);
     expectNoMembershipChange(before, witnesses.recorder);

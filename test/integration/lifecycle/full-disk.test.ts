@@ -49,7 +49,9 @@ rootTest(
     const from = node.log.length;
     node.start();
     await node.hasLogged(/no space (is )?left on/, 20_000, from);
-    expect((await node.report()).warnings.join()).toMatch(/no space/);
+    // The log line can come before e2d listens on its socket.
+    const warnings = async () => (await node.report()).warnings.join();
+    await expect.poll(warnings, { timeout: 20_000 }).toMatch(/no space/);
     rmSync(ballast);
     await cluster.isHealthy();
   },

@@ -75,9 +75,11 @@ test('of two sizes that are ordered at once the cluster gets one', async () => {
   expect([1, 5]).toContain(shown.requiredSize);
   expect(shown.members).toHaveLength(shown.requiredSize);
   expect(ended).toHaveLength(1);
-  expect(ended[0]?.stderr).toMatch(
-    /Somebody else wants (5 members by now, and not 1|1 members by now, and not 5)\./,
-  );
+  // The loser is refused if both read the old size first, and is overruled otherwise.
+  const lost = 6 - shown.requiredSize;
+  const refused = 'Somebody has changed what the cluster is to be since this was shown';
+  const overruled = `Somebody else wants ${shown.requiredSize} members by now, and not ${lost}`;
+  expect(ended[0]?.stderr).toMatch(new RegExp(`(${refused}|${overruled})\\.`));
 });
 
 test('settings that are ordered while a node joins reach it, too', async () => {

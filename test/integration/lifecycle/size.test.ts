@@ -80,6 +80,8 @@ test('S25: a member that is told to leave hands over, and stands by until it may
   await cluster.isHealthy(members);
   expect(writer.longestGapMs(from)).toBeLessThan(2_000);
   await leaver.hasLogged(/his node was told to leave the cluster/, 20_000);
+  const returned = await members[0]?.run('node', 'return', leaver.name ?? '');
+  expect(returned, returned?.stderr).toMatchObject({ code: 0 });
 });
 
 test('another node finishes what the killed steward began', async () => {

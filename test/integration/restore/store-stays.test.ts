@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
@@ -76,11 +78,21 @@ describe('a new cluster with data of its own that is pointed at the store of an 
     expect(own[0]?.parent).toBeNull();
     expect(seen.size).toBeGreaterThan(6);
     expect([...seen].filter((id) => !own.some((one) => one.id === id)).length).toBeGreaterThan(0);
-    await expectSameKeys(cluster, { pairs: await clientPairs(node.endpoint) });
+    const pairs = await clientPairs(node.endpoint);
+    await expectSameKeys(cluster, { pairs });
     await expectUntouched(shelf, old);
 
+    // S8: the machine remembers its lineage, so it restores its own keys and not the old cluster's.
     await node.killBoth();
     await node.loseDisk();
+    node.start(...shelf.flags);
+    await cluster.isHealthy();
+    await expectSameKeys(cluster, { pairs });
+
+    // S6: a new machine cannot know which lineage is wanted.
+    await node.killBoth();
+    await node.loseDisk();
+    rmSync(join(node.dataDir, '../machine'), { recursive: true });
     node.start(...shelf.flags);
     await node.hasLogged(/several lineages/, 20_000);
     const { waitingFor } = await node.report();
