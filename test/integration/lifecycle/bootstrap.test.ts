@@ -53,6 +53,7 @@ describe('bootstrap', () => {
     await expectOneCluster();
     await recorder.hasLooked();
     expect(recorder.clusterIds.size).toBe(1);
+    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     const { dataDir } = cluster.node(0);
     const waited = await runE2d('status', '--wait', '--timeout', '20s', '--data-dir', dataDir);
     expect(waited).toMatchObject({ code: 0, stdout: expect.stringContaining('healthy (3 of 3') });

@@ -82,7 +82,7 @@ describe('three nodes whose database is full of live data', () => {
     lost.start();
     await cluster.isHealthy();
     await lost.isSettled();
-    await expect(lost.gateway.put('/after', 'x')).rejects.toThrow(/space exceeded/);
+    await expect(lost.gateway.put('/after', 'x', 10_000)).rejects.toThrow(/space exceeded/);
   });
 
   test('S2: they go back to before the flood', async () => {

@@ -100,6 +100,9 @@ test('two members that have exchanged their addresses go on as the same members'
   ];
   for (const node of moved) node.start();
   nodes = [first, ...moved];
+  await cluster.isHealthy(nodes);
+  // While gossip still shows the old machine, e2d may restart etcd once more.
+  await Promise.all(moved.map((node) => node.isSettled()));
   await expectNothingLost(cluster, witnesses, nodes);
   expectNoMembershipChange(before, witnesses.recorder);
   for (const node of moved) {
@@ -119,6 +122,7 @@ test('members that have all moved, one after the other, need no new bootstrap ad
     moved.start();
     nodes = nodes.with(index, moved);
     await cluster.isHealthy(nodes);
+    await moved.isSettled();
   }
   expectNoMembershipChange(before, witnesses.recorder);
   await Promise.all(nodes.map((node) => node.killBoth()));

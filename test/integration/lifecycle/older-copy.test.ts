@@ -51,10 +51,11 @@ describe('a disk that was put back to an older copy', () => {
   }
 
   async function write(from: number, to: number): Promise<void> {
-    const put = (at: number) => cluster.node(1).gateway.put(`/kept/${at}`, 'x', 2_000);
+    const { gateway } = cluster.node(1);
+    const put = (at: number, timeoutMs = 2_000) => gateway.put(`/kept/${at}`, 'x', timeoutMs);
     // Who was killed may have been the leader.
     await waitUntil(() => put(from), { what: 'etcd takes writes', withinMs: 20_000 });
-    for (let at = from + 1; at < to; at += 1) await put(at);
+    for (let at = from + 1; at < to; at += 1) await put(at, 10_000);
   }
 
   test('S2: has no vote in what others never had', async () => {

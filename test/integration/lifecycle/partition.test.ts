@@ -59,11 +59,13 @@ describe('a partition of the network', () => {
     const rest = cluster.nodes.filter((node) => node !== leader);
     const minority = [leader, ...rest.slice(0, count - 1)];
     const majority = rest.slice(count - 1);
+    // The leader may have changed since the cluster started.
+    const leaderId = before.members.find(({ peerUrls }) => peerUrls.includes(leader.peerUrl))?.id;
     network.cut(...minority.map((node) => node.host));
     await waitUntil(
       async () => {
         const status = await majority[0]?.gateway.status();
-        return status?.leaderId !== null && status?.leaderId !== before.leaderId;
+        return status?.leaderId !== null && status?.leaderId !== leaderId;
       },
       { what: 'the majority has a leader', withinMs: 20_000, explain: () => cluster.explain() },
     );

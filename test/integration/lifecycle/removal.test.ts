@@ -22,6 +22,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(50);
+    await witnesses.recorder.hasLooked();
   });
 
   afterEach(() => cluster.destroy());

@@ -32,9 +32,11 @@ describe('three nodes that share their gossip with another cluster', () => {
     lost.start();
     await cluster.isHealthy();
     await lost.isSettled();
-    const { peers, warnings } = await lost.report();
+    await expect
+      .poll(async () => (await lost.report()).warnings.join(), { timeout: 20_000 })
+      .toMatch(/other clusters share this gossip.*stranger \(cluster c9\)/);
+    const { peers } = await lost.report();
     expect(peers.map(({ name }) => name)).not.toContain('stranger');
-    expect(warnings.join()).toMatch(/other clusters share this gossip.*stranger \(cluster c9\)/);
   });
 
   test.each([

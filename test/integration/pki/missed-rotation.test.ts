@@ -41,8 +41,9 @@ test('S18: a node with certificates of before says so, and comes back once it ha
   const former = new CertificateAuthority('former-ca', life);
   away.start(...gossip, ...filesOf(tls, away.host, former));
   await away.hasLogged(/shows at https.* a certificate that this node does not accept/, 60_000);
-  const { warnings } = await away.report();
-  expect(warnings).toContainEqual(expect.stringContaining('give it the present one'));
+  await expect
+    .poll(async () => (await away.report()).warnings, { timeout: 20_000 })
+    .toContainEqual(expect.stringContaining('give it the present one'));
 
   const pid = away.etcdPid;
   filesOf(tls, away.host, tls.authority);

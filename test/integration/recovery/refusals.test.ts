@@ -46,6 +46,7 @@ describe('an order that cannot be carried out changes nothing', () => {
   beforeEach(async () => {
     await cluster.isHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+    await seesPeersRunning(cluster.node(0));
     etcdPids = cluster.nodes.map((node) => node.etcdPid);
   });
 
@@ -179,11 +180,20 @@ describe('an order that cannot be carried out changes nothing', () => {
     await node.killE2d();
     node.start('--snapshot-backup-url', `file://${empty}`);
     await node.isSettled();
-    await waitUntil(
-      async () => (await other.report()).peers.every(({ status }) => status === 'running'),
-      { what: 'the others see it run', withinMs: 30_000 },
-    );
+    await seesPeersRunning(other);
     return empty;
+  }
+
+  /** Waits for gossip to catch up: a node refuses a restore while a peer appears to be down. */
+  async function seesPeersRunning(node: TestNode): Promise<void> {
+    await waitUntil(
+      async () => {
+        const { peers } = await node.report();
+        const alive = peers.filter(({ liveness }) => liveness === 'alive');
+        return alive.length === 2 && alive.every(({ status }) => status === 'running');
+      },
+      { what: `${node.host} sees its peers running`, withinMs: 30_000 },
+    );
   }
 
   /** Bound by a plan whose coordinator is gone, its etcd is started again; its next e2d lets go. */

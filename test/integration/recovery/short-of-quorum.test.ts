@@ -34,7 +34,8 @@ test('S15: members that were given up wait for the new cluster while that is wit
       withinMs: 30_000,
       explain: () => cluster.explain(),
     });
-    expect((await identityOf(node)).supersededBy?.lineage).toBe(successor);
+    const supersededBy = async () => (await identityOf(node)).supersededBy?.lineage;
+    await expect.poll(supersededBy, { timeout: 20_000 }).toBe(successor);
     expect(node.etcdPids).toEqual([]);
   }
 

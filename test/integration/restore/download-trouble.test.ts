@@ -8,6 +8,7 @@ import { fill } from '../../support/keyspace.ts';
 import type { Fault } from '../../support/s3-server/s3-server.ts';
 import { fillBucket, s3Shelf } from '../../support/shelf.ts';
 import { type Library, makeLibrary, presumeLost } from '../../support/snapshot-library.ts';
+import type { TestNode } from '../../support/test-node.ts';
 import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
@@ -49,6 +50,11 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     }
   }
 
+  async function expectWaitingForStore(node: TestNode): Promise<void> {
+    const waitingFor = async () => (await node.report()).waitingFor;
+    await expect.poll(waitingFor, { timeout: 20_000 }).toMatchObject({ rule: 'S1' });
+  }
+
   const starting: readonly { readonly what: string; readonly fault: Fault }[] = [
     { what: 'refuses (403)', fault: { status: 403 } },
     { what: 'has no such bucket (404)', fault: { status: 404, code: 'NoSuchBucket' } },
@@ -64,7 +70,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     const node = cluster.node(0);
     await node.isInState(/deciding/);
     await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
-    expect((await node.report()).waitingFor).toMatchObject({ rule: 'S1' });
+    await expectWaitingForStore(node);
     heal();
     await comesBack();
   });
@@ -73,11 +79,9 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     const { server, cluster, comesBack } = await prepare(3);
     await server.goDown();
     cluster.start();
-    await cluster.node(0).isInState(/deciding/);
+    await Promise.all(cluster.nodes.map((node) => node.isInState(/deciding/)));
     await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
-    for (const node of cluster.nodes) {
-      expect((await node.report()).waitingFor).toMatchObject({ rule: 'S1' });
-    }
+    for (const node of cluster.nodes) await expectWaitingForStore(node);
     await server.comeUp();
     await comesBack();
   });

@@ -160,7 +160,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
       const { node, waitingFor } = await waitUntil(
         async () => {
           const report = await cluster.node(0).report();
-          return report.waitingFor === null ? null : report;
+          return report.waitingFor?.sentence.includes(library.newer.snapshot.id) ? report : null;
         },
         { what: 'e2d says what it waits for', withinMs: 10_000, explain: () => cluster.explain() },
       );

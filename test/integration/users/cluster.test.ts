@@ -117,8 +117,9 @@ describe('a cluster that comes to demand users', () => {
     await Promise.all(guarded.cluster.nodes.map((one) => one.loseDisk()));
     guarded.cluster.start();
     expect((await guarded.isWhole()).some((id) => members.includes(id))).toBe(false);
-    const marker = await (await guarded.as('root', node(0))).get('/_e2d/snapshot');
-    expect(JSON.parse(marker?.value ?? '{}')).toMatchObject({ from: lineage });
+    const root = await guarded.as('root', node(0));
+    const marker = async () => JSON.parse((await root.get('/_e2d/snapshot'))?.value ?? '{}');
+    await expect.poll(marker, { timeout: 20_000 }).toMatchObject({ from: lineage });
     const shop = await guarded.as('shop', node(1));
     expect((await shop.get('/shop/a'))?.value).toBe('last');
     expect(await codeOf(shop.get('/_e2d/snapshot'))).toBe('permission');
