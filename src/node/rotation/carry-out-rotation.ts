@@ -96,7 +96,8 @@ export async function moveOn(
       const signed = authority.reissue(certificate, { trusted, now: moment });
       return [fingerprint, signed.certificate] as const;
     });
-    const change = { revision, reissued: new Map(issued) };
+    // Writing the rotation again raises its revision, so a second operator cannot also succeed.
+    const change = { revision, rotation, reissued: new Map(issued) };
     return (await changeRotation(endpoint, change, bounds)) ? move : { kind: 'overtaken' };
   }
   if (move.to === 'drop-old' && !mayDropOld) return { kind: 'held' };

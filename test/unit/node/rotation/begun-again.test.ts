@@ -49,3 +49,26 @@ test('a change that is begun again amid drop-old goes on to there, and cannot be
     kind: 'wait',
   });
 });
+
+test('of two operators who read the same state, only one reissues the certificates', async () => {
+  const endpoint = new Keys().endpoint(members, async () => undefined);
+  const parts = { endpoint, authority: fresh.authority, mayDropOld: false, now: () => now, bounds };
+  const facts = {
+    trusted: [old.fingerprint, fresh.fingerprint],
+    certificate: (await issue(old, 'peer')).certificate,
+  };
+  const reported = async () => {
+    const { rotation } = await readRotationState(endpoint, bounds);
+    const report = reportOf(rotation ?? rotationOf(old, fresh), facts);
+    for (const { id } of members) await writeRotationReport(endpoint, id, { report, bounds });
+    const state = await readRotationState(endpoint, bounds);
+    return { ...state, rotation: state.rotation ?? rotationOf(old, fresh) };
+  };
+
+  await reported();
+  await beginRotation(await readRotationState(endpoint, bounds), old, parts);
+  expect(await moveOn(await reported(), parts)).toEqual({ kind: 'advance', to: 'reissue' });
+  const state = await reported();
+  expect(await moveOn(state, parts)).toMatchObject({ kind: 'reissue' });
+  expect(await moveOn(state, parts)).toEqual({ kind: 'overtaken' });
+});
