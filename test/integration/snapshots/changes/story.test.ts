@@ -27,17 +27,17 @@ test('S6: every write is stored within seconds, though the leader is killed mean
   const cluster = new TestCluster({ size: 3, flags: kept.shelf.flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  // A new cluster may take a second snapshot once all of its members have started.
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  await waitUntil(
-    async () => {
-      await cluster.node(0).gateway.put('/app/before', 'the writer');
-      return (await revisionsIn(kept)).size >= 3;
-    },
-    { what: 'changes are being stored', withinMs: 60_000, everyMs: 1_000 },
-  );
-  const first = await kept.shelf.hasSnapshot(1, { cluster });
   const writer = cluster.writer();
+  // Until changes are stored after the newest snapshot, any leader takes another snapshot instead.
+  const first = await waitUntil(
+    async () => {
+      const stored = await revisionsIn(kept);
+      const [newest] = await kept.shelf.snapshots();
+      return newest !== undefined && stored.has(newest.revision + 20) && newest;
+    },
+    { what: 'changes are being stored', withinMs: 60_000, explain: () => cluster.explain() },
+  );
   await writer.hasWritten(100);
   const leader = await cluster.leader();
   await leader.killBoth();
