@@ -120,8 +120,12 @@ async function bundle() {
     format: 'cjs',
     comments: { legal: true, annotation: false, jsdoc: false },
     sourcemap: true,
-    // Shorter variable names save a sixth of what a start loads. Functions keep their names.
-    minify: { mangle: { keepNames: true }, compress: false, codegen: { removeWhitespace: false } },
+    // Minifying saves a fifth of what a start loads. Functions keep their names.
+    minify: {
+      mangle: { keepNames: true },
+      compress: { keepNames: { function: true, class: true } },
+      codegen: { removeWhitespace: false },
+    },
     entryFileNames: '[name].cjs',
     codeSplitting: {
       groups: files.map((file, index) => ({ ...file, priority: files.length - index })),
