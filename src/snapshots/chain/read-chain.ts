@@ -2,6 +2,7 @@ import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
+import { BrokenChain } from './broken-chain.ts';
 import { readHead, readSegment } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
 import type { StoredChain } from './stored-chain.ts';
@@ -79,10 +80,10 @@ function brokenBetween(
   { safe, last }: { readonly safe: number; readonly last: number },
   what: string,
   cause: unknown,
-): E2dError {
+): BrokenChain {
   const lost = `revisions ${safe + 1} to ${last} cannot be reached`;
-  return new E2dError(`The stored changes break off, and ${lost}: ${what}.`, {
-    code: 'E2D_CHAIN_BROKEN',
+  return new BrokenChain(`The stored changes break off, and ${lost}: ${what}.`, {
+    lastGoodRevision: safe,
     remedy: `Revision ${safe} is the newest that can be reached here.`,
     cause,
   });

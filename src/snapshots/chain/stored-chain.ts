@@ -7,6 +7,11 @@ import {
   type Segment,
   type SegmentName,
 } from '../../../machines/snapshots/chain.ts';
+import {
+  type CoverageRecord,
+  nameOfCoverageRecord,
+  parseCoverageRecordName,
+} from '../../../machines/snapshots/coverage-records.ts';
 import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import { noKeyFits } from '../formats/format-errors.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
@@ -23,6 +28,9 @@ const folderOf = ({ lineage, snapshotId }: Pick<ChainStart, 'lineage' | 'snapsho
 export const segmentKey = (start: ChainStart, name: SegmentName): string =>
   `${folderOf(start)}${nameOfSegment(name)}`;
 
+export const coverageRecordKey = (start: ChainStart, record: CoverageRecord): string =>
+  `${folderOf(start)}${nameOfCoverageRecord(record)}`;
+
 /** A full snapshot, and the changes since that are in the store. */
 export interface StoredChain extends JoinedChain {
   readonly start: ChainStart;
@@ -30,8 +38,7 @@ export interface StoredChain extends JoinedChain {
   readonly key: SnapshotKey | null;
   /** The size of all segments that are there, also of those that others stand in for. */
   readonly storedBytes: number;
-  /** The keys of objects beside them that are no segments. */
-  readonly strangers: readonly string[];
+  readonly coverage: readonly CoverageRecord[];
 }
 
 /**
@@ -63,13 +70,14 @@ export function chainOf(
   const start = { lineage, snapshotId: id, revision };
   const folder = folderOf(start);
   const listed: Segment[] = [];
-  const strangers: string[] = [];
+  const coverage: CoverageRecord[] = [];
   for (const { key: path, sizeBytes } of found) {
     const name = parseSegmentName(path.slice(folder.length));
-    if (name === null) strangers.push(path);
-    else listed.push({ ...name, key: path, storedBytes: sizeBytes });
+    const record = name === null ? parseCoverageRecordName(path.slice(folder.length)) : null;
+    if (name !== null) listed.push({ ...name, key: path, storedBytes: sizeBytes });
+    if (record !== null) coverage.push(record);
   }
   const storedBytes = listed.reduce((sum, segment) => sum + segment.storedBytes, 0);
   const { point } = RunningHash.from(start, key);
-  return { ...joinChain(point, listed), start, key, storedBytes, strangers };
+  return { ...joinChain(point, listed), start, key, storedBytes, coverage };
 }

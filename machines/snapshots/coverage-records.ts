@@ -1,0 +1,35 @@
+import type { ChainPoint } from './chain.ts';
+
+/**
+ * A fact about a change log that its segments cannot show. It is stored alongside them, and all of
+ * it is in the object's name, so a listing is enough. Released versions ignore these names.
+ *
+ * - `idle`: at `atMs` the cluster was still at this point of the change log.
+ * - `users`: users or roles changed after this point, and before `atMs`.
+ * - `gap`: by `atMs` etcd had compacted the revisions after this point, up to `upTo`.
+ */
+export type CoverageRecord = ChainPoint & { readonly atMs: number } & (
+    | { readonly kind: 'idle' | 'users' }
+    | { readonly kind: 'gap'; readonly upTo: number }
+  );
+
+const NAME = /^(\d{12,16})-(idle|users|gap-(\d{12,16}))-([0-9a-f]{16})-(\d{8}T\d{6}\.\d{3}Z)$/;
+
+const padded = (revision: number): string => String(revision).padStart(12, '0');
+
+/** `000000000150-idle-<mark>-20261222T113600.250Z` sorts before the segment that starts at 151. */
+export function nameOfCoverageRecord(record: CoverageRecord): string {
+  const kind = record.kind === 'gap' ? `gap-${padded(record.upTo)}` : record.kind;
+  const time = new Date(record.atMs).toISOString().replace(/[-:]/g, '');
+  return `${padded(record.revision)}-${kind}-${record.mark}-${time}`;
+}
+
+/** Returns null for any other name. */
+export function parseCoverageRecordName(name: string): CoverageRecord | null {
+  const [, revision, kind, upTo, mark = '', time = ''] = NAME.exec(name) ?? [];
+  const atMs = Date.parse(time.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
+  if (Number.isNaN(atMs)) return null;
+  const point = { revision: Number(revision), mark, atMs };
+  if (kind === 'idle' || kind === 'users') return { ...point, kind };
+  return { ...point, kind: 'gap', upTo: Number(upTo) };
+}
