@@ -27,6 +27,8 @@ export interface ReplayRequest {
   readonly binaries: EtcdBinaries;
   readonly signal: AbortSignal;
   readonly onProgress?: (revision: number) => void;
+  /** Called at most once, after a successful replay, if the TTL of any lease is unknown. */
+  readonly onWarning?: (message: string) => void;
   /** The size of the log that etcd is given at a time: it reads all of it into memory. */
   readonly portionBytes?: number;
   /** Returns the revision before which history may be forgotten; by default none of it may. */
