@@ -2,7 +2,9 @@
  * The longest gap in acknowledged writes when a machine is lost, a follower's and the leader's, and
  * while every etcd restarts by an order, beside one hand-over by hand.
  */
+
 import { setTimeout as pause } from 'node:timers/promises';
+import { largest } from '../machines/largest.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { runE2d } from '../test/support/test-node.ts';
@@ -45,7 +47,7 @@ class OpenLoopWriter {
 
   longestGapMs(): number {
     const times = this.#acknowledgedAtMs;
-    return Math.max(...times.slice(1).map((atMs, index) => atMs - (times[index] ?? atMs)));
+    return largest(times.slice(1).map((atMs, index) => atMs - (times[index] ?? atMs)));
   }
 
   #begin(): void {

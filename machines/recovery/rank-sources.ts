@@ -1,3 +1,5 @@
+import { largest } from '../largest.ts';
+
 /** A node that may still have the cluster's data, and what is known of it. */
 export interface Survivor {
   readonly name: string;
@@ -107,7 +109,7 @@ export function rankSources(remains: Remains): RankedSources {
   ];
   const stored = lineageOfSnapshots(remains);
   const own = snapshots.filter((one) => one.lineage === stored);
-  const history = Math.max(0, ...own.map(({ ordinal }) => ordinal));
+  const history = largest(own.map(({ ordinal }) => ordinal));
   const judged = all.map((source) => ({
     source,
     unfit: unfitness(source, { ...remains, stored }) ?? leftHistory(source, history),

@@ -93,7 +93,7 @@ export function lineagesSince(entries: readonly SnapshotEntry[], known: string):
     const before = lineages.get(earlier);
     if (before === undefined) continue;
     const heirs = [...lineages.values()].filter((one) => takesUp(one, before));
-    found.push(...heirs.map(({ name }) => name).filter((name) => !found.includes(name)));
+    for (const { name } of heirs) if (!found.includes(name)) found.push(name);
   }
   return found;
 }

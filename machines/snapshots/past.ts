@@ -1,4 +1,5 @@
 import type { Member, PinnedSnapshot } from '../facts.ts';
+import { largest } from '../largest.ts';
 import { electorateOf } from '../quorum.ts';
 import { defectOf } from './defects.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
@@ -113,7 +114,7 @@ export function jumpsBeyond(
 ): Pick<PinnedSnapshot, 'jumps'> {
   if (jumps === 0) return { jumps };
   const jumpsIn = (one: number) => Math.floor(one / revisionJump);
-  const needed = jumpsIn(Math.max(revision, ...seen)) - jumpsIn(revision) + 1;
+  const needed = jumpsIn(largest(seen, revision)) - jumpsIn(revision) + 1;
   return needed > 1 ? { jumps: needed } : {};
 }
 
@@ -129,7 +130,8 @@ export function revisionsOf(entries: readonly SnapshotEntry[]): readonly number[
 export function revisionReached({ entries, unknown }: Seen, lineage: string): number {
   const newest = histories(entries).get(lineage)?.[0]?.record.revision ?? 0;
   const missed = unknown.filter((one) => one.isOwn && one.lineage === lineage);
-  return Math.max(newest, ...missed.map(({ id }) => parseSnapshotId(id)?.revision ?? 0));
+  const revisions = missed.map(({ id }) => parseSnapshotId(id)?.revision ?? 0);
+  return largest(revisions, newest);
 }
 
 /** Tells whether a snapshot that cannot be read may be newer, by all that its name tells. */

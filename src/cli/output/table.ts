@@ -1,3 +1,4 @@
+import { largest } from '../../../machines/largest.ts';
 import { harmless, shortened } from '../../errors/shown.ts';
 
 /** The longest cell that is shown in full: nothing that e2d or etcd makes is as long. */
@@ -18,9 +19,7 @@ export function table(
   const rows = [header, ...given].map((row) =>
     header.map((_, column) => harmless(shortened(row[column] ?? '', longestCell))),
   );
-  const widths = header.map((_, column) =>
-    Math.max(...rows.map((row) => row[column]?.length ?? 0)),
-  );
+  const widths = header.map((_, column) => largest(rows.map((row) => row[column]?.length ?? 0)));
   const lines = rows.map((row) =>
     row
       .map((cell, column) => cell.padEnd(widths[column] ?? 0))

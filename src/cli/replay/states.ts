@@ -1,3 +1,4 @@
+import { largest } from '../../../machines/largest.ts';
 import { reasonOf } from '../../../machines/node/reason-of.ts';
 import { effectWords } from '../../journal/replay/divergence.ts';
 import { eventName } from '../../journal/replay/event-words.ts';
@@ -67,7 +68,7 @@ const seqWidth = 6;
 
 /** Chooses the columns that fit. As the terminal gets narrower, the least needed go first. */
 function layoutFor(runs: readonly NamedRun[], columns: number | null): Layout {
-  const longest = Math.max(1, ...runs.map(({ label }) => label.length));
+  const longest = Math.max(1, largest(runs.map(({ label }) => label.length)));
   if (columns === null) {
     const widths: Layout['widths'] = [
       ['time', 24],

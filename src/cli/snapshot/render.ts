@@ -1,3 +1,4 @@
+import { largest } from '../../../machines/largest.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { ProofRecord, SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import { proofTold } from '../../node/snapshots/proof-status.ts';
@@ -35,7 +36,7 @@ export function renderSnapshot(entry: SnapshotEntry, view: SnapshotView): string
 
 /** Rows as lines, the names one below another. */
 export function linesOf(rows: readonly Row[]): string {
-  const width = Math.max(...rows.map(([name]) => name.length));
+  const width = largest(rows.map(([name]) => name.length));
   return rows.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('');
 }
 

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { BootstrapPlan, RestoreOrder } from '../../../machines/facts.ts';
+import { largest } from '../../../machines/largest.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { e2dVersion } from '../../config/e2d-version.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -88,7 +89,7 @@ async function storeCopy(lineage: string, parts: CopyingParts) {
   await staging.requireRoom(5 * sizeBytes);
   const path = join(staging.folder, 'last');
   const last = await saveToFile({ source: sourceOf(own), path, compression: 'none', signal });
-  const seenRevision = Math.max(last.revision, ...(await manager.revisionsSeen(signal)));
+  const seenRevision = largest(await manager.revisionsSeen(signal), last.revision);
   const request = { ...parts, file: path, seenRevision, workDir: staging.folder };
   const id = await copyForVersion(request, (copy) => upload(copy, lineage, parts));
   return { id, ofRevision: last.revision };

@@ -1,4 +1,5 @@
 import type { ClusterId } from '../../../machines/facts.ts';
+import { largest } from '../../../machines/largest.ts';
 import type { RuleId } from '../../../machines/rules.ts';
 import { clusterRecordKey, snapshotMarkerKey, volatilePrefix } from '../../etcd/membership/keys.ts';
 import { stateOf } from '../etcd/durability.ts';
@@ -50,7 +51,7 @@ export class NewLineage implements Checker {
     const shown = world.etcd.acknowledged
       .filter((write) => write.clusterId === keyspace.clusterId)
       .map((write) => Number(write.revision));
-    const highest = Math.max(0, ...shown);
+    const highest = largest(shown);
     if (revision > highest) return;
     this.#blame(
       world,

@@ -1,3 +1,4 @@
+import { largest } from '../../../machines/largest.ts';
 import { defectOf } from '../../../machines/snapshots/defects.ts';
 import { type CurrentLineage, currentLineage } from '../../../machines/snapshots/lineages.ts';
 import { livedBy, placeOf, rivalsAt } from '../../../machines/snapshots/lived.ts';
@@ -117,7 +118,7 @@ function nearMisses(entries: readonly SnapshotEntry[], text: string): readonly S
   const within = entries.filter(({ id }) => id.includes(text));
   if (within.length > 0) return within;
   const alike = entries.map((entry) => ({ entry, length: commonStart(entry.id, text) }));
-  const longest = Math.max(...alike.map(({ length }) => length));
+  const longest = largest(alike.map(({ length }) => length));
   if (longest * 2 < text.length) return [];
   return alike.filter(({ length }) => length === longest).map(({ entry }) => entry);
 }

@@ -52,7 +52,7 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
   for (const object of files.slice(0, mostCommands)) {
     const { key } = object;
     const reading = await read(object, commandSchema);
-    problems.push(...problemOf(key, reading));
+    for (const problem of problemOf(key, reading)) problems.push(problem);
     if (!reading.ok) continue;
     const { timestamp, restoreBackup } = reading.value;
     const { backup, clusterSpec = null } = restoreBackup;

@@ -15,3 +15,8 @@ test('a narrow terminal gets fewer columns, and never broken lines', () => {
   expect(told(20)).toEqual(['NAME', 'n1', 'n2']);
   expect(told(3)).toEqual(['NAME', 'n1', 'n2']);
 });
+
+test('a table can have more rows than a function can have arguments', () => {
+  const rows = Array.from({ length: 200_000 }, (_, index) => [String(index)]);
+  expect(table(['N'], rows)).toHaveLength(200_001);
+});

@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest';
+import { largest } from '../../../machines/largest.ts';
+import { jumpsBeyond, revisionJump } from '../../../machines/snapshots/past.ts';
+
+test('the floor is the result unless a number is larger', () => {
+  expect([largest([]), largest([3, 4], 7), largest([3, 9, 4], 7)]).toEqual([0, 7, 9]);
+});
+
+test('a restore raises the revision above those of 500,000 snapshots', () => {
+  const seen = Array.from({ length: 500_000 }, (_, index) => revisionJump + index);
+  expect(jumpsBeyond(seen, { revision: 5 })).toEqual({ jumps: 2 });
+});
