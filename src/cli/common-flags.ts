@@ -48,6 +48,7 @@ export const store = pick(
   's3-host-style',
   's3-ca-cert',
   's3-proxy',
+  's3-kms-key-id',
   'azure-account',
   'aws-access-key',
   'aws-secret-key',
@@ -57,4 +58,8 @@ export const store = pick(
 );
 
 /** The flags to read snapshots that are encrypted. */
-export const readingKeys = pick('ca-key', 'snapshot-encryption-key-file');
+export const readingKeys = pick(
+  'ca-key',
+  'snapshot-encryption-key-file',
+  'snapshot-decryption-key-file',
+);

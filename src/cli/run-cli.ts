@@ -9,6 +9,7 @@ import type { Terminal } from './output/terminal.ts';
 import { ownFlagProblems } from './own-flags.ts';
 import { presentError } from './present-error.ts';
 import { readArguments, withTwoDashes } from './read-arguments.ts';
+import { withRepeatedKeys } from './repeated-keys.ts';
 import { leadingHere } from './status/lead-here.ts';
 
 const leadingSwitch = /^(-v|--verbose|-h|--help)$/;
@@ -78,7 +79,8 @@ export function readCall(
   given: readonly string[],
 ): Pick<Invocation, 'flags' | 'args'> {
   const flags = { ...command.flags, ...commonFlags };
-  const read = readArguments(command.singleDash ? withTwoDashes(given, flags) : given, flags);
+  const spelled = command.singleDash ? withTwoDashes(given, flags) : given;
+  const read = withRepeatedKeys(readArguments(spelled, flags), command);
   const args = read.positionals;
   const problems = [
     ...read.problems,

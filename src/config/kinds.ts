@@ -38,6 +38,17 @@ export const file: Kind<string> = {
   completes: 'files',
 };
 
+export const files: Kind<readonly string[]> = {
+  allowed: 'paths of files separated by commas',
+  placeholder: 'FILE,...',
+  parse: (given) => {
+    const paths = commaSeparated(given);
+    return paths.length > 0 && noControlCharacters.test(given) ? paths : undefined;
+  },
+  joinedBy: ',',
+  completes: 'files',
+};
+
 export const directory: Kind<string> = {
   ...text,
   allowed: 'the path of a directory',

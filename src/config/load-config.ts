@@ -256,11 +256,16 @@ function reportUnreadableKeys(
   origins: Origins,
   options: { readonly environment: HostEnvironment; readonly findings: OpenFindings },
 ): void {
-  for (const option of ['snapshot-encryption-key-file', 'gossip-key-file'] as const) {
-    const written = values[option];
-    if (written === undefined) continue;
-    const path = resolve(options.environment.cwd, written);
-    reportUnreadable(called(option, origins), path, options);
+  const names = [
+    'snapshot-encryption-key-file',
+    'snapshot-decryption-key-file',
+    'gossip-key-file',
+  ] as const;
+  for (const option of names) {
+    for (const written of [values[option] ?? []].flat()) {
+      const path = resolve(options.environment.cwd, written);
+      reportUnreadable(called(option, origins), path, options);
+    }
   }
 }
 

@@ -193,9 +193,9 @@ export interface SnapshotConfig {
   readonly store: StoreSettings;
 }
 
-/** The absolute path of a key: the CA's private key (PEM), or a file with a key of its own. */
+/** The absolute path of a key: the CA's private key (PEM), a file with a key of its own, or either. */
 export interface SnapshotKeyFile {
-  readonly kind: 'ca-key' | 'key-file';
+  readonly kind: 'ca-key' | 'key-file' | 'either';
   readonly path: string;
 }
 

@@ -100,9 +100,12 @@ function decideKeys(
     written === undefined ? null : { kind, path: resolve(cwd, written) };
   const keyFile = named('key-file', values['snapshot-encryption-key-file']);
   const caKey = named('ca-key', values['ca-key']);
+  const others = (values['snapshot-decryption-key-file'] ?? []).map((path) =>
+    named('either', path),
+  );
   return {
     encryptionKeyFile: keyFile ?? (values['snapshot-encryption'] ? caKey : null),
-    readKeyFiles: [keyFile, caKey].filter((key) => key !== null),
+    readKeyFiles: [keyFile, caKey, ...others].filter((key) => key !== null),
   };
 }
 

@@ -76,6 +76,10 @@ export const snapshotOptions = {
     group,
     help: 'encrypt snapshots with the key in this file instead of that of --ca-key',
   }),
+  'snapshot-decryption-key-file': option(kinds.files, {
+    group,
+    help: 'more keys or CA keys for reading backups, never for encrypting; can be repeated',
+  }),
   'snapshot-keep-all': option(kinds.age, {
     group,
     help: 'age up to which every snapshot is kept',

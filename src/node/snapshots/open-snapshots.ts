@@ -47,11 +47,21 @@ export async function openSnapshots(
   };
 }
 
-/** Reads the keys in these files. Rejects with `E2D_SNAPSHOT_KEY` for a key that cannot be used. */
-export function readKeys(files: readonly SnapshotKeyFile[]): Promise<readonly SnapshotKey[]> {
-  return Promise.all(files.map(readKey));
+/** Reads these key files, each key once. Rejects with `E2D_SNAPSHOT_KEY` for an unusable key. */
+export async function readKeys(files: readonly SnapshotKeyFile[]): Promise<readonly SnapshotKey[]> {
+  const keys = await Promise.all(files.map(readKey));
+  return [...new Map(keys.map((key) => [key.id, key])).values()];
 }
 
 async function readKey({ kind, path }: SnapshotKeyFile): Promise<SnapshotKey> {
-  return kind === 'key-file' ? keyFromFile(path) : keyFromCaKey(await readFile(path));
+  if (kind === 'ca-key') return keyFromCaKey(await readFile(path));
+  if (kind === 'key-file') return keyFromFile(path);
+  return keyFromFile(path).catch(async (problem) => {
+    try {
+      return keyFromCaKey(await readFile(path));
+    } catch {
+      // The first error names the file, and its remedy covers both forms.
+      throw problem;
+    }
+  });
 }

@@ -175,6 +175,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['true', /needs --ca-key, .* or --snapshot-encryption-key-file/],
   ],
   'snapshot-encryption-key-file': [['/none.key', /"\/none.key" cannot be read \(ENOENT/]],
+  'snapshot-decryption-key-file': [['/none.key', /"\/none.key" cannot be read \(ENOENT/]],
   'snapshot-keep-all': [
     ['1w', /a duration from 0 to 100y/],
     ['-1h', /a duration from 0/],
