@@ -31,6 +31,7 @@ const forViewers: ReadonlySet<string> = new Set([
   'members',
   'obstacle',
   'receipt',
+  'store',
 ]);
 
 export function needsOperator(method: string): boolean {

@@ -4,7 +4,8 @@ import { refuseOrder } from '../../machines/node/restore-order.ts';
 import type { LogPosition } from '../../machines/snapshots/snapshot-order.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import type { ControlMethods, ControlParameters } from '../control/requests.ts';
+import { storeReportOf } from '../config/store-report.ts';
+import type { ControlMethod, ControlMethods, ControlParameters } from '../control/requests.ts';
 import type { OwnMachine } from '../discovery/own-machine.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
@@ -173,6 +174,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
     ...clusterMethods(resources, driver),
     gossipKeys: () => gossipKeys?.report() ?? noGossipKeys,
     ...restoreMethods(driver, host),
+    store: storeMethod(config),
     inspect: ({ since }: ControlParameters) =>
       inspection.report({
         status: status(),
@@ -257,6 +259,10 @@ function backupsOf({ config, driver, host, resources, log }: Asked): BackupParts
     },
     onOrder: (by) => log.info(`${by} ordered a snapshot over HTTP.`),
   };
+}
+
+function storeMethod({ snapshots }: NodeConfig): ControlMethod {
+  return (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind);
 }
 
 function restoreMethods(driver: Driver, { receipts }: Pick<RealHost, 'receipts'>): ControlMethods {

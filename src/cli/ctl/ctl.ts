@@ -3,7 +3,6 @@ import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { OptionValues } from '../../config/options.ts';
 import { resolvePaths } from '../../config/paths.ts';
-import { snapshotConfigOf } from '../../config/snapshot-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { releasedVersions } from '../../etcd/binaries/releases.ts';
@@ -18,6 +17,7 @@ import { askHere } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
+import { chooseStore, explainMissing } from '../snapshot/choose-store.ts';
 import { commandAsText, specAsText } from './proto-text.ts';
 
 /** An open store, and the name by which it was called. */
@@ -44,9 +44,11 @@ export async function run(invocation: Invocation): Promise<number> {
     if (work === undefined) throw wrong(`unknown command ${JSON.stringify(command)}`, invocation);
     const named = await storeMeant(invocation, session);
     invocation.terminal.out(`Backup Store: ${harmless(named)}\n`);
-    const { objects } = await open(named, session, invocation);
+    const { objects, missing } = await open(named, session, invocation);
     try {
       await work({ objects, bounds: session, named, invocation });
+    } catch (problem) {
+      throw explainMissing(problem, missing);
     } finally {
       objects.close();
     }
@@ -65,15 +67,19 @@ async function storeMeant(
 }
 
 /** Opens the store by any name that etcd-manager knows it by: a folder may be a mere path. */
-async function open(named: string, { values, environment }: Session, { command }: Invocation) {
+async function open(named: string, session: Session, invocation: Invocation) {
   const url = named
     .replace(/^(?=\/)/, 'file://')
     .replace(/^do:/, 's3:')
     .replace(/^(\w+:\/\/.*?)\/+$/, '$1');
   const location = parseStoreUrl(url);
   if (location.kind === 'file') await makeFileRoot(location.path);
-  const config = { ...values, ...keysOf(environment.env), 'snapshot-backup-url': url };
-  return openStore(url, snapshotConfigOf(config, environment, helpOf(command)).store);
+  const values = { ...session.values, ...keysOf(session.environment.env) };
+  const isNamed = ownFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
+  const given = isNamed || location.kind === 'file' ? url : undefined;
+  const asked = { ...session, values: { ...values, 'snapshot-backup-url': given } };
+  const { config, missing } = await chooseStore(asked, invocation);
+  return { objects: (await openStore(url, config.store)).objects, missing };
 }
 
 /** The variables by which etcd-manager is told of a service that speaks S3. */

@@ -122,7 +122,7 @@ async function remainsOf(
     const readOwn = () => ownDataEnd(dataDir, report);
     const [survivors, stored] = await Promise.all([
       askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs }),
-      storedSources(sought, invocation, withStoreOf(report, session)),
+      storedSources(sought, invocation, session, report),
     ]);
     const { latest, reached, snapshots } = stored;
     const isOwn = latest.lineage === cluster.lineage;
@@ -156,13 +156,6 @@ function refuseWithoutLineage({ lineage, sentence }: LatestLineage, withOwnData:
     sentence,
     `Bring back the disk that was in use last; or go on with what is here: "${withOwnData}", or with a snapshot: --source ID.`,
   );
-}
-
-/** Adds the store of the running node when the command is given none. */
-function withStoreOf({ snapshots }: StatusReport, session: Session): Session {
-  const url = session.values['snapshot-backup-url'] ?? snapshots?.storeUrl ?? null;
-  if (url === null) return session;
-  return { ...session, values: { ...session.values, 'snapshot-backup-url': url } };
 }
 
 /**

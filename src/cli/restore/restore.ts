@@ -8,7 +8,7 @@ import type { Invocation } from '../command.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { momentFlags } from '../snapshot/moment-flags.ts';
-import { tellProblems, withStore } from '../snapshot/session.ts';
+import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
 import { callOff } from './call-off.ts';
 import { carryOut, confirmLineage, nodeOf, obstacleTo, refuseInVain } from './carry-out.ts';
 import { chosenMoment } from './chosen-moment.ts';
@@ -85,10 +85,7 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
   const timeoutMs = Number(ownFlag('timeout', invocation));
   const report = await askStatus(node, { timeoutMs, signal });
   const mode = restoreModeOf(report);
-  // The node was perhaps told by a flag, which nobody repeats here.
-  const url = session.values['snapshot-backup-url'] ?? report.snapshots?.storeUrl ?? undefined;
-  const named = { ...session, values: { ...session.values, 'snapshot-backup-url': url } };
-  return withStore(named, invocation, async ({ snapshots }) => {
+  const findIn = async ({ snapshots }: StoreSession) => {
     const listing = await snapshots.catalogue.list({ signal, withHeirs: true });
     const { entries, problems } = listing;
     tellProblems(problems, invocation);
@@ -101,7 +98,8 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
     const undoesRestore = wasReplaced(entry, entries, lineage);
     const past = { isOfPast, undoesRestore };
     return { report, mode, entry: shown, position, reached, ...past, ...changes };
-  });
+  };
+  return withStore(session, invocation, findIn, report);
 }
 
 /** Tells whether a lineage came of this snapshot, or of one after it. */

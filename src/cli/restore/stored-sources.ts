@@ -3,13 +3,12 @@ import { candidatesFor } from '../../../machines/snapshots/candidates.ts';
 import { revisionReached } from '../../../machines/snapshots/past.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import type { OptionValues } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import type { Invocation } from '../command.ts';
 import type { Session } from '../session.ts';
-import { tellProblems, withStore } from '../snapshot/session.ts';
+import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
 import { withLastChanges } from './chosen-moment.ts';
 import { type LatestLineage, latestLineage } from './latest-lineage.ts';
 
@@ -50,13 +49,15 @@ export async function storedSources(
   sought: SoughtFor,
   invocation: Invocation,
   session: Session,
+  report?: StatusReport,
 ): Promise<StoredSources> {
   const nothing = (problem: string) => withoutStore(problem, sought);
-  if (!hasStore(session.values)) return nothing('no --snapshot-backup-url is given');
+  const url = session.values['snapshot-backup-url'] ?? report?.snapshots?.storeUrl;
+  if (!url) return nothing('no --snapshot-backup-url is given');
   const answersInTime = AbortSignal.timeout(storeTimeoutMs);
   const bounded = { ...session, signal: AbortSignal.any([session.signal, answersInTime]) };
   try {
-    return await withStore(bounded, invocation, async ({ snapshots, signal }) => {
+    const read = async ({ snapshots, signal }: StoreSession) => {
       const listing = await snapshots.catalogue.list({ signal, withHeirs: true });
       tellProblems(listing.problems, invocation);
       const keyIds = snapshots.keys.map(({ id }) => id);
@@ -64,7 +65,8 @@ export async function storedSources(
       const tell = (problem: string) => tellProblems([problem], invocation);
       const entries = await withLastChanges(content, tell);
       return sourcesOf({ ...listing, entries }, sought, keyIds);
-    });
+    };
+    return await withStore(bounded, invocation, read, report);
   } catch (problem) {
     session.signal.throwIfAborted();
     if (answersInTime.aborted)
@@ -72,10 +74,6 @@ export async function storedSources(
     if (!(problem instanceof E2dError) || problem.exit === 2) throw problem;
     return nothing(problem.message);
   }
-}
-
-function hasStore(values: OptionValues): boolean {
-  return values['snapshot-backup-url'] !== undefined;
 }
 
 function withoutStore(problem: string, { cluster }: SoughtFor): StoredSources {

@@ -1,12 +1,11 @@
+import type { StatusReport } from '../../../machines/status-report.ts';
 import { resolvePaths } from '../../config/paths.ts';
-import { snapshotConfigOf } from '../../config/snapshot-config.ts';
 import { harmless } from '../../errors/shown.ts';
 import { type OpenSnapshots, openSnapshots } from '../../node/snapshots/open-snapshots.ts';
 import { recogniser } from '../../node/snapshots/recognise-store.ts';
-import { askHere } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
+import { chooseStore, explainMissing } from './choose-store.ts';
 
 export interface StoreSession extends Session {
   readonly snapshots: OpenSnapshots;
@@ -20,27 +19,30 @@ export async function inStore(
   return inSession(invocation, (session) => withStore(session, invocation, work));
 }
 
-/** Opens the store that the values lead to, and closes it when the work is done. */
+/**
+ * Opens the backup store that `chooseStore` picks, and closes it when the work is done. A caller
+ * that already has the node's status, local or remote, passes it: that node must then answer.
+ */
 export async function withStore<T>(
   session: Session,
-  { command }: Pick<Invocation, 'command'>,
+  invocation: Invocation,
   work: (session: StoreSession) => Promise<T>,
+  status?: StatusReport,
 ): Promise<T> {
   const { values, environment } = session;
-  const { dataDir, stateDir } = resolvePaths(values, environment);
-  const node = { dataDir, env: environment.env };
+  const node = { dataDir: resolvePaths(values, environment).dataDir, env: environment.env };
   const onProblem = () => undefined;
-  const given = values['snapshot-backup-url'];
-  const url = given ?? (await askHere(stateDir))?.snapshots?.storeUrl ?? undefined;
-  const named = { ...values, 'snapshot-backup-url': url };
-  const snapshots = await openSnapshots(
-    snapshotConfigOf(named, environment, helpOf(command)),
-    (url) => recogniser({ url, node, onProblem, isVisitor: true }),
-  );
+  const { config, missing } = await chooseStore(session, invocation, status);
+  let snapshots: OpenSnapshots | undefined;
   try {
+    snapshots = await openSnapshots(config, (url) =>
+      recogniser({ url, node, onProblem, isVisitor: true }),
+    );
     return await work({ ...session, snapshots });
+  } catch (problem) {
+    throw explainMissing(problem, missing);
   } finally {
-    snapshots.close();
+    snapshots?.close();
   }
 }
 
