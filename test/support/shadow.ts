@@ -74,6 +74,12 @@ export class Shadow {
     return exit;
   }
 
+  /** Suspends the process during `work`, so that it sees only the result. */
+  async frozenDuring(work: () => Promise<unknown>): Promise<void> {
+    this.#e2d?.kill('SIGSTOP');
+    await work().finally(() => this.#e2d?.kill('SIGCONT'));
+  }
+
   destroy(): void {
     this.#e2d?.kill('SIGKILL');
   }

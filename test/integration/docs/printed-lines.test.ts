@@ -22,6 +22,9 @@ async function run(lines: readonly string[], cwd = projectFolder): Promise<strin
     cwd,
     env: childEnvironment(),
     stdio: ['ignore', 'pipe', 'pipe'],
+    // This is shorter than the test's limit, so that a hang is reported with the logs.
+    timeout: 420_000,
+    killSignal: 'SIGKILL',
   });
   onTestFinished(() => void shell.kill('SIGKILL'));
   const [out, err, code] = await Promise.all([
@@ -213,6 +216,8 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
         'export E2D_RESTORE_POLICY=manual',
         ...threeMachines,
         'e2d snapshot save',
+        // A machine that has not recorded its member yet would count as a new one.
+        'until [ "$(grep -l memberId /var/lib/e2d/mark-* | wc -l)" = 3 ]; do sleep 0.1; done',
         ...loseAll,
         ...start3,
         asksBy('S4'),

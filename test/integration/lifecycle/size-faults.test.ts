@@ -67,22 +67,20 @@ describe('S25: from one member to five and back, under a client that writes, whi
     'the e2d of the steward is killed at every third step',
     async () => {
       await start();
-      const steps = new Set<string>();
-      let kills = 0;
-      const look = async () => {
-        const list = (await members()).map(({ id, learner }) => `${id} ${learner}`).toSorted();
-        steps.add(list.join());
-        if (steps.size < 3 * (kills + 1)) return;
-        kills += 1;
-        const steward = await cluster.leader();
-        await steward.killE2d();
-        steward.start();
-      };
+      let [steps, kills, before] = [0, 0, 2];
       for (const size of [3, 5, 3, 1]) {
         await order(size);
         const isReached = async () => {
-          await look();
           const now = await members();
+          // A poll can miss a step, so count from the list: joining takes two steps, leaving one.
+          const weight = now.reduce((sum, { learner }) => sum + (learner ? 1 : 2), 0);
+          steps += weight > before ? weight - before : (before - weight) / 2;
+          before = weight;
+          for (; kills < Math.floor((steps + 1) / 3); kills += 1) {
+            const steward = await cluster.leader();
+            await steward.killE2d();
+            steward.start();
+          }
           return now.length === size && now.every(({ learner }) => !learner);
         };
         const what = `there are ${size} members`;

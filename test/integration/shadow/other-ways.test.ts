@@ -74,14 +74,19 @@ test('an empty cluster in the place of a lost one is told, and looked after', as
   await shadow.isInState(/standing\.voting/);
   const before = await shadow.report();
 
-  await only.kill();
-  await only.wipe();
-  await shadow.isInState(/deciding/);
+  // The shadow would want to restart etcd from a data directory that is half removed or created.
+  await shadow.frozenDuring(async () => {
+    await only.kill();
+    await only.wipe();
+  });
+  await shadow.isInState(/awaitingOperator/);
   const outwaited = performance.now() + 7_000;
   await waitUntil(() => performance.now() > outwaited, { what: 'a while', withinMs: 8_000 });
   const token = ['--initial-cluster-token', 'another'];
-  only.start('new', `${only.name}=${only.peerUrl}`, token);
-  await healthy(only);
+  await shadow.frozenDuring(async () => {
+    only.start('new', `${only.name}=${only.peerUrl}`, token);
+    await healthy(only);
+  });
   await waitUntil(
     async () => {
       const { cluster: now, node } = await shadow.report();
@@ -89,7 +94,7 @@ test('an empty cluster in the place of a lost one is told, and looked after', as
     },
     { what: 'it looks after the new one', withinMs: 40_000, explain: () => shadow.log },
   );
-  expect(await disagreements(shadow)).toMatch(
-    /the other manager started etcd on m0; e2d would have waited on: .* its data is gone/,
-  );
+  await expect
+    .poll(() => disagreements(shadow), { timeout: 20_000, interval: 1_000 })
+    .toMatch(/the other manager started etcd on m0; e2d would have waited on: .* its data is gone/);
 });
