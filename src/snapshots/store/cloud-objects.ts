@@ -1,10 +1,16 @@
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { Bounds, ListBounds, ObjectStore, StoredObject } from './object-store.ts';
+import type {
+  Bounds,
+  ConditionOutcome,
+  ListBounds,
+  ObjectStore,
+  StoredObject,
+} from './object-store.ts';
 import { abortable, cutIntoParts, type Part } from './parts.ts';
 import { retrying, untilAborted } from './retry.ts';
 import { Source } from './source.ts';
-import { refuseReplacing, type StoreProblem, storeError } from './store-error.ts';
+import { isAlreadyThere, refuseReplacing, type StoreProblem, storeError } from './store-error.ts';
 import type { CloudLocation } from './store-url.ts';
 import { type Answer, wholeObject } from './whole-object.ts';
 
@@ -153,6 +159,16 @@ export class CloudObjects implements ObjectStore {
   async remove(key: string, { signal }: Bounds): Promise<void> {
     const remove = (bounds: Bounds) => this.#service.remove(this.#root + key, bounds);
     await this.#call(`remove "${key}"`, remove, signal);
+  }
+
+  async probeCondition(key: string, bounds: Bounds): Promise<ConditionOutcome> {
+    try {
+      await this.create(key, Readable.from([Buffer.from(key)]), bounds);
+      return 'written';
+    } catch (error) {
+      if (isAlreadyThere(error)) return 'refused';
+      throw error;
+    }
   }
 
   close(): void {

@@ -50,8 +50,16 @@ export interface ObjectStore {
   replace(key: string, text: string, bounds: Bounds): Promise<void>;
   /** Removes an object. It is no error when the object is gone already. */
   remove(key: string, bounds: Bounds): Promise<void>;
+  /**
+   * For probes only: sends the service a small conditional write, without checking first whether
+   * the key exists. Absent where `create` is atomic by construction, as in a directory.
+   */
+  probeCondition?(key: string, bounds: Bounds): Promise<ConditionOutcome>;
   close(): void;
 }
+
+/** `refused` means that the key exists; `unsupported`, that the service rejects the condition. */
+export type ConditionOutcome = 'written' | 'refused' | 'unsupported';
 
 /** The store that a URL leads to. */
 export interface OpenStore {

@@ -18,6 +18,8 @@ export interface CallOptions {
   readonly abortSignal: AbortSignal;
 }
 
+export type ChecksumKind = 'crc32' | 'md5';
+
 type ServerSideEncryption = Pick<PutObjectCommandInput, 'ServerSideEncryption' | 'SSEKMSKeyId'>;
 
 /** A bucket, and the client for all requests to it. */
@@ -28,13 +30,15 @@ export class S3Bucket {
   /** What each new object asks of the service. */
   readonly encryption: ServerSideEncryption;
   /**
-   * Whether the service compares a CRC-32 with what it stores. AWS does; of others it shows with
-   * the first small object.
+   * The checksum that writes carry. CRC-32 is faster and the service confirms it, but only MD5 works
+   * everywhere. Null until the first small write has shown which one to use.
    */
-  checksums: 'compared' | 'untried' | 'unknown';
+  checksum: ChecksumKind | null;
+  /** Whether the service enforces `If-None-Match` on a single write; null until that is known. */
+  conditions: 'enforced' | 'missing' | null = null;
 
   constructor(s3: S3, location: S3Location, { kmsKeyId, endpoint }: S3Settings) {
-    this.checksums = (endpoint ?? location.endpoint) === null ? 'compared' : 'untried';
+    this.checksum = (endpoint ?? location.endpoint) === null ? 'crc32' : null;
     this.encryption =
       kmsKeyId === undefined ? {} : { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: kmsKeyId };
     this.s3 = s3;
@@ -84,7 +88,7 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
     followRegionRedirects: endpoint === null,
     retryMode: 'standard',
     maxAttempts: ATTEMPTS,
-    // Other services than AWS may not know its headers: there `S3Bucket.checksums` decides.
+    // Other services than AWS may not know its headers: there `S3Bucket.checksum` decides.
     requestChecksumCalculation: endpoint === null ? 'WHEN_SUPPORTED' : 'WHEN_REQUIRED',
     // Readers compare size and SHA-256 with the record; a range has no checksum anyway.
     responseChecksumValidation: 'WHEN_REQUIRED',

@@ -31,13 +31,12 @@ export function failureOf(error: unknown): S3Failure {
 const FULL = new Set(['XMinioStorageFull', 'QuotaExceeded', 'InsufficientStorage']);
 /** The errors that the SDK throws before it asks the service, when it finds no credentials. */
 const NO_CREDENTIALS = new Set(['CredentialsProviderError', 'TokenProviderError']);
-const CONFLICT = 'ConditionalRequestConflict';
 
 function problemOf({ name, status }: S3Failure): StoreProblem {
   if (NO_CREDENTIALS.has(name) || status === 401 || status === 403) return 'denied';
   if (FULL.has(name) || status === 507) return 'full';
   if (status === 404) return 'missing';
-  if (status === 412 || (status === 409 && name === CONFLICT)) return 'exists';
+  if (status === 412) return 'exists';
   return status === null ? 'unreachable' : 'failed';
 }
 
@@ -50,6 +49,12 @@ export function refusesCondition(error: unknown): boolean {
   const { name, status } = failureOf(error);
   const isMistake = ['InvalidArgument', 'InvalidRequest', 'BadRequest'].includes(name);
   return status === 501 || (status === 400 && isMistake);
+}
+
+/** Tells whether a write collided with another request for its key. It stored nothing then. */
+export function isConflict(error: unknown): boolean {
+  const { name, status } = failureOf(error);
+  return status === 409 && ['ConditionalRequestConflict', 'OperationAborted'].includes(name);
 }
 
 /**

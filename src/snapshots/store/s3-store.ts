@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import type { HeadObjectCommandOutput } from '@aws-sdk/client-s3';
 import { chainFolder } from '../../../machines/snapshots/chain.ts';
 import { parseSnapshotId } from '../../../machines/snapshots/snapshot-id.ts';
 import type {
   Bounds,
+  ConditionOutcome,
   ListBounds,
   ObjectStore,
   OpenStore,
@@ -13,20 +13,15 @@ import type {
 } from './object-store.ts';
 import { type CallOptions, openBucket, type S3Bucket } from './s3-bucket.ts';
 import { download } from './s3-download.ts';
-import { failureOf, isUnsettled, refusesCondition, s3Error } from './s3-errors.ts';
-import { upload, type WriteCondition } from './s3-upload.ts';
+import { failureOf, refusesCondition, s3Error } from './s3-errors.ts';
+import { headObject } from './s3-head.ts';
+import { putObject } from './s3-put.ts';
+import { upload } from './s3-upload.ts';
 import { Source } from './source.ts';
 import { refuseReplacing, storeError } from './store-error.ts';
 import type { S3Settings } from './store-settings.ts';
 import type { S3Location } from './store-url.ts';
 
-/**
- * The metadata key that tells which call of `create` wrote an object: the answer to that call may
- * be lost.
- */
-const WRITER = 'e2d-writer';
-/** The time limit, after an abort, to find and remove an object that was written nevertheless. */
-const AFTER_ABORT_MS = 2_000;
 /**
  * The age from which on a multipart upload counts as left behind, by a crash or a lost connection.
  */
@@ -61,34 +56,12 @@ export async function openS3Store(location: S3Location, settings: S3Settings): P
   };
 }
 
-/**
- * Returns the facts about an object; null when there is none. Throws when the service does not
- * tell.
- */
-async function head(
-  bucket: S3Bucket,
-  key: string,
-  signal: AbortSignal,
-): Promise<HeadObjectCommandOutput | null> {
-  const object = { Bucket: bucket.name, Key: key };
-  try {
-    const found = await bucket.send((options) => bucket.s3.headObject(object, options), signal);
-    if (found.ETag !== undefined && found.LastModified !== undefined) return found;
-    const detail = 'the answer tells of no object: perhaps no S3 service answers there';
-    throw storeError('failed', { place: bucket.place, doing: `look for "${key}"`, detail });
-  } catch (error) {
-    if (failureOf(error).status === 404) return null;
-    signal.throwIfAborted();
-    throw s3Error(error, { place: bucket.place, doing: `look for "${key}"` });
-  }
-}
-
 async function findSingle(
   bucket: S3Bucket,
   key: string,
   { signal }: Bounds,
 ): Promise<SingleObject | null> {
-  const found = await head(bucket, key, signal);
+  const found = await headObject({ bucket, key, doing: `look for "${key}"`, signal });
   if (found === null) return null;
   return {
     name: key,
@@ -103,8 +76,6 @@ class S3Objects implements ObjectStore {
   readonly #bucket: S3Bucket;
   /** The prefix of all keys: '' or one that ends with a slash. */
   readonly #root: string;
-  /** True until the service has refused a conditional write. */
-  #knowsConditions = true;
 
   constructor(bucket: S3Bucket, prefix: string) {
     this.#bucket = bucket;
@@ -158,33 +129,44 @@ class S3Objects implements ObjectStore {
   }
 
   async create(key: string, body: AsyncIterable<Uint8Array>, { signal }: Bounds): Promise<boolean> {
-    const fullKey = this.#root + key;
-    const writer = randomUUID();
     const source = new Source(body);
+    const doing = `write "${key}"`;
+    const object = { bucket: this.#bucket, key: this.#root + key, doing, signal };
     try {
-      return await upload(source, {
-        bucket: this.#bucket,
-        key: fullKey,
-        metadata: { [WRITER]: writer },
-        signal,
-        appear: (write) => this.#appear(fullKey, writer, { write, signal }),
-      });
+      return await upload(source, { ...object, writer: randomUUID() });
     } catch (error) {
       signal.throwIfAborted();
       source.throwIfFailed();
-      throw s3Error(error, { place: this.place, doing: `write "${key}"` });
+      throw s3Error(error, { place: this.place, doing });
     }
   }
 
   async replace(key: string, text: string, { signal }: Bounds): Promise<void> {
     refuseReplacing(key, this.place);
-    const { s3, name: Bucket } = this.#bucket;
-    const object = { Bucket, Key: this.#root + key, Body: Buffer.from(text) };
-    const doing = `write "${key}"`;
-    const put = (options: CallOptions) => s3.putObject(object, options);
-    const { ETag } = await this.#bucket.call(doing, put, signal);
-    const detail = 'the answer does not say that anything was stored';
-    if (ETag === undefined) throw storeError('failed', { place: this.place, doing, detail });
+    const object = { Key: this.#root + key, Body: Buffer.from(text) };
+    const put = () => putObject(this.#bucket, object, signal);
+    await this.#bucket.call(`write "${key}"`, put, signal);
+  }
+
+  probeCondition(key: string, { signal }: Bounds): Promise<ConditionOutcome> {
+    const bucket = this.#bucket;
+    const object = { Key: this.#root + key, Body: Buffer.from(key) };
+    const probe = async (): Promise<ConditionOutcome> => {
+      try {
+        await putObject(bucket, { ...object, IfNoneMatch: '*' }, signal);
+        return 'written';
+      } catch (error) {
+        if (refusesCondition(error)) {
+          // If this fails too, the condition was not the reason.
+          await putObject(bucket, object, signal);
+          return 'unsupported';
+        }
+        if (failureOf(error).status !== 412) throw error;
+        bucket.conditions = 'enforced';
+        return 'refused';
+      }
+    };
+    return bucket.call(`write "${key}"`, probe, signal);
   }
 
   async remove(key: string, { signal }: Bounds): Promise<void> {
@@ -264,72 +246,4 @@ class S3Objects implements ObjectStore {
   #unlisted(prefix: string, detail = 'the answer is incomplete') {
     return storeError('failed', { place: this.place, doing: `list "${prefix}"`, detail });
   }
-
-  /**
-   * Does the request that creates the object. Throws when the object exists already. After an
-   * abort, removes what was written; after a lost answer, checks whether the write was done.
-   */
-  async #appear(key: string, writer: string, { write, signal }: Appearing): Promise<void> {
-    try {
-      await this.#writeIfNone(key, { write, signal });
-    } catch (error) {
-      if (signal.aborted) await this.#forget(key, writer);
-      signal.throwIfAborted();
-      if (!isUnsettled(error) || !(await this.#isBy(writer, key, signal))) throw error;
-    }
-  }
-
-  async #writeIfNone(key: string, { write, signal }: Appearing): Promise<void> {
-    if (this.#knowsConditions) {
-      try {
-        await this.#tryChecksum(() => write({ IfNoneMatch: '*' }));
-        return;
-      } catch (error) {
-        if (!refusesCondition(error)) throw error;
-      }
-    }
-    // Between the two requests another writer may come: such a service has nothing better.
-    if ((await head(this.#bucket, key, signal)) !== null) {
-      throw storeError('exists', { place: this.place, doing: `write "${this.#nameOf(key)}"` });
-    }
-    await this.#tryChecksum(() => write({}));
-    this.#knowsConditions = false;
-  }
-
-  /** A service that refuses a checksum gets its objects without. */
-  async #tryChecksum(write: () => Promise<unknown>): Promise<void> {
-    const bucket = this.#bucket;
-    try {
-      await write();
-    } catch (error) {
-      if (bucket.checksums !== 'untried' || !refusesCondition(error)) throw error;
-      bucket.checksums = 'unknown';
-      await write().catch((again: unknown) => {
-        // It was not for the checksum.
-        bucket.checksums = 'untried';
-        throw again;
-      });
-    }
-  }
-
-  async #isBy(writer: string, key: string, signal: AbortSignal): Promise<boolean> {
-    try {
-      return (await head(this.#bucket, key, signal))?.Metadata?.[WRITER] === writer;
-    } catch {
-      // Then nothing is known of it, and what the write itself failed with is the better reason.
-      return false;
-    }
-  }
-
-  /** Removes the object of an aborted write, which may have been done all the same. */
-  async #forget(key: string, writer: string): Promise<void> {
-    const abortSignal = AbortSignal.timeout(AFTER_ABORT_MS);
-    if (!(await this.#isBy(writer, key, abortSignal))) return;
-    await this.#remove(key, { abortSignal }).catch(() => {});
-  }
-}
-
-interface Appearing {
-  readonly write: (condition: WriteCondition) => Promise<unknown>;
-  readonly signal: AbortSignal;
 }

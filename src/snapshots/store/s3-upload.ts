@@ -1,8 +1,9 @@
-import { crc32 } from 'node:zlib';
 import type { CompletedPart } from '@aws-sdk/client-s3';
 import { abortable, cutIntoParts, type Part } from './parts.ts';
 import { untilAborted } from './retry.ts';
 import type { CallOptions, S3Bucket } from './s3-bucket.ts';
+import { checksumHeader, isConfirmed, putObject, requireEtag } from './s3-put.ts';
+import { type FinalRequest, type NewS3Object, writeOnce, writerTag } from './s3-write-once.ts';
 
 /**
  * The time limit for clean-up after a failure. The caller's signal cannot serve here, because it
@@ -10,65 +11,33 @@ import type { CallOptions, S3Bucket } from './s3-bucket.ts';
  */
 const AFTERMATH_MS = 10_000;
 
-/** The condition of a write. With `IfNoneMatch`, it happens only when there is no such object. */
-export interface WriteCondition {
-  readonly IfNoneMatch?: '*';
-}
-
-export interface Upload {
-  readonly bucket: S3Bucket;
-  readonly key: string;
-  readonly metadata: Readonly<Record<string, string>>;
-  readonly signal: AbortSignal;
-  /** Creates the object by calling the given `write`. */
-  readonly appear: (write: (condition: WriteCondition) => Promise<unknown>) => Promise<void>;
-}
-
 /**
  * Uploads a body; one that fits into a single part takes a single request. While one part is sent,
  * the next is filled, and nothing else is held in memory. This does not use the SDK's own `Upload`,
  * which lets requests in flight run on after an abort, and rejects before it has taken the upload
  * back. Resolves to whether the service has compared all of it with its checksums.
  */
-export async function upload(body: AsyncIterable<Uint8Array>, target: Upload): Promise<boolean> {
-  const { bucket, key, metadata, signal } = target;
+export async function upload(
+  body: AsyncIterable<Uint8Array>,
+  target: NewS3Object,
+): Promise<boolean> {
+  const { bucket, key, writer, signal } = target;
   const failed = new AbortController();
   const either = AbortSignal.any([signal, failed.signal]);
   const parts = cutIntoParts(abortable(body, either));
   const first = await parts.next();
   if (first.done === true) return false;
   if (!first.value.isLast) return uploadParts(first.value, parts, { ...target, failed });
-  const { bytes: Body } = first.value;
-  const object = { Bucket: bucket.name, Key: key, Metadata: metadata, ...bucket.encryption, Body };
-  const sum = checksumOf(Body);
+  const object = { Key: key, Body: first.value.bytes, Metadata: { [writerTag]: writer } };
   let isCompared = false;
-  await target.appear(async (condition) => {
-    const summed = bucket.checksums === 'unknown' ? {} : { ChecksumCRC32: sum };
-    const put = { ...object, ...summed, ...condition };
-    const answer = await bucket.send((options) => bucket.s3.putObject(put, options), signal);
-    acknowledge(answer);
-    isCompared = answer.ChecksumCRC32 === sum;
-    if (bucket.checksums === 'untried') bucket.checksums = isCompared ? 'compared' : 'unknown';
-  });
+  const send: FinalRequest['send'] = async (condition) => {
+    isCompared = await putObject(bucket, { ...object, ...condition }, signal);
+  };
+  await writeOnce(target, { send, isMultipart: false });
   return isCompared;
 }
 
-/** The CRC-32 of a body, as S3 writes it. A service that compares repeats it in its answer. */
-function checksumOf(body: Buffer): string {
-  const sum = Buffer.alloc(4);
-  sum.writeUInt32BE(crc32(body));
-  return sum.toString('base64');
-}
-
-/**
- * Checks that an object was stored. Any server may answer 200, but only one that stored the object
- * returns its ETag.
- */
-function acknowledge({ ETag }: { readonly ETag?: string | undefined }): void {
-  if (ETag === undefined) throw new Error('the answer does not say that anything was stored');
-}
-
-interface PartsTarget extends Upload {
+interface PartsTarget extends NewS3Object {
   /** Aborted when a part cannot be sent, so that nobody waits for the body. */
   readonly failed: AbortController;
 }
@@ -79,19 +48,18 @@ async function uploadParts(
   target: PartsTarget,
 ): Promise<boolean> {
   const { bucket, key, signal } = target;
-  // A service of which it is not known is not tried out with gigabytes.
-  const isSummed = bucket.checksums === 'compared';
-  const UploadId = await begin(target, isSummed ? { ChecksumAlgorithm: 'CRC32' } : {});
-  let areCompared = isSummed;
+  // A large upload cannot be repeated, so it does not try out CRC-32 on an unknown service.
+  const kind = bucket.checksum ?? 'md5';
+  const UploadId = await begin(target, kind === 'crc32' ? { ChecksumAlgorithm: 'CRC32' } : {});
+  let areCompared = true;
   const upload = { Bucket: bucket.name, Key: key, UploadId };
   const sent: CompletedPart[] = [];
   const send = async ({ number: PartNumber, bytes: Body }: Part) => {
-    const sum = isSummed ? { ChecksumCRC32: checksumOf(Body) } : {};
+    const sum = checksumHeader(kind, Body);
     const part = { ...upload, ...sum, PartNumber, Body };
     const answer = await bucket.send((options) => bucket.s3.uploadPart(part, options), signal);
-    areCompared &&= answer.ChecksumCRC32 === sum.ChecksumCRC32;
-    const { $metadata: _, ...checks } = answer;
-    sent.push({ PartNumber, ...checks });
+    areCompared &&= isConfirmed(sum, answer);
+    sent.push({ PartNumber, ETag: answer.ETag, ChecksumCRC32: sum.ChecksumCRC32 });
   };
   let sending: Promise<void> = Promise.resolve();
   const start = (part: Part) => {
@@ -106,11 +74,13 @@ async function uploadParts(
     }
     await sending;
     const all = { ...upload, MultipartUpload: { Parts: sent } };
-    await target.appear(async (condition) => {
+    const finish: FinalRequest['send'] = async (condition) => {
       const whole = { ...all, ...condition };
       const complete = (options: CallOptions) => bucket.s3.completeMultipartUpload(whole, options);
-      acknowledge(await bucket.send(complete, signal));
-    });
+      requireEtag(await bucket.send(complete, signal));
+    };
+    // After a conflict, AWS requires a new upload. That is left to the caller, who has the body.
+    await writeOnce(target, { send: finish, isMultipart: true });
     return areCompared;
   } catch (error) {
     await sending.catch(() => {});
@@ -124,7 +94,7 @@ async function uploadParts(
  * aborted as soon as its ID is known.
  */
 async function begin(
-  { bucket, key, metadata, signal }: Upload,
+  { bucket, key, writer, signal }: NewS3Object,
   summed: { readonly ChecksumAlgorithm?: 'CRC32' },
 ): Promise<string> {
   const aftermath = new AbortController();
@@ -132,9 +102,10 @@ async function begin(
     setTimeout(() => aftermath.abort(), AFTERMATH_MS).unref();
   };
   signal.addEventListener('abort', outlast, { once: true });
+  const Metadata = { [writerTag]: writer };
   const beginning = bucket.s3
     .createMultipartUpload(
-      { Bucket: bucket.name, Key: key, Metadata: metadata, ...bucket.encryption, ...summed },
+      { Bucket: bucket.name, Key: key, Metadata, ...bucket.encryption, ...summed },
       { abortSignal: aftermath.signal },
     )
     .then(({ UploadId }) => {

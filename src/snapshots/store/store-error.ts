@@ -85,3 +85,8 @@ export function storeError(problem: StoreProblem, fault: StoreFault): E2dError {
 export function refuseReplacing(key: string, place: string): void {
   if (!key.startsWith('control/')) throw storeError('exists', { place, doing: `replace "${key}"` });
 }
+
+/** Tells whether a `create` failed because the key exists. */
+export function isAlreadyThere(error: unknown): boolean {
+  return error instanceof E2dError && error.code === problems.exists.code;
+}

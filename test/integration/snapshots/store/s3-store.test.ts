@@ -140,7 +140,7 @@ describe('what exists', () => {
     expect(await isMebibytes(await objects.read('it', bounds()), size)).toBe(true);
     expect(server.uploads()).toEqual([]);
     const refused = server.requests.filter(({ status }) => status === 501);
-    // The second one shows that it was not for the checksum.
+    // The second request shows that the checksum was not the reason.
     expect(refused).toHaveLength(conditionalWrites ? 0 : 2);
   });
 
