@@ -2,6 +2,7 @@ import type { OwnData } from '../disk-facts.ts';
 import type { Identity } from '../facts.ts';
 import { isEverybodys, isSameAddress } from '../quorum.ts';
 import { nameOfUnnamed } from './admission.ts';
+import { withTlsAfterRestore } from './restored-alone.ts';
 
 /** The node as its configuration describes it. */
 export interface StartedAs {
@@ -57,9 +58,10 @@ export function withIdsOfData(remembered: Identity, data: OwnData): Identity {
  */
 export function identityAtStart(
   started: StartedAs,
-  remembered: Identity | null,
+  stored: Identity | null,
   data: OwnData,
 ): IdentityAtStart {
+  const remembered = stored && withTlsAfterRestore(stored, started.peerUrl);
   const isBound = remembered?.memberId || remembered?.plan || data.kind !== 'none';
   const { peerUrl, requiredSize } = started;
   if (remembered === null || !isBound) {

@@ -1,4 +1,5 @@
 import type { Identity } from '../facts.ts';
+import { isRestoredAlone } from '../lifecycle/restored-alone.ts';
 import { isSameAddress } from '../quorum.ts';
 import { isSecure } from '../schemes.ts';
 import type { TlsListing } from './listing.ts';
@@ -26,10 +27,42 @@ export function refuseStep(
 ): RefusedStep | null {
   const isBound = identity !== null && (identity.memberId !== null || identity.plan !== null);
   if (!isBound || !isSameAddress(identity.peerUrl, peerUrl)) return null;
+  if (isRestoredAlone(identity)) return refuseDroppedTls(identity.peerUrl, peerUrl);
   const refusal = hasTls ? null : refusePlain(listing);
   if (refusal !== null || identity.peerUrl === peerUrl) return refusal;
   const known = listing?.ownPeerUrls ?? [identity.peerUrl];
-  return isSecure(peerUrl) ? refuseTls(known, listing) : refuseWayBack(known);
+  const step = isSecure(peerUrl) ? refuseTls(known, listing) : refuseWayBack(known);
+  const isAlone = identity.requiredSize === 1 && (listing?.others.length ?? 0) === 0;
+  return step !== null && isAlone ? refuseSkippedSteps(peerUrl) : step;
+}
+
+/** Forgotten TLS flags must not expose the restored data to clients without a certificate. */
+function refuseDroppedTls(restoredUrl: string, peerUrl: string): RefusedStep | null {
+  if (!isSecure(restoredUrl) || isSecure(peerUrl)) return null;
+  return {
+    sentence:
+      'The data here was restored for a node with TLS, but e2d was started with plain HTTP, ' +
+      'which would serve the data to any client.',
+    remedy:
+      'Start e2d with the TLS flags that the restore had. To use plain HTTP, run ' +
+      '"e2d snapshot restore" again without them.',
+  };
+}
+
+function refuseSkippedSteps(peerUrl: string): RefusedStep {
+  return isSecure(peerUrl)
+    ? {
+        sentence: 'This node serves plain HTTP, and cannot change to TLS in one step.',
+        remedy:
+          'Restart it with --tls-migration=prepare, then with --tls-migration=switch, then ' +
+          'without that flag.',
+      }
+    : {
+        sentence: 'This node serves only TLS, and cannot change to plain HTTP in one step.',
+        remedy:
+          'Restart it with its TLS flags and --tls-migration=switch, then with ' +
+          '--tls-migration=prepare, then without TLS flags.',
+      };
 }
 
 function refuseTls(known: readonly string[], listing: TlsListing | null): RefusedStep | null {
