@@ -16,7 +16,8 @@ export function noKeyFits(message: string): E2dError {
   return new E2dError(message, {
     code: 'E2D_SNAPSHOT_KEY',
     remedy:
-      'Give the key of the cluster it was taken of: --ca-key or --snapshot-encryption-key-file.',
+      'Pass its key with --snapshot-encryption-key-file or --ca-key, and any further keys with ' +
+      '--snapshot-decryption-key-file.',
   });
 }
 

@@ -143,6 +143,24 @@ describe('keys', () => {
     expect(snapshots).toMatchObject({ encryptionKeyFile, readKeyFiles });
   });
 
+  const both = '/srv/own.key,ca.key';
+  test.each([
+    ['a flag', { flags: { ...url, 'snapshot-decryption-key-file': both }, files }],
+    ['a variable', { flags: url, env: { E2D_SNAPSHOT_DECRYPTION_KEY_FILE: both }, files }],
+    [
+      'a list in the config file',
+      {
+        flags: { ...url, config: 'e2d.yaml' },
+        files: { ...files, '/srv/e2d.yaml': 'snapshot-decryption-key-file: [own.key, ca.key]' },
+      },
+    ],
+  ])('decryption keys from %s are read, and never encrypt', async (_, world) => {
+    expect((await load(world)).snapshots).toMatchObject({
+      encryptionKeyFile: null,
+      readKeyFiles: [keyFile, caKey].map(({ path }) => ({ kind: 'either', path })),
+    });
+  });
+
   test('to encrypt and not to encrypt is refused', async () => {
     const flags = { 'snapshot-encryption': 'false', 'snapshot-encryption-key-file': 'own.key' };
     expect(await refusal({ flags: { ...url, ...flags }, files })).toBe(
