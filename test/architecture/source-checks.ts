@@ -89,6 +89,21 @@ export function findBanned({ path, text }: SourceFile, bans: readonly Ban[]): re
   });
 }
 
+const VARIADIC = /\.(push|unshift|splice|concat|max|min|fromCharCode|fromCodePoint|of)$|^merge$/;
+
+/** Finds lists that are spread into the arguments of a built-in which takes any number of them. */
+export function findSpreadArguments({ path, text }: SourceFile): readonly Violation[] {
+  const source = parse(path, text);
+  return nodesOf(source)
+    .filter(ts.isCallExpression)
+    .filter((call) => call.arguments.some(ts.isSpreadElement))
+    .filter((call) => VARIADIC.test(call.expression.getText(source)))
+    .map((call) => {
+      const place = `${path}:${lineOf(source, call.arguments.pos)}`;
+      return `${place}: a long list overflows the stack as arguments: use a loop, or largest()`;
+    });
+}
+
 /** The names under which a node may be banned. */
 function usesOf(node: ts.Node): readonly string[] {
   if (ts.isPropertyAccessExpression(node) && ts.isIdentifier(node.expression)) {

@@ -1,6 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { projectFiles, readFiles } from './project-files.ts';
-import { type Ban, findBanned, findLongFunctions, findWideLines } from './source-checks.ts';
+import {
+  type Ban,
+  findBanned,
+  findLongFunctions,
+  findSpreadArguments,
+  findWideLines,
+} from './source-checks.ts';
 import { findMarkers, findPrivateNames, findTitleProblems, findVagueNames } from './text-checks.ts';
 
 const CLOCKS = /^src\/(clock\/clock|gossip\/random)\.ts$|^src\/cli\//;
@@ -41,6 +47,10 @@ const impurities: readonly Ban[] = [
 ];
 
 const CODE = /^(src|machines|bench)\/.*\.ts$/;
+/** Code whose lists grow with the keys, the backup store or the event log. */
+const STORED_DATA =
+  /^(machines\/(snapshots|recovery)|src\/(snapshots|journal|node\/(snapshots|restore|changes)|cli\/(snapshot|restore|output|replay)))\/.*\.ts$/;
+const MAY_SPREAD = /\/(candidates|moment|preview|ways-to-moment|read-segment)\.ts$/;
 const TEXT = /\.(ts|[cm]?js|json|md|mmd|yaml|yml|service|sh)$|^Dockerfile$|^\.ci\/|^\.[\w-]+$/;
 
 describe('the code', () => {
@@ -55,6 +65,11 @@ describe('the code', () => {
   test('takes time, chance and output from where they belong', () => {
     const files = readFiles(/^src\/.*\.ts$/);
     expect(files.flatMap((file) => findBanned(file, bans))).toEqual([]);
+  });
+
+  test('does not spread stored data into arguments', () => {
+    const files = readFiles(STORED_DATA).filter(({ path }) => !MAY_SPREAD.test(path));
+    expect(files.flatMap(findSpreadArguments)).toEqual([]);
   });
 
   test('is pure where it decides', () => {
@@ -111,6 +126,11 @@ describe('each of these checks', () => {
     ['return setTimeout(f, 1);'],
   ])('finds %s impure', (text) => {
     expect(findBanned(file(text), impurities)).toHaveLength(1);
+  });
+
+  test('finds a list that is spread into arguments', () => {
+    expect(findSpreadArguments(file('a.push(...b); Math.max(0, ...b);'))).toHaveLength(2);
+    expect(findSpreadArguments(file('a.push([...b], { ...c }); join(...parts);'))).toEqual([]);
   });
 
   test('lets be what only looks alike', () => {
