@@ -193,7 +193,7 @@ export interface SnapshotConfig {
   readonly store: StoreSettings;
 }
 
-/** The absolute path of a key: the CA's private key (PEM), a file with a key of its own, or either. */
+/** The absolute path of the CA's private key (PEM), of a 32-byte key, or of either of them. */
 export interface SnapshotKeyFile {
   readonly kind: 'ca-key' | 'key-file' | 'either';
   readonly path: string;

@@ -5,7 +5,7 @@ import type { LogPosition } from '../../machines/snapshots/snapshot-order.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { storeReportOf } from '../config/store-report.ts';
-import type { ControlMethod, ControlMethods, ControlParameters } from '../control/requests.ts';
+import type { ControlMethods, ControlParameters } from '../control/requests.ts';
 import type { OwnMachine } from '../discovery/own-machine.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
@@ -173,8 +173,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
     status,
     ...clusterMethods(resources, driver),
     gossipKeys: () => gossipKeys?.report() ?? noGossipKeys,
-    ...restoreMethods(driver, host),
-    store: storeMethod(config),
+    ...restoreMethods(driver, host, config),
     inspect: ({ since }: ControlParameters) =>
       inspection.report({
         status: status(),
@@ -261,12 +260,13 @@ function backupsOf({ config, driver, host, resources, log }: Asked): BackupParts
   };
 }
 
-function storeMethod({ snapshots }: NodeConfig): ControlMethod {
-  return (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind);
-}
-
-function restoreMethods(driver: Driver, { receipts }: Pick<RealHost, 'receipts'>): ControlMethods {
+function restoreMethods(
+  driver: Driver,
+  { receipts }: Pick<RealHost, 'receipts'>,
+  { snapshots }: NodeConfig,
+): ControlMethods {
   return {
+    store: (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind),
     obstacle: ({ order }) => ({ sentence: obstacleTo(driver, order) }),
     restore: ({ order, leftBehind }) => {
       const accepted = takeOrder(driver, order);
