@@ -232,13 +232,29 @@ export interface SnapshotReport {
   readonly storedRevision?: number;
   /** Absent where this node does not store changes. */
   readonly changes?: ChangesReport;
+  /** Reported by every node. Absent in reports of earlier versions. */
+  readonly health?: BackupHealthReport;
+}
+
+export interface BackupHealthReport {
+  /**
+   * The age of the oldest acknowledged write that cannot be restored from the backup store. It is 0
+   * if all can be, and null if this node does not know yet.
+   */
+  readonly behindMs: number | null;
+  /** The backup is unhealthy above this age. It follows the configured delay or schedule. */
+  readonly limitMs: number;
+  /** The newest revision that can be restored; null if none is known. */
+  readonly restorableRevision: number | null;
+  /** The age of the figure itself, on a node that only reads the backup store now and then. */
+  readonly checkedAgoMs: number;
 }
 
 /** The changes since the newest snapshot, as the node that stores them knows them. */
 export interface ChangesReport {
   /** The last revision in the store; null before the first. */
   readonly revision: number | null;
-  /** The time for which something written has not been in the store; 0 when nothing is missing. */
+  /** The same as `health.behindMs`, or 0 while that is unknown. */
   readonly behindMs: number;
   readonly failures: number;
   readonly fault: string | null;

@@ -23,6 +23,8 @@ export interface BackupFacts {
    */
   readonly toProve: string | null;
   readonly proofFault: Fault | null;
+  /** How many snapshots in a row had to be replaced soon after they were taken. */
+  readonly replacements?: number;
 }
 
 /** The changes since a full snapshot, as this node follows and stores them. */
@@ -32,7 +34,9 @@ export interface ChangeFacts {
   /** The latest that this node has stored. */
   readonly stored?: StoredChanges;
   /** The latest full snapshot from which changes could not be followed on, and why: a clause. */
-  readonly ended?: { readonly snapshotId: string; readonly sentence: string };
+  readonly ended?: Pick<FollowedChanges, 'snapshotId' | 'restorableUpTo'> & {
+    readonly sentence: string;
+  };
   /** The number of failures to store them, in a row, and the latest. */
   readonly failures: number;
   readonly fault?: Fault;

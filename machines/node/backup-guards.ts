@@ -1,7 +1,7 @@
 import type { Peer } from '../facts.ts';
 import { electorateOf, healthyVoters, isBeside, quorumOf, votersOf } from '../quorum.ts';
 import type { FollowedChanges } from '../snapshots/snapshot-facts.ts';
-import { changesAreWanted, changesSuffice } from './change-readings.ts';
+import { changesAreWanted, changesSuffice, whyToReplace } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
 import { isSettled, ownStatus, tendsCluster } from './readings.ts';
 
@@ -115,9 +115,12 @@ export function storeIsFull({ backup }: NodeContext): boolean {
   return backup.fault?.code === 'E2D_STORE_FULL';
 }
 
-/** The changes since the latest snapshot cannot be followed any more: soon another is due. */
-export function chainEnds(context: NodeContext, { ended }: FollowedChanges): boolean {
-  return ended !== undefined && context.backup.last !== null;
+export function snapshotIsToBeReplaced(context: NodeContext): boolean {
+  return whyToReplace(context) !== null;
+}
+
+export function logIsSuperseded(_: NodeContext, { isSuperseded }: FollowedChanges): boolean {
+  return isSuperseded === true;
 }
 
 export function proofsAreOurs(context: NodeContext): boolean {

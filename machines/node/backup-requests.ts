@@ -1,4 +1,5 @@
 import { isListedAt, runsWithQuorum } from '../quorum.ts';
+import { changesAreWanted, whyToReplace } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
 import type { NodeEffects } from './effects.ts';
 import { because, clusterToJoin, otherEndpoints } from './requests.ts';
@@ -29,7 +30,16 @@ function snapshotRequest(context: NodeContext): Input<'takeSnapshot'> {
 export function nextSnapshotRequest(context: NodeContext): Input<'takeSnapshot'> {
   const { settings, backup } = context;
   const mayContinue = settings.snapshots?.backupDelayMs !== undefined && backup.last === null;
-  return { ...snapshotRequest(context), ...(mayContinue ? { mayContinue } : {}) };
+  const replaces = whyToReplace(context) === null ? undefined : backup.last?.id;
+  return {
+    ...snapshotRequest(context),
+    ...(mayContinue && { mayContinue }),
+    ...(changesAreWanted(context) && { startsLog: true }),
+    ...(replaces !== undefined && {
+      replaces,
+      ...because('S6', 'the change log has to restart, or a restore test failed'),
+    }),
+  };
 }
 
 /** Asks for the snapshot that a stop waits for: nobody can take one without quorum. */

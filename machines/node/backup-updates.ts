@@ -7,7 +7,7 @@ import type {
 } from '../snapshots/snapshot-facts.ts';
 import type { BackupFacts } from './backup-facts.ts';
 import { storeIsFull } from './backup-guards.ts';
-import { chainIsRipe } from './change-readings.ts';
+import { chainIsRipe, recentReplacements, whyToReplace } from './change-readings.ts';
 import type { NodeContext, Update } from './context.ts';
 
 /** Returns an update that changes only the given facts about snapshots. */
@@ -16,7 +16,10 @@ function known({ backup }: NodeContext, news: Partial<BackupFacts>): Update {
 }
 
 export function takeSnapshotTaken(context: NodeContext, last: TakenSnapshot): Update {
-  return known(context, { last, failures: 0, fault: null });
+  const { replacements: _, ...backup } = context.backup;
+  const count =
+    whyToReplace(context) === null ? {} : { replacements: recentReplacements(context) + 1 };
+  return { backup: { ...backup, ...count, last, failures: 0, fault: null } };
 }
 
 export function takeSnapshotFault(context: NodeContext, fault: Fault): Update {
@@ -39,7 +42,9 @@ export function takeProofs(context: NodeContext, status: ProofStatus): Update {
     context.settings.snapshots ?? {};
   const isEarly = chainIsRipe(context) && (ageMs ?? 0) >= fullIntervalMs / 2;
   const soonerMs = isEarly ? fullIntervalMs : 0;
-  const isDue = allowedMs !== null && (ageMs === null || ageMs + soonerMs >= allowedMs);
+  // The successor of a snapshot that failed is tested without waiting for the interval.
+  const isRetest = latest?.outcome === 'failed' && latest.snapshotId !== newestId;
+  const isDue = allowedMs !== null && (ageMs === null || ageMs + soonerMs >= allowedMs || isRetest);
   return known(context, { proof: latest, toProve: isDue ? newestId : null, proofFault: null });
 }
 

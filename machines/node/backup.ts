@@ -34,10 +34,11 @@ export const backup = nodeSetup.createStateConfig({
       always: [
         { guard: 'snapshotsAreNotOurs', target: 'idle' },
         { guard: 'electorateHasChanged', target: 'taking', meta: { rule: 'S2' } },
+        { guard: 'snapshotIsToBeReplaced', target: 'replacing', meta: { rule: 'S6' } },
       ],
       on: {
         'changes.followed': {
-          guard: { type: 'chainEnds', params: ({ event }) => event.changes },
+          guard: { type: 'logIsSuperseded', params: ({ event }) => event.changes },
           target: 'resting',
           reenter: true,
           meta: { rule: 'S6' },
@@ -49,6 +50,15 @@ export const backup = nodeSetup.createStateConfig({
           { target: 'resting', reenter: true },
         ],
       },
+    },
+    replacing: {
+      description:
+        'The change log has to restart, or a restore test failed. Waits only if that keeps happening.',
+      always: [
+        { guard: 'snapshotsAreNotOurs', target: 'idle' },
+        { guard: 'electorateHasChanged', target: 'taking', meta: { rule: 'S2' } },
+      ],
+      after: { replacementPause: { target: 'taking', meta: { rule: 'S6' } } },
     },
     taking: {
       description:

@@ -21,7 +21,11 @@ export function changesWait({ changes }: NodeContext): boolean {
   return changes?.followed?.waits ?? false;
 }
 
-/** This node followed the changes until it was told to stop. */
-export function changesAreLeft({ changes }: NodeContext): boolean {
-  return changes?.followed !== undefined;
+/**
+ * Every node completes the change log when it stops. It cannot know whether the node that writes
+ * the log is stopping too, or is in the middle of a takeover.
+ */
+export function changesAreLeft(context: NodeContext): boolean {
+  const isMember = context.hasServed && context.identity.lineage !== null;
+  return context.changes?.followed !== undefined || (isMember && changesAreWanted(context));
 }

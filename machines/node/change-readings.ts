@@ -12,6 +12,40 @@ export function endOfChain({ changes, backup }: NodeContext): string | null {
   return ended !== undefined && ended.snapshotId === backup.last?.id ? ended.sentence : null;
 }
 
+/** Says why the latest snapshot needs a successor at once, even if nothing has been written. */
+export function whyToReplace(context: NodeContext): 'restoreTest' | 'changeLog' | null {
+  const { last, proof } = context.backup;
+  const { followed } = context.changes ?? {};
+  if (last === null) return null;
+  if (proof?.snapshotId === last.id && proof.outcome === 'failed') return 'restoreTest';
+  const usersChanged = followed?.snapshotId === last.id && followed.usersChanged === true;
+  return usersChanged || endOfChain(context) !== null ? 'changeLog' : null;
+}
+
+/** The first and the longest pause between two replacements in a row. */
+const replacementPausesMs = {
+  changeLog: [1_000, 60_000],
+  restoreTest: [60_000, 6 * 3_600_000],
+} as const;
+
+function ageOfLast({ backup, observedAtMs }: NodeContext): number {
+  return Math.max(0, (observedAtMs ?? 0) - (backup.last?.atMs ?? 0));
+}
+
+/** Counts the recent replacements. A snapshot that has lasted a long time resets the count. */
+export function recentReplacements(context: NodeContext): number {
+  const [, longestMs] = replacementPausesMs[whyToReplace(context) ?? 'changeLog'];
+  return ageOfLast(context) >= 2 * longestMs ? 0 : (context.backup.replacements ?? 0);
+}
+
+/** The first replacement starts at once. Further ones back off, so that they cannot loop. */
+export function replacementPauseMs(context: NodeContext): number {
+  const [firstMs, longestMs] = replacementPausesMs[whyToReplace(context) ?? 'changeLog'];
+  const count = recentReplacements(context);
+  const pauseMs = count === 0 ? 0 : Math.min(longestMs, firstMs * 2 ** Math.min(count - 1, 10));
+  return Math.max(0, pauseMs - ageOfLast(context));
+}
+
 /**
  * Names the nodes of this cluster whose e2d knows no stored changes. One of them would restore the
  * last snapshot alone, so that must not be a day old.

@@ -15,9 +15,11 @@ export function storeChangesRequest({ backup }: NodeContext): NodeEffects['store
 }
 
 export function lastChangesRequest(context: NodeContext): NodeEffects['storeChanges']['input'] {
+  const { lineage } = context.identity;
   return {
     ...storeChangesRequest(context),
     areLast: true,
+    ...(context.changes?.followed === undefined && lineage !== null && { lineage }),
     ...because('S6', 'this node stops, and all others may do so too'),
   };
 }

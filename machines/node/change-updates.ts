@@ -16,9 +16,12 @@ export function forgetFollowed({ changes }: NodeContext): Update {
 }
 
 export function takeFollowed(context: NodeContext, followed: FollowedChanges): Update {
-  const { snapshotId, ended } = followed;
-  const end = ended === undefined ? {} : { ended: { snapshotId, sentence: ended } };
-  return known(context, { followed, ...end });
+  const { snapshotId, ended: sentence, restorableUpTo, isSuperseded } = followed;
+  // This node then looks up the newest change log, as when it first takes over.
+  if (isSuperseded) return { backup: { ...context.backup, last: null } };
+  const loss = restorableUpTo === undefined ? {} : { restorableUpTo };
+  const ended = sentence && { snapshotId, sentence, ...loss };
+  return known(context, { followed, ...(ended && { ended }) });
 }
 
 export function takeStoredChanges(context: NodeContext, stored: StoredChanges | null): Update {

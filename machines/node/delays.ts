@@ -1,5 +1,6 @@
 import { hasGained } from '../room/defragmentation.ts';
 import { snapshotIsDue } from './backup-guards.ts';
+import { replacementPauseMs } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
 
 /**
@@ -49,6 +50,8 @@ const waits = {
   lastChangesDeadlineMs: 10_000,
   hangMs: 60_000,
   standInMs: 30_000,
+  /** Continuing a change log is cheap, and two nodes may write it at the same time. */
+  logStandInMs: 1_000,
   snapshotFirstMs: 250,
   snapshotRetryFirstMs: 2_000,
   scheduleLookMs: 10_000,
@@ -243,7 +246,10 @@ export const delays = {
   lastSnapshotDeadline: () => waits.lastSnapshotDeadlineMs,
   lastChangesDeadline: () => waits.lastChangesDeadlineMs,
   standInPause: ({ context }: Known) =>
-    Math.min(context.settings.policy.healthCheckTimeoutMs, waits.standInMs),
+    context.settings.snapshots?.backupDelayMs === undefined
+      ? Math.min(context.settings.policy.healthCheckTimeoutMs, waits.standInMs)
+      : waits.logStandInMs,
+  replacementPause: ({ context }: Known) => replacementPauseMs(context),
   snapshotPause: ({ context }: Known) => snapshotPauseMs(context),
   changesRetry: ({ context }: Known) => changesBackoffMs(context),
   snapshotRetry: ({ context }: Known) => snapshotBackoffMs(context),

@@ -202,6 +202,10 @@ export interface NodeEffects extends ControlEffects {
       readonly endsAt?: number;
       /** True where the changes since the newest one may be stored instead of another one. */
       readonly mayContinue?: true;
+      /** True if this node will write the change log of the snapshot. */
+      readonly startsLog?: true;
+      /** A snapshot that needs a successor even if the cluster has not changed since. */
+      readonly replaces?: string;
       readonly reason: Reason;
     };
     output: TakenSnapshot;
@@ -212,6 +216,8 @@ export interface NodeEffects extends ControlEffects {
       readonly snapshotId: string;
       /** True where they are not followed any more: then etcd is asked for the rest, too. */
       readonly areLast?: true;
+      /** Given if this node was not writing the change log, and has to look it up. */
+      readonly lineage?: string;
       readonly reason: Reason;
     };
     output: StoredChanges | null;

@@ -58,6 +58,7 @@ export function newestIfCurrent(
   now: Present,
 ): SnapshotRecord | null {
   if (newest === null || defectOf(newest) !== null) return null;
+  if (newest.proof?.withoutChanges !== undefined) return null;
   const { record } = newest;
   // Who has changed the key may give up the one before.
   if (record.encryptionKeyId !== now.encryptionKeyId) return null;

@@ -85,6 +85,12 @@ export interface FollowedChanges {
   readonly isStuck?: true;
   /** A clause on why they cannot be followed on from this snapshot; absent while they can. */
   readonly ended?: string;
+  /** Set if it ended because segments were lost: the last revision that it can still restore. */
+  readonly restorableUpTo?: number;
+  /** Users or roles differ from the snapshot. Keys are still followed until it is replaced. */
+  readonly usersChanged?: true;
+  /** Another node has started a change log after a newer snapshot. */
+  readonly isSuperseded?: true;
 }
 
 /** The changes that were brought into the store. */

@@ -8,7 +8,7 @@ export interface PageReport extends InspectReport {
   readonly glance: {
     readonly health: 'well' | 'degraded' | 'down';
     readonly headline: string;
-    /** Empty if snapshots are not configured. */
+    /** The verdict on the backup, then the details. */
     readonly backups: readonly string[];
   };
 }

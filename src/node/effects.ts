@@ -62,7 +62,10 @@ export function createEffects(resources: NodeResources): Effects {
       machines.length === 0 ? endOf(signal) : resources.awaitMachinesGone(machines, signal),
     takeDataBack: () => noted(takeDataBack(host)),
     takeSnapshot: (request, signal) => takeSnapshot(resources, request, signal),
-    storeChanges: ({ areLast = false }, signal) => storeOf(host).storeChanges(signal, { areLast }),
+    storeChanges: ({ areLast = false, lineage }, signal) => {
+      const owner = lineage === undefined ? undefined : { lineage, endpoint: resources.own };
+      return storeOf(host).storeChanges(signal, { areLast, owner });
+    },
     thinStore: ({ lineage }, signal) => storeOf(host).prune(lineage, signal),
     readProofs: ({ lineage }, signal) => storeOf(host).proofs(lineage, signal),
     proveSnapshot: ({ snapshotId }, signal) => storeOf(host).prove(snapshotId, signal),

@@ -28,6 +28,7 @@ import type { ClusterVersions, Misfit } from '../../machines/versions/fit.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { ProcessCondition } from '../etcd/process/vital-signs.ts';
 import type { ObjectStore } from '../snapshots/store/object-store.ts';
+import type { LogOwner } from './changes/change-keeper.ts';
 
 export interface ChosenSnapshot {
   readonly choice: PinnedSnapshot;
@@ -94,7 +95,7 @@ export interface SnapshotManager {
    */
   storeChanges(
     signal: AbortSignal,
-    which: { readonly areLast: boolean },
+    which: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null>;
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
   proofs(lineage: string, signal: AbortSignal): Promise<ProofStatus>;
@@ -129,7 +130,7 @@ export interface CertificateManager {
 export interface SnapshotRequest
   extends Pick<
     NodeEffects['takeSnapshot']['input'],
-    'lineage' | 'requiredSize' | 'machines' | 'mayContinue'
+    'lineage' | 'requiredSize' | 'machines' | 'mayContinue' | 'startsLog' | 'replaces'
   > {
   readonly trigger: SnapshotRecord['trigger'];
   readonly endpoint: EtcdEndpoint;

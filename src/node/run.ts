@@ -127,7 +127,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
   const settings = settingsOf(config, { ...drawn(), ...machine?.place });
   const journal = owned.add(recordingOf(config, settings, log), (one) => one.close());
   const inspection = new Inspection(systemClock);
-  const logStep = logSteps(log);
+  const logStep = logSteps(log, ({ snapshot }) => host.snapshots?.health.noteStep(snapshot) ?? []);
   const record = (entry: DriverEntry) => {
     journal.record(entry);
     inspection.note(entry);
@@ -165,7 +165,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
       ...inspection.since.ages(),
       warnings: [...warnings(), ...recordingWarnings(journal), ...config.warnings],
       certificates: reach.watch?.report() ?? [],
-      ...{ installing: host.installing, ...host.snapshots?.told() },
+      ...{ installing: host.installing, ...host.snapshots?.told(driver.snapshot.context) },
       search: resources.gossip?.search() ?? null,
       ...{ room: room.room(), timers: driver.timers(), loopDelayMs: resources.loopDelayMs },
     });

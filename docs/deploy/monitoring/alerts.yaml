@@ -63,10 +63,11 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "The cluster has changed, and no snapshot has had that for much longer than --snapshot-interval." }
       - alert: E2dChangesBehind
-        expr: max by (job, cluster) (e2d_changes_behind_seconds) > 300
+        # The limit follows --backup-delay or the snapshot schedule. Earlier versions report none.
+        expr: max by (job, cluster) (e2d_changes_behind_seconds > e2d_changes_behind_limit_seconds or (e2d_changes_behind_seconds > 300 unless e2d_changes_behind_limit_seconds))
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "Changes have not come into the store for minutes: a total loss would cost them." }
+        annotations: { summary: "Recent writes cannot be restored from the backup store. Run \"e2d status\" for the cause." }
       - alert: E2dNobodyTakesSnapshots
         expr: min by (job, cluster) (e2d_snapshot_state{state="idle",cluster!=""}) == 1
         for: 10m

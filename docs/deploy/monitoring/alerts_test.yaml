@@ -152,12 +152,18 @@ tests:
     interval: 1m
     input_series:
       - { series: "e2d_changes_behind_seconds{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "400x30" }
+      - { series: "e2d_changes_behind_seconds{job=\"etcd\",cluster=\"fast\",instance=\"n4\"}", values: "99x30" }
+      - { series: "e2d_changes_behind_limit_seconds{job=\"etcd\",cluster=\"fast\",instance=\"n4\"}", values: "40x30" }
+      - { series: "e2d_changes_behind_seconds{job=\"etcd\",cluster=\"hourly\",instance=\"n7\"}", values: "3000x30" }
+      - { series: "e2d_changes_behind_limit_seconds{job=\"etcd\",cluster=\"hourly\",instance=\"n7\"}", values: "3960x30" }
     alert_rule_test:
       - eval_time: 10m
         alertname: E2dChangesBehind
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "Changes have not come into the store for minutes: a total loss would cost them." }
+            exp_annotations: { summary: "Recent writes cannot be restored from the backup store. Run \"e2d status\" for the cause." }
+          - exp_labels: { severity: warning, job: etcd, cluster: fast }
+            exp_annotations: { summary: "Recent writes cannot be restored from the backup store. Run \"e2d status\" for the cause." }
   - name: E2dNobodyTakesSnapshots
     interval: 1m
     input_series:

@@ -5,7 +5,7 @@ import type {
 } from '../../../machines/inspect-report.ts';
 import { rules } from '../../../machines/rules.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
-import { snapshotSentences } from '../snapshot/outlook.ts';
+import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
 import { ageText } from './screen.ts';
 
 /**
@@ -24,12 +24,14 @@ const stepsShown = 4;
 
 /** Returns the blocks below the tree, in their order; blocks without a text are left out. */
 export function blocksOf(report: InspectReport): readonly Block[] {
+  const backup = report.snapshots && backupSentence(report);
   const blocks: readonly Block[] = [
     { title: 'Decision', texts: decisionTexts(report) },
     { title: 'Waits for', texts: waitTexts(report) },
     { title: 'Next', texts: report.waitingFor === null ? [report.next] : [] },
     { title: 'Timers', texts: timerTexts(report) },
     { title: 'Runs', texts: actorTexts(report) },
+    { title: 'Backup', texts: backup === null ? [] : [backup] },
     { title: 'Snapshots', texts: snapshotSentences(report) },
     { title: 'Recent', texts: recentTexts(report) },
   ];

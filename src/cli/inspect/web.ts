@@ -12,7 +12,7 @@ import { readPicture } from '../../visualize/pictures.ts';
 import { readChart } from '../../visualize/read-chart.ts';
 import { partsOf, pictureName } from '../../visualize/views.ts';
 import type { Terminal } from '../output/terminal.ts';
-import { snapshotSentences } from '../snapshot/outlook.ts';
+import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
 import { headline } from '../status/cluster-words.ts';
 
 export interface Inspection {
@@ -45,7 +45,8 @@ export async function serveInspection(inspection: Inspection): Promise<number> {
 }
 
 function atAGlance(report: InspectReport): PageReport {
-  const backups = snapshotSentences(report);
+  const verdict = backupSentence(report);
+  const backups = [...(verdict === null ? [] : [verdict]), ...snapshotSentences(report)];
   return { ...report, glance: { health: healthOf(report), headline: headline(report), backups } };
 }
 

@@ -1,4 +1,5 @@
 import type {
+  BackupHealthReport,
   ChangesReport,
   LastSnapshotReport,
   ProofReport,
@@ -10,12 +11,32 @@ import { ageInWords, sizeInWords } from '../output/amounts.ts';
 
 type Told = Pick<StatusReport, 'quorum' | 'snapshots'>;
 
-/** Snapshots in `e2d status`; no lines where no store is configured. */
+/** The backup and its snapshots in `e2d status`. */
 export function snapshotLines(report: Told): string[] {
   const [first, ...others] = snapshotSentences(report);
-  return first === undefined
-    ? []
-    : [`Snapshots: ${first}`, ...others.map((sentence) => `  ${sentence}`)];
+  const backup = backupSentence(report);
+  return [
+    ...(backup === null ? [] : [`Backup: ${backup}`]),
+    ...(first === undefined ? [] : [`Snapshots: ${first}`]),
+    ...others.map((sentence) => `  ${sentence}`),
+  ];
+}
+
+/** Gives the verdict on the backup. Returns null for the report of an earlier version of e2d. */
+export function backupSentence({ snapshots }: Pick<Told, 'snapshots'>): string | null {
+  if (snapshots === null) return 'none. No backup store is configured (--snapshot-backup-url).';
+  return snapshots.health === undefined ? null : healthInWords(snapshots.health);
+}
+
+function healthInWords(health: BackupHealthReport): string {
+  const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
+  if (behindMs === null) return 'not known yet';
+  const checked = checkedAgoMs < 1_000 ? '' : `, checked ${ageInWords(checkedAgoMs)} ago`;
+  if (revision !== null && behindMs === 0) return `up to date (revision ${revision}${checked})`;
+  const reach =
+    revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
+  const verdict = behindMs > limitMs ? 'UNHEALTHY, ' : '';
+  return `${verdict}${ageInWords(behindMs)} behind (${reach}, limit ${ageInWords(limitMs)}${checked})`;
 }
 
 /**
@@ -45,15 +66,13 @@ export function snapshotSentences({ quorum, snapshots }: Told): readonly string[
 
 function changesInWords(changes: ChangesReport | undefined): readonly string[] {
   if (changes === undefined) return [];
-  const { revision, behindMs, ended, reachableFrom, monthly } = changes;
-  if (ended !== null) return [`changes are stored again after the next snapshot: ${ended}`];
-  const last = revision === null ? 'changes are followed' : `changes are stored up to ${revision}`;
-  const behind = behindMs === 0 ? 'all of them' : `but for the last ${ageInWords(behindMs)}`;
-  const from =
-    reachableFrom === null ? '' : `; the oldest moment that they lead to is ${reachableFrom}`;
-  const { requests, bytes } = monthly;
-  const cost = `${requests.toLocaleString('en')} requests and ${sizeInWords(bytes)}`;
-  return [`${last}, ${behind}${from}`, `at the rate of the last hour that takes ${cost} a month`];
+  const { ended, reachableFrom, monthly } = changes;
+  if (ended !== null) return [`the change log restarts from a new snapshot: ${ended}`];
+  const cost = `${monthly.requests.toLocaleString('en')} requests and ${sizeInWords(monthly.bytes)}`;
+  return [
+    ...(reachableFrom === null ? [] : [`earliest restore point: ${reachableFrom}`]),
+    `continuous backup needs ${cost} a month at the rate of the last hour`,
+  ];
 }
 
 /** The time after which the store should have been read again. */

@@ -162,7 +162,8 @@ function healthOf(connection: Connection) {
     },
     linearizableRead: (options) => readThroughQuorum(connection, options),
     async serializableRead(options) {
-      const request = { key: probedKey, keys_only: true, serializable: true };
+      const revision = options?.revision ?? 0;
+      const request = { key: probedKey, keys_only: true, serializable: true, revision };
       const read = connection.local(({ kv }, bounds) => kv.range(request, bounds), options);
       await read.catch(unlessRefused);
     },

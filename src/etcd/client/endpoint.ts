@@ -145,8 +145,8 @@ export interface EtcdEndpoint {
   raftProgress(options?: CallOptions): Promise<RaftProgress>;
   /** Reads a key through the quorum. */
   linearizableRead(options?: CallOptions): Promise<void>;
-  /** Reads a key from the member's own store, quorum or not. */
-  serializableRead(options?: CallOptions): Promise<void>;
+  /** Reads a key from the member's own store, quorum or not, optionally at an old revision. */
+  serializableRead(options?: CallOptions & { readonly revision?: number }): Promise<void>;
 
   /**
    * Resolves to the new member's id and the list that holds it. `not-found` means that a member

@@ -55,6 +55,16 @@ export class EtcdFault extends Error {
   }
 }
 
+/** A watch cannot deliver the revisions before `oldestRevision`, because etcd compacted them. */
+export class CompactedFault extends EtcdFault {
+  readonly oldestRevision: number;
+
+  constructor(oldestRevision: number) {
+    super('compacted', `etcd has compacted its history before revision ${oldestRevision}.`);
+    this.oldestRevision = oldestRevision;
+  }
+}
+
 /**
  * Tells whether etcd refused the user who asked: it is well, and would have answered another one.
  */

@@ -1,5 +1,5 @@
 import type { StoredEvent } from '../../../machines/snapshots/chain.ts';
-import { EtcdFault } from './etcd-fault.ts';
+import { CompactedFault, EtcdFault } from './etcd-fault.ts';
 import { MessageReader } from './message-reader.ts';
 
 /** An event, with the revision that it belongs to. */
@@ -62,10 +62,7 @@ export function decodeWatchAnswer(message: Buffer): WatchAnswer {
     else if (reader.field === answerFields.reason) reason = reader.bytes().toString();
     else reader.skip();
   }
-  if (compacted > 0) {
-    const sentence = `etcd has forgotten its history before revision ${compacted}.`;
-    throw new EtcdFault('compacted', sentence);
-  }
+  if (compacted > 0) throw new CompactedFault(compacted);
   if (isCanceled) {
     const code = reason.includes('permission') ? 'permission' : 'unavailable';
     throw new EtcdFault(code, `etcd has ended the watch (${reason || 'it does not say why'}).`);

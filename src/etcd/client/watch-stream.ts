@@ -1,6 +1,6 @@
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import type { EndpointTls } from './connection.ts';
-import { EtcdFault, faultAt } from './etcd-fault.ts';
+import { CompactedFault, EtcdFault, faultAt } from './etcd-fault.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
 import { faultOfGrpcStatus } from './grpc-status.ts';
 import { decodeWatchAnswer, encodeWatch, type WatchAnswer } from './watch-messages.ts';
@@ -75,7 +75,7 @@ async function* answersOf(
     throw outcome ?? failed('the watch ended.');
   } catch (problem) {
     if (signal.aborted) throw failed('the call was ended by its caller.', problem);
-    if (problem instanceof TooLong) throw problem;
+    if (problem instanceof TooLong || problem instanceof CompactedFault) throw problem;
     if (problem instanceof EtcdFault) throw faultAt(url, problem);
     throw failed('the watch broke off.', problem);
   } finally {

@@ -1,14 +1,26 @@
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { CompactedFault } from '../../etcd/client/etcd-fault.ts';
 
-/** The reason why changes cannot be followed on from their full snapshot: a clause. */
-export class ChainEnd extends Error {}
+/** The reason why the change log of a snapshot cannot be continued, as a clause. */
+export class ChainEnd extends Error {
+  /** Set if segments were lost: the last revision that this change log can still restore. */
+  readonly restorableUpTo: number | undefined;
 
-/** The same, where etcd does not go on from what is stored: it was rolled back. */
+  constructor(message: string, restorableUpTo?: number) {
+    super(message);
+    this.restorableUpTo = restorableUpTo;
+  }
+}
+
+/** etcd's history differs from the stored one: the cluster was rolled back. */
 export class ChainAbandoned extends ChainEnd {}
 
-/** Returns that reason; null for a problem that may pass. */
+/** Another node has started a change log after a newer snapshot. */
+export class ChainSuperseded extends ChainEnd {}
+
+/** Returns that reason, or null for an error that may be temporary. */
 export function whyEnded(problem: unknown): string | null {
   if (problem instanceof ChainEnd) return problem.message;
-  if (!(problem instanceof EtcdFault) || problem.code !== 'compacted') return null;
-  return 'etcd had forgotten changes before they could be read';
+  return problem instanceof CompactedFault
+    ? 'etcd compacted revisions before e2d could read them'
+    : null;
 }

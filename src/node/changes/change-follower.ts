@@ -3,14 +3,17 @@ import type { ChainPoint, StoredEvent } from '../../../machines/snapshots/chain.
 import type { Clock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { CompactedFault } from '../../etcd/client/etcd-fault.ts';
 import type { WatchAnswer, WatchedEvent } from '../../etcd/client/watch-messages.ts';
 import { eventLine } from '../../snapshots/chain/event-lines.ts';
-import { type ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';
-import type { SnapshotKey } from '../../snapshots/formats/snapshot-key.ts';
+import { RunningHash } from '../../snapshots/chain/running-hash.ts';
 import { ChainAbandoned, ChainEnd } from './chain-end.ts';
 import type { ChangeSpool } from './change-spool.ts';
+import { CommitTimes, type RevisionRead } from './commit-times.ts';
 import { LeaseTimes } from './lease-times.ts';
 import { LiveHashes } from './live-hashes.ts';
+import type { LogStart } from './log-start.ts';
+import { losesDeletions, requireUncompacted } from './lost-deletions.ts';
 import type { OpenFile } from './segment-files.ts';
 
 /** The size at which a segment is closed at once, before compression. */
@@ -31,8 +34,6 @@ export interface FollowerParts {
   readonly endpoint: EtcdEndpoint;
   readonly clock: Clock;
   readonly spool: ChangeSpool;
-  readonly start: ChainStart;
-  readonly key: SnapshotKey | null;
   /** Throws `ChainEnd` once the changes end for a reason that no watch of etcd tells. */
   readonly watchForEnd: (signal: AbortSignal) => Promise<never>;
   readonly delayMs: number;
@@ -47,13 +48,15 @@ export interface FollowerParts {
 interface OpenSegment {
   readonly writer: OpenFile;
   readonly before: Anchor['before'];
-  /** When its first change was seen. */
-  readonly sinceMs: number;
 }
+
+type FollowedLog = Pick<LogStart, 'start' | 'key' | 'anchor' | 'coveredMs'>;
 
 /** Follows all changes of etcd by a watch, and writes them into segments. */
 export class ChangeFollower {
   readonly #parts: FollowerParts;
+  readonly #log: FollowedLog;
+  readonly #times: CommitTimes;
   readonly #leases: LeaseTimes;
   readonly #hashes: LiveHashes;
   #anchor: Anchor;
@@ -65,33 +68,48 @@ export class ChangeFollower {
   #isPartial = false;
   /** The last revision of which an event has come. */
   #last = 0;
-  /** The revision that etcd had come to when the watch began: what it tells up to then is late. */
+  /** The newest revision that an answer of the watch has named: events up to it arrive late. */
   #past = 0;
-  /** When all changes were last known to have come. */
-  #caughtUpMs: number;
-  /** A revision that etcd was seen to have, and when. */
-  #ahead = { revision: 0, sinceMs: 0 };
+  /** True once this watch has shown that etcd's history is the stored one. */
+  #isVerified = false;
+  #losesDeletions = false;
+  /** The first revision that may lack deletions, until that has been ruled out. */
+  #suspect: number | null = null;
   /** The work on the segment: one thing at a time. */
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: FollowerParts, anchor: Anchor) {
+  constructor(parts: FollowerParts, log: FollowedLog) {
+    const { anchor, coveredMs } = log;
     this.#parts = parts;
+    this.#log = log;
     this.#anchor = anchor;
     this.#hash = new RunningHash(anchor.before);
-    this.#caughtUpMs = anchor.seenMs;
+    this.#times = new CommitTimes({ revision: anchor.after.revision, atMs: coveredMs });
     this.#leases = new LeaseTimes(parts.endpoint);
     this.#hashes = new LiveHashes(parts.endpoint, parts.clock);
   }
 
-  /** When the oldest change was known of that no complete segment holds; null for none. */
-  get openSinceMs(): number | null {
-    const isAhead = this.#ahead.revision > this.#last;
-    return this.#open?.sinceMs ?? (isAhead ? this.#ahead.sinceMs : null);
+  /** The end of the last complete segment, and when its last revision was seen. */
+  get end(): { readonly point: ChainPoint; readonly seenMs: number } {
+    return { point: this.#anchor.after, seenMs: this.#anchor.seenMs };
   }
 
-  /** S24: a watch that is silent does not say that nothing was written; etcd's revision does. */
-  noteRevision(revision: number): void {
-    if (this.#ahead.revision <= this.#last) this.#ahead = { revision, sinceMs: this.#nowMs() };
+  /** Tells whether the backup store has etcd's history up to this point, which is the end. */
+  isStoredUpTo({ revision }: ChainPoint): boolean {
+    const isEnd = this.#isVerified && revision === this.#anchor.after.revision;
+    return isEnd && this.#parts.spool.isStored(this.#log.start.snapshotId);
+  }
+
+  /** Takes a linearizable read of etcd's revision. Throws if the change log cannot be continued. */
+  async noteRead(read: RevisionRead, signal: AbortSignal): Promise<void> {
+    const isStalled = this.#times.newest > this.#last;
+    if (read.revision >= this.#anchor.after.revision) this.#times.note(read);
+    this.#requireNoneLost();
+    // If all events of the newest revision were dropped, the watch sends nothing at all.
+    if (!isStalled || !this.#losesDeletions) return;
+    await requireUncompacted(this.#parts.endpoint, this.#last + 1, signal).catch((problem) => {
+      if (problem instanceof CompactedFault) throw problem;
+    });
   }
 
   /**
@@ -113,6 +131,8 @@ export class ChangeFollower {
   async #followUpTo(revision: number, signal: AbortSignal): Promise<void> {
     this.#hash = new RunningHash(this.#anchor.before);
     this.#last = this.#hash.revision;
+    [this.#isVerified, this.#suspect] = [false, null];
+    this.#losesDeletions = losesDeletions((await this.#parts.endpoint.status({ signal })).version);
     // What was told of some may have been in a segment that was given up.
     this.#leases.forget();
     const ending = new AbortController();
@@ -160,6 +180,7 @@ export class ChangeFollower {
     signal: AbortSignal,
     end: (problem: unknown) => void,
   ): Promise<void> {
+    if (answer.events.length > 0 && !this.#isPartial) await this.#checkAnswer(answer, signal);
     for (const { revision, events } of byRevision(answer.events)) {
       if (revision !== this.#last) this.#isPartial = false;
       if (revision !== this.#last && revision !== this.#last + 1) {
@@ -174,9 +195,44 @@ export class ChangeFollower {
       }
     }
     this.#isPartial = answer.isPartial;
+    this.#past = Math.max(this.#past, answer.revision);
     if (answer.isPartial) return;
-    if (this.#last >= this.#past) this.#caughtUpMs = this.#nowMs();
+    if (this.#last === this.#anchor.after.revision && !this.#isVerified) this.#verify();
     if (this.#isDue || (this.#open?.writer.bytes ?? 0) >= fullBytes) await this.#close(signal);
+  }
+
+  /**
+   * Events that etcd sends as they happen are complete. Only those that it reads back from its
+   * database can lack deletions. A backlog may be either, and is checked once, at its end.
+   */
+  async #checkAnswer({ revision }: WatchAnswer, signal: AbortSignal): Promise<void> {
+    if (!this.#losesDeletions) return;
+    const next = this.#last + 1;
+    const isReadBack = revision > next || next <= this.#past;
+    if (isReadBack || next <= this.#times.newest) this.#suspect ??= next;
+    if (isReadBack || next >= this.#times.newest) await this.#clearSuspect(signal);
+  }
+
+  async #clearSuspect(signal: AbortSignal): Promise<void> {
+    if (this.#suspect === null) return;
+    await requireUncompacted(this.#parts.endpoint, this.#suspect, signal);
+    this.#suspect = null;
+  }
+
+  #requireNoneLost(): void {
+    if (!this.#parts.spool.lost.has(this.#log.start.snapshotId)) return;
+    throw new ChainEnd('segments were lost from the state directory');
+  }
+
+  /** Compares the last segment, which was read again, with the stored one. */
+  #verify(): void {
+    this.#hash.seal();
+    const { after } = this.#anchor;
+    const { revision, mark } = this.#hash.point;
+    if (revision !== after.revision || mark !== after.mark) {
+      throw new ChainAbandoned(`what etcd has as revision ${after.revision} is not what is stored`);
+    }
+    this.#isVerified = true;
   }
 
   #repeat(revision: number, events: readonly StoredEvent[]): void {
@@ -188,26 +244,19 @@ export class ChangeFollower {
     { revision, events }: Changes,
     signal: AbortSignal,
   ): Promise<void> {
-    const toMs = this.#nowMs();
-    const fromMs = revision <= this.#past ? Math.min(this.#caughtUpMs, toMs) : toMs;
+    const arrival = { toMs: this.#nowMs(), isLate: revision <= this.#past };
+    const seen = this.#times.spanOf(revision, arrival);
     const leases = await this.#leases.firstSeenIn(events, signal);
-    const seen = { fromMs, toMs };
     await writer.add({ revision, seen, leases, ...this.#hashes.take(), events });
   }
 
   /** Begins a segment, which is closed after the delay. */
   async #begun(signal: AbortSignal, end: (problem: unknown) => void): Promise<OpenSegment> {
-    this.#hash.seal();
-    const { after } = this.#anchor;
-    const { revision, mark } = this.#hash.point;
-    if (revision !== after.revision || mark !== after.mark) {
-      throw new ChainAbandoned(`what etcd has as revision ${after.revision} is not what is stored`);
-    }
-    const { spool, start } = this.#parts;
-    if (spool.lost.has(start.snapshotId)) throw new ChainEnd('some were lost from the state dir');
-    const before = { revision, digest: this.#hash.digest };
-    const writer = await spool.files.begin(start, this.#hash);
-    const open = { writer, before, sinceMs: this.#nowMs() };
+    this.#verify();
+    this.#requireNoneLost();
+    const before = { revision: this.#hash.revision, digest: this.#hash.digest };
+    const writer = await this.#parts.spool.files.begin(this.#log.start, this.#hash);
+    const open = { writer, before };
     this.#closeLater(open, signal).catch(end);
     return open;
   }
@@ -216,7 +265,7 @@ export class ChangeFollower {
   async #closeLater(open: OpenSegment, signal: AbortSignal): Promise<void> {
     const { clock, delayMs, spool } = this.#parts;
     await pause(delayMs, clock, signal);
-    await spool.emptied({ signal });
+    await spool.emptied(this.#log.start.snapshotId, { signal });
     await this.#inTurn(async () => {
       if (this.#open !== open) return;
       this.#isDue = true;
@@ -226,13 +275,15 @@ export class ChangeFollower {
 
   async #close(signal: AbortSignal): Promise<void> {
     if (this.#open === null) return;
-    const { writer, before, sinceMs } = this.#open;
-    const { spool, start, key, onProgress } = this.#parts;
+    await this.#clearSuspect(signal);
+    const { writer, before } = this.#open;
+    const { spool, onProgress } = this.#parts;
+    const { start, key } = this.#log;
     const closed = await writer.close();
     const { last, seenMs } = closed.name;
     [this.#open, this.#isDue] = [null, false];
     this.#anchor = { before, after: this.#hash.point, seenMs };
-    spool.put({ ...closed, start, key, sinceMs });
+    spool.put({ ...closed, start, key });
     this.#hashes.ask(last, signal);
     onProgress(last, closed.sizeBytes);
   }

@@ -15,8 +15,8 @@ const listEveryMs = 3_600_000;
 
 interface WatchedChain extends StoreView {
   readonly snapshotId: string;
-  /** Returns the last revision that is known to have been stored behind the snapshot. */
-  readonly storedRevision: () => number;
+  /** Returns the last revision known to be stored; null while the snapshot is being uploaded. */
+  readonly storedRevision: () => number | null;
   /** When its segments were last listed, on the monotonic clock: it outlasts each watch. */
   listedMs: number;
 }
@@ -34,13 +34,14 @@ export async function watchChain(
     // A listing may show only later what has just been stored.
     const stored = storedRevision();
     await pause(lookEveryMs, clock, signal);
+    if (stored === null) continue;
     try {
       const record = baseIn(await catalogue.list({ signal, isLatestEnough: true }), snapshotId);
       if (clock.nowMs() - chain.listedMs < listEveryMs) continue;
       const { end } = await listChain(catalogue.store.objects, record, { keys, signal });
       chain.listedMs = clock.nowMs();
       if (end.revision >= stored) continue;
-      throw new ChainEnd(`those after revision ${end.revision} are gone from the store`);
+      throw new ChainEnd(`the segment after revision ${end.revision} is missing`, end.revision);
     } catch (problem) {
       // S1: a store that fails says nothing of what it has, and whoever stores there reports it.
       if (problem instanceof ChainEnd) throw problem;
@@ -51,8 +52,8 @@ export async function watchChain(
 /** Returns the snapshot that changes follow. Throws `ChainEnd` where they would be of no use. */
 export function baseIn({ entries }: Pick<Listing, 'entries'>, snapshotId: string): SnapshotRecord {
   const entry = entries.filter(isE2dEntry).find(({ id }) => id === snapshotId);
-  if (entry === undefined) throw new ChainEnd('their snapshot is not in the store');
-  if (defectOf(entry) !== null) throw new ChainEnd('their snapshot cannot be restored');
-  if (entry.proof?.withoutChanges !== undefined) throw new ChainEnd('they failed their proof');
-  return entry.record;
+  if (entry === undefined) throw new ChainEnd('its snapshot is missing from the backup store', 0);
+  if (defectOf(entry) !== null) throw new ChainEnd('its snapshot cannot be restored', 0);
+  if (entry.proof?.withoutChanges === undefined) return entry.record;
+  throw new ChainEnd('it failed its restore test', entry.record.revision);
 }

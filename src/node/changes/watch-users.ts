@@ -1,40 +1,47 @@
-import type { Clock } from '../../clock/clock.ts';
-import { keepLooking } from '../../clock/keep-looking.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { ChainEnd } from './chain-end.ts';
+import type { MemberStatus } from '../../../machines/facts.ts';
+import type { Timers } from '../../clock/clock.ts';
+import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 
-const lookEveryMs = 5_000;
-
-interface Looking {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-  /** Called with the revision that etcd has at each look. */
-  readonly onRevision?: (revision: number) => void;
-}
+const askEveryMs = 5_000;
 
 /**
- * Throws `ChainEnd` once etcd's users or roles are not those of the full snapshot any more: no
- * watch tells of them. To ask for them costs an entry of raft's log, so that is done only when the
- * log has grown by more than changes of keys.
+ * Detects changes of users and roles, which no watch reports. Asking etcd costs a raft entry, so it
+ * is asked only when the raft log has grown by more than the changes of keys.
  */
-export async function watchUsers(
-  endpoint: Pick<EtcdEndpoint, 'status' | 'usersMark'>,
-  known: string | undefined,
-  { clock, signal, onRevision }: Looking,
-): Promise<never> {
-  let mark = known;
-  let others: number | null = null;
-  const look = async () => {
-    const before = await endpoint.status({ signal }).catch(() => null);
-    if (before !== null) onRevision?.(before.revision);
-    if (before === null || before.raftAppliedIndex - before.revision === others) return lookEveryMs;
-    const now = await endpoint.usersMark({ signal }).catch(() => undefined);
-    if (now === undefined) return lookEveryMs;
-    if (now !== null && now !== (mark ?? now)) throw new ChainEnd('users or roles have changed');
-    mark ??= now ?? undefined;
-    // The question itself was such an entry.
-    others = before.raftAppliedIndex - before.revision + 1;
-    return lookEveryMs;
-  };
-  return keepLooking(look, clock, signal);
+export class UsersWatch {
+  readonly #endpoint: Pick<EtcdEndpoint, 'usersMark'>;
+  readonly #clock: Pick<Timers, 'nowMs'>;
+  #mark: string | undefined;
+  /** The number of raft entries that changed no key, at the last answer. */
+  #otherEntries: number | null = null;
+  #askedMs = Number.NEGATIVE_INFINITY;
+
+  /** `mark` is that of the snapshot. If it has none, the first answer takes its place. */
+  constructor(
+    endpoint: Pick<EtcdEndpoint, 'usersMark'>,
+    mark: string | undefined,
+    clock: Pick<Timers, 'nowMs'>,
+  ) {
+    this.#endpoint = endpoint;
+    this.#mark = mark;
+    this.#clock = clock;
+  }
+
+  async check(
+    { raftAppliedIndex, revision }: Pick<MemberStatus, 'raftAppliedIndex' | 'revision'>,
+    { isUrgent, ...options }: CallOptions & { readonly isUrgent: boolean },
+  ): Promise<'same' | 'changed' | 'unknown'> {
+    if (raftAppliedIndex - revision === this.#otherEntries) return 'same';
+    if (!isUrgent && this.#clock.nowMs() - this.#askedMs < askEveryMs) return 'unknown';
+    // The first question is always needed, and does not delay the next.
+    const isFirst = this.#otherEntries === null;
+    const now = await this.#endpoint.usersMark(options).catch(() => undefined);
+    if (!isFirst || now === undefined) this.#askedMs = this.#clock.nowMs();
+    if (now === undefined) return 'unknown';
+    if (now !== null && now !== (this.#mark ?? now)) return 'changed';
+    this.#mark ??= now ?? undefined;
+    // The question itself was such an entry, except on etcd 3.4, which cannot answer it.
+    this.#otherEntries = raftAppliedIndex - revision + (now === null ? 0 : 1);
+    return 'same';
+  }
 }

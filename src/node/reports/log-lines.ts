@@ -10,6 +10,7 @@ import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { DriverEntry } from '../driver.ts';
 import { newsTeller } from './cluster-news.ts';
+import type { News } from './news.ts';
 import { serviceNews } from './service-news.ts';
 import { stuck } from './waiting-for.ts';
 
@@ -17,7 +18,10 @@ import { stuck } from './waiting-for.ts';
  * Turns steps of the chart into lines for a person: decisions, and the news of the cluster. States
  * and effects have lines at level `debug`.
  */
-export function logSteps(log: Log): (entry: DriverEntry) => void {
+export function logSteps(
+  log: Log,
+  backupOf: (entry: DriverEntry) => readonly News[] = () => [],
+): (entry: DriverEntry) => void {
   let state = '';
   let decision = '';
   let capped = '';
@@ -42,9 +46,8 @@ export function logSteps(log: Log): (entry: DriverEntry) => void {
       log[level]({ rule, decision: kind, ...path, ...help, facts }, sentence(reason));
     }
     decision = said;
-    for (const { level, sentence: said, ...fields } of [...newsOf(entry), ...serviceOf(entry)]) {
-      log[level](fields, sentence(said));
-    }
+    const news = [...newsOf(entry), ...serviceOf(entry), ...backupOf(entry)];
+    for (const { level, sentence: said, ...fields } of news) log[level](fields, sentence(said));
     const flag = event.type === 'xstate.done.actor.prepare' ? unheededSize(context) : null;
     if (flag !== null) log.info({ rule: 'S25' }, flag);
     const next = statePath(value);

@@ -193,8 +193,8 @@ function certificateGauge({ certificates }: StatusReport): Gauge {
 }
 
 /**
- * Returns the gauges for snapshots. A node that does not lead reports its state alone: the rest of
- * what it knows may be old.
+ * Returns the gauges for snapshots. A node that does not take them reports only its state and
+ * backup health: the rest of what it knows may be old.
  */
 function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Gauge[] {
   if (snapshots === null) return [];
@@ -202,7 +202,7 @@ function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Ga
     snapshotStates,
     snapshots.state,
   ]);
-  if (snapshots.state === 'idle') return [state];
+  if (snapshots.state === 'idle') return [state, ...healthGauges(snapshots)];
   const { last, failures, retention } = snapshots;
   const own = members.find(({ id }) => id === etcd.memberId)?.revision ?? null;
   const behind = last === null || own === null ? null : Math.max(0, own - last.revision);
@@ -221,21 +221,34 @@ function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Ga
     gauge('e2d_snapshot_behind_revisions', 'Revisions that are in no snapshot yet.', behind),
     gauge('e2d_snapshot_retention_refused', 'Whether retention refused to remove any.', refused),
     ...proofGauges(snapshots),
+    ...healthGauges(snapshots),
     ...changesGauges(snapshots),
+  ];
+}
+
+function healthGauges({ health, changes }: SnapshotReport): readonly Gauge[] {
+  // The report may come from an earlier version of e2d, which has no `health`.
+  const { behindMs } = health ?? changes ?? {};
+  return [
+    gauge(
+      'e2d_changes_behind_seconds',
+      'Age of the oldest acknowledged write that cannot be restored from the backup store.',
+      seconds(behindMs ?? undefined),
+    ),
+    gauge(
+      'e2d_changes_behind_limit_seconds',
+      'The backup is unhealthy above this age. It follows the configured delay or schedule.',
+      seconds(health?.limitMs),
+    ),
   ];
 }
 
 function changesGauges({ changes }: SnapshotReport): readonly Gauge[] {
   if (changes === undefined) return [];
-  const { revision, behindMs, failures, ended, monthly, reachableFrom } = changes;
+  const { revision, failures, ended, monthly, reachableFrom } = changes;
   const from = reachableFrom === null ? null : Date.parse(reachableFrom) / 1000;
   return [
     gauge('e2d_changes_stored_revision', 'Last revision whose changes are stored.', revision),
-    gauge(
-      'e2d_changes_behind_seconds',
-      'For how long something written has not been in the store.',
-      seconds(behindMs),
-    ),
     gauge('e2d_changes_failures', 'Failures to store changes, one after the other.', failures),
     gauge(
       'e2d_changes_ended',

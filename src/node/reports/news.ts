@@ -39,6 +39,8 @@ export const newsMeanings = {
   'store.back': 'Snapshots are taken again, or their store can be read again.',
   'changes.ended':
     'Changes cannot be stored behind the last snapshot: another one is taken, and followed.',
+  'backup.behind': 'Writes older than the limit cannot be restored from the backup store.',
+  'backup.caughtUp': 'The backup is within its limit again.',
   'snapshot.last':
     'The stop of this node ends quorum: a last snapshot is taken first, was taken, or was not.',
   'tls.obstacle': 'The way from plain HTTP to TLS, or back, does not go on by itself.',

@@ -3,7 +3,11 @@ import { changesSuffice, endOfChain, olderMates } from '../../../machines/node/c
 import type { NodeContext } from '../../../machines/node/context.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { timeOfName, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
-import type { ProofReport, SnapshotReport } from '../../../machines/status-report.ts';
+import type {
+  BackupHealthReport,
+  ProofReport,
+  SnapshotReport,
+} from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
 import type { StoringReport } from '../changes/change-keeper.ts';
@@ -13,21 +17,32 @@ type AgeClock = Pick<Clock, 'nowMs' | 'wallTime'>;
 
 const states = ['resting', 'taking', 'taken', 'thinning', 'failing'] as const;
 
+export function snapshotState(snapshot: NodeSnapshot): SnapshotReport['state'] {
+  const isIn = (backup: (typeof states)[number] | 'replacing') =>
+    snapshot.matches({ active: { running: { backup } } });
+  return isIn('replacing') ? 'resting' : (states.find(isIn) ?? 'idle');
+}
+
+/** What the chart does not know of the backup. */
+export interface BackupInputs {
+  readonly storing?: StoringReport | undefined;
+  readonly backupHealth?: BackupHealthReport | undefined;
+}
+
 /**
  * Returns the present state of snapshots, as the chart knows it; null when no store is configured.
  */
 export function snapshotReport(
   snapshot: NodeSnapshot,
   clock: AgeClock,
-  storing?: StoringReport,
+  inputs: BackupInputs = {},
 ): SnapshotReport | null {
   const { settings, backup } = snapshot.context;
   if (settings.snapshots === null) return null;
   const { fullIntervalMs, verifyIntervalMs, url: storeUrl = null } = settings.snapshots;
   const { intervalMs } = settings.snapshots;
   const { last, failures, fault, thinning, proofFault } = backup;
-  const state =
-    states.find((one) => snapshot.matches({ active: { running: { backup: one } } })) ?? 'idle';
+  const state = snapshotState(snapshot);
   const ageMs = (atMs: number) => Math.max(0, clock.nowMs() - atMs);
   const proof = proofReport(backup, clock);
   return {
@@ -57,13 +72,14 @@ export function snapshotReport(
       proof !== null &&
       verifyIntervalMs !== null &&
       proof.ageMs > 2 * verifyIntervalMs,
-    ...(state === 'idle' ? {} : changesReport(snapshot.context, storing)),
+    ...(state === 'idle' ? {} : changesReport(snapshot.context, inputs)),
+    ...(inputs.backupHealth && { health: inputs.backupHealth }),
   };
 }
 
 function changesReport(
   context: NodeContext,
-  storing: StoringReport | undefined,
+  { storing, backupHealth }: BackupInputs,
 ): Pick<SnapshotReport, 'changes'> {
   const { settings, changes, backup } = context;
   if (settings.snapshots?.backupDelayMs === undefined || storing === undefined) return {};
@@ -73,6 +89,7 @@ function changesReport(
   return {
     changes: {
       ...storing,
+      behindMs: backupHealth?.behindMs ?? 0,
       revision: changes?.stored?.revision ?? null,
       failures: changes?.failures ?? 0,
       fault: changes?.fault?.message ?? null,
@@ -96,15 +113,18 @@ function proofReport({ proof }: BackupFacts, clock: AgeClock): ProofReport | nul
   return { snapshotId, outcome, sentence, provenAt, ageMs, rtoSeconds };
 }
 
-/** Returns warnings for an operator; none on a node that leaves snapshots to another. */
+/** Returns warnings for an operator. A node that does not write backups has only one. */
 export function snapshotWarnings(report: SnapshotReport | null): readonly string[] {
-  if (report === null || report.state === 'idle') return [];
+  if (report === null) return [];
+  const behind = report.health === undefined ? null : behindWarning(report.health);
+  if (report.state === 'idle') return behind === null ? [] : [behind];
   const { failures, fault, proof, proofFault, retention, verifyIntervalMs } = report;
   const warnings: string[] = [...changesWarnings(report)];
   if (failures > 0) {
     const times = failures === 1 ? 'the latest snapshot' : `the latest ${failures} snapshots`;
     warnings.push(`${times} failed; the cluster goes on without (rule S19): ${fault ?? 'unknown'}`);
   }
+  if (behind !== null) warnings.push(behind);
   const failed = failedProof(proof);
   if (failed !== null) warnings.push(failed);
   if (report.proofOverdue && proof !== null && verifyIntervalMs !== null) {
@@ -122,18 +142,30 @@ export function snapshotWarnings(report: SnapshotReport | null): readonly string
 
 function changesWarnings({ changes }: SnapshotReport): readonly string[] {
   if (changes === undefined) return [];
-  const { failures, fault, ended, behindMs } = changes;
-  const missing = `the store lacks what was written in the last ${wholeSeconds(behindMs)}`;
+  const { failures, fault, ended } = changes;
   return [
-    ...(failures > 0 ? [`${missing} (rule S19): ${fault ?? 'unknown'}`] : []),
+    ...(failures > 0 ? [`changes cannot be uploaded (rule S19): ${fault ?? 'unknown'}`] : []),
     ...(ended === null ? [] : [endedWarning(ended)]),
   ];
+}
+
+/** Returns null while the backup is within its limit. */
+export function behindWarning(health: BackupHealthReport): string | null {
+  const { behindMs, limitMs, restorableRevision } = health;
+  if (behindMs === null || behindMs <= limitMs) return null;
+  const lost =
+    restorableRevision === null
+      ? 'nothing is known to be restorable'
+      : `writes after revision ${restorableRevision} cannot be restored`;
+  return `the backup is ${wholeSeconds(behindMs)} behind (limit ${wholeSeconds(limitMs)}): ${lost} from the backup store`;
 }
 
 /** Says why changes are not stored though they are wanted; null while they are. */
 export function changesWarning(context: NodeContext): string | null {
   const ended = endOfChain(context);
-  return ended === null ? olderMatesWarning(context) : endedWarning(ended);
+  if (ended !== null) return endedWarning(ended);
+  const usersChanged = context.changes?.followed?.usersChanged === true;
+  return usersChanged ? endedWarning('users or roles have changed') : olderMatesWarning(context);
 }
 
 export function olderMatesWarning(context: NodeContext): string | null {
@@ -143,7 +175,7 @@ export function olderMatesWarning(context: NodeContext): string | null {
 }
 
 function endedWarning(ended: string): string {
-  return `changes cannot be stored behind the last snapshot, and another one is taken: ${ended}`;
+  return `the change log restarts from a new snapshot: ${ended}`;
 }
 
 export function wholeSeconds(durationMs: number): string {

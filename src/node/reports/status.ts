@@ -22,7 +22,6 @@ import type {
 } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { inSeries } from '../../errors/shown.ts';
-import type { StoringReport } from '../changes/change-keeper.ts';
 import type { PendingTimer } from '../driver.ts';
 import type { GossipSearch } from '../peers/peer-gossip.ts';
 import { controlWarning } from './control-news.ts';
@@ -34,6 +33,7 @@ import { isStuck, outlookOf, type Reported } from './outlook.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
 import {
+  type BackupInputs,
   olderMatesWarning,
   snapshotReport,
   snapshotWarnings,
@@ -46,7 +46,7 @@ import { waitingFor } from './waiting-for.ts';
 import { witnessesNow } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */
-export interface StatusInputs {
+export interface StatusInputs extends BackupInputs {
   readonly processId: number;
   /** The time since the chart entered its state; the next field is the same for quorum. */
   readonly stateSinceMs: number;
@@ -63,8 +63,6 @@ export interface StatusInputs {
   readonly installing?: string | null;
   readonly loopDelayMs?: number;
   readonly storeAges?: StoreAges;
-  /** How the storing of changes goes on this node. */
-  readonly storing?: StoringReport;
   /** The running delays of the chart. */
   readonly timers?: readonly PendingTimer[];
   /** The clock that ages are measured by. */
@@ -86,7 +84,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const { context } = snapshot;
   const { identity, decision } = context;
   const status = ownStatus(context);
-  const backup = snapshotReport(snapshot, inputs.clock, inputs.storing);
+  const backup = snapshotReport(snapshot, inputs.clock, inputs);
   const snapshots = backup && { ...backup, ...inputs.storeAges };
   const peers = peerReports(snapshot);
   const etcd = {

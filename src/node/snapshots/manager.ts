@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import type { Observable } from 'rxjs';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
+import type { NodeContext } from '../../../machines/node/context.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
 import { newestIfCurrent, pastOf, revisionsOf } from '../../../machines/snapshots/past.ts';
 import type {
@@ -26,11 +27,13 @@ import { pruneStore } from '../../snapshots/catalogue/prune.ts';
 import { markStore } from '../../snapshots/catalogue/store-mark.ts';
 import { readControl } from '../../snapshots/control/read-control.ts';
 import type { ObjectStore } from '../../snapshots/store/object-store.ts';
-import { ChangeKeeper, type StoringReport } from '../changes/change-keeper.ts';
+import { ChangeKeeper, type LogOwner } from '../changes/change-keeper.ts';
 import { continueBehind } from '../changes/continue-behind.ts';
 import { segmentFilesIn } from '../changes/segment-files.ts';
 import type { MarkPlace, SeenSnapshot } from '../disk/machine-mark.ts';
 import type { SnapshotManager, SnapshotRequest } from '../host.ts';
+import { BackupHealth } from '../reports/backup-health.ts';
+import type { BackupInputs } from '../reports/snapshot-status.ts';
 import { proveEntry } from '../restore/prove-entry.ts';
 import { clearProvingFolder, provingFolderOf } from '../restore/proving-folder.ts';
 import { ListToTake } from './list-to-take.ts';
@@ -40,7 +43,7 @@ import { candidatesIn, readingOf, type Seeker, seenByRestore } from './read-stor
 import { recogniser, rememberNewest, storeKnown } from './recognise-store.ts';
 import { SnapshotSchedule } from './schedule.ts';
 import { type ClusterNow, StoreWatch } from './store-watch.ts';
-import { takeInto } from './take-into.ts';
+import { type TakeRequest, takeInto } from './take-into.ts';
 
 /** The greatest age of the latest hash of all live keys, and the pause where etcd gave none. */
 const hashEveryMs = 3_600_000;
@@ -71,6 +74,7 @@ export class StoreManager implements SnapshotManager {
    * most of it stays as it is.
    */
   #toldProblems: readonly string[] = [];
+  readonly health: BackupHealth;
   readonly #watch: StoreWatch;
   readonly #changes: ChangeKeeper;
   readonly #schedule: SnapshotSchedule | null;
@@ -95,6 +99,7 @@ export class StoreManager implements SnapshotManager {
       open: () => this.open(),
       remember: (record) => this.#remember(record),
     });
+    this.health = new BackupHealth(parts.clock, this.#watch);
   }
 
   /**
@@ -121,12 +126,10 @@ export class StoreManager implements SnapshotManager {
     return this.#watch.warnings();
   }
 
-  /**
-   * Tells the ages of the cluster's snapshots, whoever took them, and how the storing of changes
-   * goes on this node.
-   */
-  told(): { readonly storeAges: StoreAges; readonly storing: StoringReport } {
-    return { storeAges: this.#watch.ages(), storing: this.#changes.report() };
+  /** Returns what the status report needs to know about the backup. */
+  told(context: NodeContext): BackupInputs & { readonly storeAges: StoreAges } {
+    const backupHealth = this.health.report(context);
+    return { storeAges: this.#watch.ages(), storing: this.#changes.report(), backupHealth };
   }
 
   scheduledAtMs(): number | null {
@@ -201,7 +204,7 @@ export class StoreManager implements SnapshotManager {
   }
 
   async close(): Promise<void> {
-    await this.#watch.stop();
+    await Promise.all([this.#watch.stop(), this.#changes.close()]);
     const opened = await this.#opening?.catch(() => null);
     opened?.close();
   }
@@ -256,21 +259,21 @@ export class StoreManager implements SnapshotManager {
     const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
     const now = { ...status, raftIndex, members, encryptionKeyId };
     const current = newestIfCurrent(past, now);
-    if (current !== null) return { kind: 'skipped', ...this.#taken(current) };
-    const { clock } = this.#parts;
-    const behind =
-      request.mayContinue && (await continueBehind(past, now, { snapshots, clock, signal }));
+    if (current !== null && current.id !== request.replaces) {
+      return { kind: 'skipped', ...this.#taken(current) };
+    }
+    const { clock, onProblem } = this.#parts;
+    const continuing = { ...request, snapshots, listing, clock, signal };
+    const behind = request.mayContinue && (await continueBehind(past, now, continuing));
     if (behind) return { kind: 'continued', ...this.#taken(behind.record), atMs: behind.atMs };
-    const withHashKv = this.#wantsHash(own);
-    const record = await takeInto(snapshots, {
-      ...request,
-      seen: listing,
-      abandonedId: this.#changes.abandonedId,
-      clock,
-      withHashKv,
-      onProblem: this.#parts.onProblem,
-      signal,
-    });
+    const withHashKv = this.#wantsHash(own, request);
+    const { abandonedId } = this.#changes;
+    const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
+    const save = (more: Pick<TakeRequest, 'onBegun'>) =>
+      takeInto(snapshots, { ...taking, ...more });
+    const record = await (request.startsLog
+      ? this.#changes.followDuring(request.endpoint, (onBegun) => save({ onBegun }))
+      : save({}));
     this.#toTake.noteTaken(record.id);
     if (withHashKv && record.hashKv === null) this.#hashMissedMs = this.#parts.clock.nowMs();
     await this.#remember(record).catch((problem) => this.#parts.onProblem(textOf(problem)));
@@ -285,9 +288,9 @@ export class StoreManager implements SnapshotManager {
 
   storeChanges(
     signal: AbortSignal,
-    { areLast }: { readonly areLast: boolean },
+    { areLast, owner }: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null> {
-    return areLast ? this.#changes.storeLast(signal) : this.#changes.store(signal);
+    return areLast ? this.#changes.storeLast(signal, owner) : this.#changes.store(signal);
   }
 
   /**
@@ -361,9 +364,11 @@ export class StoreManager implements SnapshotManager {
     };
   }
 
-  #wantsHash(own: readonly E2dEntry[]): boolean {
+  #wantsHash(own: readonly E2dEntry[], { startsLog }: SnapshotRequest): boolean {
     const missedMs = this.#hashMissedMs;
     if (missedMs !== null && this.#parts.clock.nowMs() - missedMs < hashEveryMs) return false;
+    // Until there is a segment, only the hash lets another node continue the change log.
+    if (startsLog) return true;
     const hashed = own.find(({ record }) => record.hashKv !== null);
     const nowMs = this.#parts.clock.wallTime().getTime();
     // One of the future was dated by a clock that was wrong.

@@ -1,8 +1,13 @@
-import { outcomeTold } from '../../../machines/snapshots/defects.ts';
+import { defectOf, outcomeTold } from '../../../machines/snapshots/defects.ts';
 import { type CurrentLineage, currentLineage } from '../../../machines/snapshots/lineages.ts';
 import { pastOf } from '../../../machines/snapshots/past.ts';
 import { type RollBack, recentRollBack } from '../../../machines/snapshots/roll-back.ts';
-import { type E2dEntry, histories, takenAtMs } from '../../../machines/snapshots/snapshot-order.ts';
+import {
+  type E2dEntry,
+  histories,
+  latestHistory,
+  takenAtMs,
+} from '../../../machines/snapshots/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
@@ -26,6 +31,29 @@ const statusTimeoutMs = 3_000;
  * forgotten with that machine.
  */
 const lookEveryMs = 60_000;
+
+/** The pause after a failed read, and while the backup is behind. */
+const lookSoonMs = 10_000;
+
+/** The newest revision that a snapshot and its change log can restore. */
+export interface RestorePoint {
+  readonly snapshotId: string;
+  readonly revision: number;
+  /** By the wall clock: no later revision was written before this time. */
+  readonly coveredMs: number;
+}
+
+/** What the backup store could restore when it was last read. */
+export interface RestorePoints {
+  readonly lineage: string;
+  /** When that read started, on the monotonic clock. */
+  readonly atMs: number;
+  /** True if a later read should have succeeded by now. */
+  readonly isOverdue: boolean;
+  readonly points: readonly RestorePoint[];
+  /** The last usable revision of each snapshot that is known to be damaged; 0 for none. */
+  readonly damaged: ReadonlyMap<string, number>;
+}
 
 /** What a node knows of the cluster whose snapshots the store is to have. */
 export interface ClusterNow {
@@ -86,6 +114,8 @@ export class StoreWatch {
   #standstill: string | null = null;
   /** Null until the store was read for the first time. */
   #read: ReadStore | null = null;
+  #points: Omit<RestorePoints, 'isOverdue'> | null = null;
+  #isReadOften = false;
 
   constructor(parts: WatchParts, store: Watched) {
     this.#parts = parts;
@@ -119,17 +149,39 @@ export class StoreWatch {
     return this.#read === null ? {} : agesOf(this.#read, this.#parts.clock);
   }
 
+  restorePoints(): RestorePoints | null {
+    if (this.#points === null) return null;
+    const ageMs = this.#parts.clock.nowMs() - this.#points.atMs;
+    return { ...this.#points, isOverdue: ageMs > this.#longestPauseMs + 2 * lookSoonMs };
+  }
+
+  /** While the backup is behind, reads are more frequent, so that its recovery shows soon. */
+  readOften(isWanted: boolean): void {
+    this.#isReadOften = isWanted;
+  }
+
+  get #longestPauseMs(): number {
+    return Math.min(this.#parts.config.intervalMs, lookEveryMs);
+  }
+
   async #lookAgain(signal: AbortSignal): Promise<void> {
-    const { clock, config, onProblem } = this.#parts;
-    const longestMs = Math.min(config.intervalMs, lookEveryMs);
-    let pauseMs = firstLookMs;
+    const { clock, onProblem } = this.#parts;
+    let [pauseMs, dueMs] = [firstLookMs, 0];
     await pause(pauseMs, clock, signal);
     await keepLooking(
       async () => {
-        this.#strangeness = await this.#look(signal).then(() => null, strangenessIn);
-        if (this.#strangeness !== null) onProblem(this.#strangeness);
-        pauseMs = Math.min(pauseMs * 2, longestMs);
-        return pauseMs;
+        if (this.#isReadOften || clock.nowMs() >= dueMs) {
+          const failure = await this.#look(signal).then(
+            () => null,
+            (problem: unknown) => ({ problem }),
+          );
+          const strangeness = strangenessIn(failure?.problem);
+          if (strangeness !== null && strangeness !== this.#strangeness) onProblem(strangeness);
+          this.#strangeness = strangeness;
+          pauseMs = Math.min(pauseMs * 2, this.#longestPauseMs);
+          dueMs = clock.nowMs() + (failure === null ? pauseMs : Math.min(pauseMs, lookSoonMs));
+        }
+        return Math.min(lookSoonMs, Math.max(1, dueMs - clock.nowMs()));
       },
       clock,
       signal,
@@ -138,6 +190,7 @@ export class StoreWatch {
 
   async #look(signal: AbortSignal): Promise<void> {
     const { clock, config } = this.#parts;
+    const startedMs = clock.nowMs();
     const { catalogue } = await this.#store.open();
     const { entries, unknown } = await catalogue.list({ signal, isLatestEnough: true });
     const lineage = await this.#parts.lineage();
@@ -148,6 +201,7 @@ export class StoreWatch {
         ? null
         : await this.#chain.look(catalogue.store.objects, own, { signal });
     this.#read = { own, changes, atMs: clock.nowMs() };
+    this.#points = { lineage, atMs: startedMs, ...restorePointsOf(own, this.#chain) };
     const nowMs = clock.wallTime().getTime();
     this.#rollBack = rollBackWarning(recentRollBack(entries, { lineage, nowMs }));
     this.#successor = successorWarning(currentLineage(entries, lineage), lineage);
@@ -164,6 +218,25 @@ export class StoreWatch {
       await this.#store.remember({ ...newest.record, revision });
     }
   }
+}
+
+function restorePointsOf(
+  own: readonly E2dEntry[],
+  logs: Pick<ChainWatch, 'reachOf'>,
+): Pick<RestorePoints, 'points' | 'damaged'> {
+  const damaged = new Map<string, number>();
+  const points: RestorePoint[] = [];
+  for (const entry of latestHistory(own)) {
+    const { id, record, proof } = entry;
+    const alone = { revision: record.revision, coveredMs: takenAtMs(entry) };
+    if (defectOf(entry) !== null) damaged.set(id, 0);
+    else if (proof?.withoutChanges !== undefined) damaged.set(id, record.revision);
+    const reach = damaged.has(id) ? undefined : logs.reachOf(id);
+    // Two snapshots are enough, unless the change log continues after an older one.
+    if (damaged.get(id) === 0 || (points.length >= 2 && reach === undefined)) continue;
+    points.push({ snapshotId: id, ...(reach ?? alone) });
+  }
+  return { points, damaged };
 }
 
 /** Whether changes arrive counts as much as whether snapshots do. */

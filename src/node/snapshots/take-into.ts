@@ -10,6 +10,7 @@ import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import { lastRevisionIn, listLatestChains } from '../../snapshots/chain/chain-folders.ts';
 import { saveSnapshot } from '../../snapshots/taking/save-snapshot.ts';
 import type { OnProgress } from '../../snapshots/taking/snapshot-source.ts';
+import type { BegunSnapshot } from '../changes/log-start.ts';
 import type { SnapshotRequest } from '../host.ts';
 import type { OpenSnapshots, StoreView } from './open-snapshots.ts';
 import { sourceOf } from './source-of.ts';
@@ -24,6 +25,7 @@ export interface TakeRequest
   readonly signal: AbortSignal;
   readonly onProblem: (sentence: string) => void;
   readonly onProgress?: OnProgress;
+  readonly onBegun?: (snapshot: BegunSnapshot) => void;
 }
 
 /**
@@ -59,6 +61,11 @@ export async function takeInto(
     compression: config.compression ? 'gzip' : 'none',
     key: encryptionKey,
     withHashKv: request.withHashKv,
+    onBegun: ({ id: snapshotId, revision, takenAtMs }) =>
+      request.onBegun?.({
+        ...{ start: { lineage, snapshotId, revision }, key: encryptionKey, takenAtMs },
+        usersMark: usersMark ?? undefined,
+      }),
     onHashMissed: (problem) => onProblem(`${hashMissed} ${textOf(problem)}`),
     signal,
     onLeftBehind: (key) => onProblem(`${key} is left of an upload that failed.`),

@@ -1,5 +1,5 @@
 import type { StoredEvent } from '../../../machines/snapshots/chain.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { CompactedFault, type EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { WatchedEvent } from '../../etcd/client/watch-messages.ts';
 import type { Stored } from './keyspace.ts';
 
@@ -26,7 +26,7 @@ export class KeyHistory {
 
   since(from: number): readonly WatchedEvent[] | EtcdFault {
     if (from < this.#compactedAt) {
-      return new EtcdFault('compacted', `The history before ${this.#compactedAt} is forgotten.`);
+      return new CompactedFault(this.#compactedAt);
     }
     return this.#changes
       .filter(({ revision }) => revision >= from)

@@ -24,8 +24,9 @@ import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
-import { ChangeKeeper } from '../../node/changes/change-keeper.ts';
+import { ChangeKeeper, type LogOwner } from '../../node/changes/change-keeper.ts';
 import { continueBehind } from '../../node/changes/continue-behind.ts';
+import type { BegunSnapshot } from '../../node/changes/log-start.ts';
 import type { SnapshotManager, SnapshotRequest } from '../../node/host.ts';
 import { proofStatus } from '../../node/snapshots/proof-status.ts';
 import { candidatesIn, readingOf } from '../../node/snapshots/read-store.ts';
@@ -52,6 +53,11 @@ interface ManagerParts {
   readonly life: E2dProcess;
   readonly store: SimulatedStore;
   readonly config: SnapshotConfig;
+}
+
+interface Taking {
+  readonly signal: AbortSignal;
+  readonly onBegun?: (snapshot: BegunSnapshot) => void;
 }
 
 /** The simulated store as one run of e2d uses it. */
@@ -96,7 +102,15 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     return readingOf(listing, candidatesIn(listing, { keys: [] }, seeker));
   }
 
-  async take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+  take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+    return request.startsLog
+      ? this.#changes.followDuring(request.endpoint, (onBegun) =>
+          this.#take(request, { signal, onBegun }),
+        )
+      : this.#take(request, { signal });
+  }
+
+  async #take(request: SnapshotRequest, { signal, onBegun }: Taking): Promise<TakenSnapshot> {
     const { endpoint, lineage } = request;
     const seen = await this.#access.list({ signal });
     const listed = pastOf(seen, lineage);
@@ -104,9 +118,9 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const { members: voters } = await endpoint.memberList({ signal });
     const now = { ...positionOf(before), members: voters, encryptionKeyId: null };
     const current = newestIfCurrent(listed, now);
-    if (current !== null) return this.#taken('skipped', current);
+    if (current !== null && current.id !== request.replaces) return this.#taken('skipped', current);
     const snapshots = { ...this.#access.view, config: this.#config };
-    const continuing = { snapshots, clock: this.#life.time, signal };
+    const continuing = { ...request, snapshots, listing: seen, clock: this.#life.time, signal };
     const behind = request.mayContinue && (await continueBehind(listed, now, continuing));
     if (behind) return { ...this.#taken('continued', behind.record), atMs: behind.atMs };
     const { abandonedId } = this.#changes;
@@ -118,6 +132,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
         code: 'E2D_WRONG_LINEAGE',
       });
     }
+    const takenAtMs = this.#nowMs();
     const status = await endpoint.status({ signal });
     const { members } = await endpoint.memberList({ signal, linearizable: false });
     const { keyspace } = (await endpoint.snapshot({ signal })) as KeyspaceStream;
@@ -149,6 +164,8 @@ export class SimulatedSnapshotManager implements SnapshotManager {
       retention: this.#config.retention,
       trigger: request.trigger,
     };
+    const start = { lineage, snapshotId: record.id, revision: record.revision };
+    onBegun?.({ start, key: null, usersMark: undefined, takenAtMs });
     await this.#upload(record, keyspace, signal);
     this.#remember(record);
     return this.#taken('taken', record);
@@ -181,9 +198,9 @@ export class SimulatedSnapshotManager implements SnapshotManager {
 
   storeChanges(
     signal: AbortSignal,
-    { areLast }: { readonly areLast: boolean },
+    { areLast, owner }: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null> {
-    return areLast ? this.#changes.storeLast(signal) : this.#changes.store(signal);
+    return areLast ? this.#changes.storeLast(signal, owner) : this.#changes.store(signal);
   }
 
   async prune(lineage: string, signal: AbortSignal): Promise<PruneResult> {

@@ -146,7 +146,9 @@ export class SimulatedStore {
     caller: StoreCaller,
   ): Promise<readonly StoredObject[]> {
     return this.#call(caller, () =>
-      this.shownSegments
+      [...this.#objects]
+        .flatMap(([key, { kind }]) => (kind === 'segment' || kind === 'coverage' ? [key] : []))
+        .filter((key) => this.isListed(key))
         .filter((key) => key.startsWith(prefix) && key > after)
         .sort()
         .map((key) => ({ key, sizeBytes: segmentBytes })),

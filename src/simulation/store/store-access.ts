@@ -29,7 +29,13 @@ export class StoreAccess {
         this.#call((caller) => store.listSegments({ prefix, after }, caller), { signal }),
       remove: (key, { signal }) =>
         this.remove(key, { lineage: life.machine.identity?.lineage ?? '', signal }),
-      ...{ read: noBytes, create: noBytes, replace: noBytes, close: () => undefined },
+      // Only coverage records come this way, and all that they say is in their names.
+      create: async (key, _, { signal }) => {
+        const lineage = life.machine.identity?.lineage ?? '';
+        await this.create(key, { kind: 'coverage' }, { lineage, signal });
+        return true;
+      },
+      ...{ read: noBytes, replace: noBytes, close: () => undefined },
     };
     this.view = { keys: [], catalogue: { store: { objects }, list: (asked) => this.list(asked) } };
   }

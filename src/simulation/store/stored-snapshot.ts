@@ -33,7 +33,7 @@ export const segmentBytes = 512;
 
 export type StoredBody =
   | StoredSegment
-  | { readonly kind: 'begun' | 'meta' }
+  | { readonly kind: 'begun' | 'meta' | 'coverage' }
   | { readonly kind: 'record'; record: SnapshotRecord }
   | { readonly kind: 'proof'; readonly proof: ProofRecord }
   | ({ readonly kind: 'data' } & StoredData);

@@ -52,6 +52,8 @@ export interface SaveSnapshotOptions {
    * all its keys. Where it does not succeed, the snapshot is taken without.
    */
   readonly withHashKv: boolean;
+  /** Called once the ID and the revision are fixed, before anything slow begins. */
+  readonly onBegun?: (begun: { id: string; revision: number; takenAtMs: number }) => void;
   readonly onHashMissed?: (problem: unknown) => void;
   readonly signal: AbortSignal;
   readonly onProgress?: OnProgress;
@@ -103,8 +105,9 @@ async function gatherFacts(options: SaveSnapshotOptions, bounds: Bounds) {
   const takenAtMs = wallTime().getTime();
   const status = await source.status(bounds);
   const members = await source.members(bounds);
-  const hashKv = withHashKv ? await hashAt(status.revision, options, bounds) : null;
   const id = makeSnapshotId({ takenAtMs, revision: status.revision, suffix: drawSuffix() });
+  options.onBegun?.({ id, revision: status.revision, takenAtMs });
+  const hashKv = withHashKv ? await hashAt(status.revision, options, bounds) : null;
   return { id, takenAtMs, status, members, hashKv };
 }
 

@@ -67,7 +67,6 @@ test('changes come into the store whole, also when who stores them is gone in mi
   expect(stored.flatMap(({ leases }) => leases)).toEqual([
     { id: await lease.grant(), grantedSeconds: 600 },
   ]);
-  expect(stored.at(-1)?.seen.fromMs).toBe(stored.at(-1)?.seen.toMs);
   await etcd.put('/b', 'written and not stored');
   first.stop();
   await etcd.put('/b', 'written while nobody looks');
@@ -111,6 +110,7 @@ test.each([
   const created: string[] = [];
   const objects = storeWith({
     create: async (key, body, bounds) => {
+      if (!key.endsWith('.gz')) return etcd.objects.create(key, body, bounds);
       isAsked = true;
       if (!mending.signal.aborted) await trouble(mended);
       created.push(key);
@@ -120,10 +120,9 @@ test.each([
   const node = await etcd.node({ objects, delayMs: 10 });
   for (let at = 0; at < 100; at += 1) await etcd.put(`/d/${at}`);
   await waitFor('the store is asked', () => isAsked);
-  expect(node.keeper.report().behindMs).toBeGreaterThan(0);
+  expect(node.told.at(-1)?.waits).toBe(true);
   mending.abort();
   await expectWhole();
-  await waitFor('nothing waits', () => node.keeper.report().behindMs === 0);
   expect(created.length).toBeLessThan(10);
   node.stop();
 });
@@ -136,7 +135,7 @@ test('who is shown the store as it was stores some changes again, and no others'
   }
   first.stop();
   const list: ObjectStore['list'] = async (prefix, bounds) =>
-    (await etcd.objects.list(prefix, bounds)).slice(0, -2);
+    (await etcd.objects.list(prefix, bounds)).filter(({ key }) => key.endsWith('.gz')).slice(0, -2);
   const late = await etcd.node({ objects: storeWith({ list }) });
   await etcd.put('/j/4');
   await expectWhole();
@@ -169,8 +168,7 @@ test('etcd may go and come back', async () => {
   await etcd.stored();
   await etcd.cluster.member(0).kill();
   // Other members may write on meanwhile.
-  const { keeper } = node;
-  await waitFor('it is behind', () => !!node.told.at(-1)?.isStuck && keeper.report().behindMs > 0);
+  await waitFor('it is stuck', () => !!node.told.at(-1)?.isStuck);
   etcd.cluster.member(0).restart();
   await healthy(etcd.cluster.member(0));
   await etcd.put('/g', 'after');
@@ -179,22 +177,20 @@ test('etcd may go and come back', async () => {
   node.stop();
 });
 
-test('a compaction that overtakes ends the chain, and so does a change of users', async () => {
-  const node = await etcd.node();
+test('a compaction that overtakes the watch ends the change log, and is recorded as a gap', async () => {
+  await etcd.node();
   await etcd.put('/h', 'stored');
-  await expectWhole();
-  node.stop();
+  const last = (await expectWhole()).at(-1)?.revision ?? 0;
+  etcd.stopNodes();
   await etcd.put('/h', 'missed');
   await etcd.put('/h', 'kept');
-  await etcd.endpoint.compact((await etcd.endpoint.status()).revision);
+  await etcd.endpoint.compact(last + 2);
   const late = await etcd.node();
   await waitFor('the end', () => late.told.at(-1)?.ended !== undefined);
-  expect(late.told.at(-1)?.ended).toBe('etcd had forgotten changes before they could be read');
-  const { revision } = await etcd.endpoint.status();
-  etcd.record = { ...etcd.record, id: 'next', revision, usersMark: 'another' };
-  const next = await etcd.node();
-  await waitFor('the end', () => next.told.at(-1)?.ended !== undefined);
-  expect(next.told.at(-1)?.ended).toBe('users or roles have changed');
+  expect(late.told.at(-1)?.ended).toBe('etcd compacted revisions before e2d could read them');
+  // Old versions of etcd also lose events of the compacted revision itself.
+  const upTo = expect.toBeOneOf([last + 1, last + 2]);
+  expect(await etcd.records('gap')).toMatchObject([{ revision: last, upTo }]);
 });
 
 test('another history is not stored behind the first', async () => {

@@ -2,6 +2,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { CoverageRecord } from '../../../../machines/snapshots/coverage-records.ts';
 import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
@@ -53,9 +54,13 @@ export class FollowedEtcd {
   }
 
   /** Begins to follow and to store, as another node would. */
-  async node({ objects = this.objects, delayMs = 50 } = {}): Promise<FollowingNode> {
+  async node({
+    objects = this.objects,
+    delayMs = 50,
+    endpoint = this.endpoint,
+  } = {}): Promise<FollowingNode> {
     const stateDir = await mkdtemp(join(this.#folder, 'state-'));
-    const node = new FollowingNode({ ...this, objects, delayMs, stateDir });
+    const node = new FollowingNode({ ...this, objects, delayMs, endpoint, stateDir });
     this.#nodes.push(node);
     return node;
   }
@@ -66,7 +71,7 @@ export class FollowedEtcd {
 
   /** The revisions that the store has, once the last one of etcd is among them. */
   async stored(): Promise<readonly StoredRevision[]> {
-    const { revision } = await this.endpoint.status();
+    const { revision } = await this.endpoint.status({ timeoutMs: 30_000 });
     const list = () => listChain(this.objects, this.record, { keys: [key], signal });
     await waitUntil(async () => (await list()).end.revision >= revision, {
       what: `revision ${revision} is stored`,
@@ -79,8 +84,26 @@ export class FollowedEtcd {
     return found;
   }
 
-  async stop(): Promise<void> {
+  async records(kind: CoverageRecord['kind']): Promise<readonly CoverageRecord[]> {
+    const { coverage } = await listChain(this.objects, this.record, { keys: [key], signal });
+    return coverage.filter((one) => one.kind === kind);
+  }
+
+  /** Stops all nodes, and continues as if a snapshot had been taken now. */
+  async newSnapshot(id: string): Promise<void> {
+    this.stopNodes();
+    const usersMark = (await this.endpoint.usersMark()) ?? '';
+    const takenAt = new Date().toISOString();
+    const { revision } = await this.endpoint.status();
+    this.record = { ...this.record, id, takenAt, revision, usersMark };
+  }
+
+  stopNodes(): void {
     for (const node of this.#nodes) node.stop();
+  }
+
+  async stop(): Promise<void> {
+    this.stopNodes();
     this.client.close();
     this.endpoint.close();
     await this.cluster.stop();

@@ -99,7 +99,7 @@ test('S24: no changes are stored behind a snapshot that is gone', async () => {
   const { folder, record, writeUntil, ended } = await followed();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
   await rm(join(folder, record.id), { recursive: true });
-  expect(await ended()).toBe('their snapshot is not in the store');
+  expect(await ended()).toBe('its snapshot is missing from the backup store');
 });
 
 test('S24: nor behind a segment that is gone', async () => {
@@ -107,7 +107,7 @@ test('S24: nor behind a segment that is gone', async () => {
   await writeUntil('two segments are stored', ({ segments }) => segments > 1);
   const [first = ''] = await segmentsIn(folder, record);
   await rm(first);
-  expect(await ended()).toBe(`those after revision ${record.revision} are gone from the store`);
+  expect(await ended()).toBe(`the segment after revision ${record.revision} is missing`);
 });
 
 test('S24: nor behind a segment that failed its proof', async () => {
@@ -117,7 +117,7 @@ test('S24: nor behind a segment that failed its proof', async () => {
   await truncate(first, 30);
   expect(await prove()).toMatchObject({ exit: 1 });
   expect(await listed(folder)).toContain('FAILED');
-  expect(await ended()).toBe('they failed their proof');
+  expect(await ended()).toBe('it failed its restore test');
 });
 
 test('the last changes are those of etcd, whatever has been seen of them', async () => {
@@ -143,7 +143,7 @@ test('changes that are lost from the state dir end their chain', async () => {
     return endedNow();
   };
   const why = await waitUntil(hasEnded, { what: 'the chain ends', withinMs: 30_000 });
-  expect(why).toBe('some were lost from the state dir');
+  expect(why).toBe('segments were lost from the state directory');
 });
 
 test('a hash that cannot be compared proves no snapshot, and clears none that failed', async () => {

@@ -66,5 +66,5 @@ test('S6: every write is stored within seconds, though the leader is killed mean
       .filter((node) => node !== leader)
       .map(async (node) => (await callE2d('status', '--data-dir', node.dataDir)).out),
   );
-  expect(shown.join('\n')).toMatch(/changes are stored up to \d+/);
+  expect(shown.join('\n')).toMatch(/Backup: .*revision \d+/);
 });

@@ -41,6 +41,8 @@ Node m1 is surveying for 0s (e2d 0.1.0, pid 4242)
 etcd is stopped
 Quorum is unknown; no leader is known
 
+Backup: none. No backup store is configured (--snapshot-backup-url).
+
 Waiting: this node lost its disk, and no peer answers (rule S8)
   to let it go on: e2d run --bootstrap-addrs ...
 Safe to stop one more member? No: only 2 of 3 voters are healthy.
@@ -151,8 +153,8 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
       },
     };
     expect(lines({ state: 'resting', changes }).slice(-2)).toEqual([
-      '  changes are stored up to 4711, but for the last 3s; the oldest moment that they lead to is 2026-11-14T00:00:00Z',
-      '  at the rate of the last hour that takes 518,400 requests and 4.8 MiB a month',
+      '  earliest restore point: 2026-11-14T00:00:00Z',
+      '  continuous backup needs 518,400 requests and 4.8 MiB a month at the rate of the last hour',
     ]);
     const proof = degraded.snapshots?.proof && {
       ...degraded.snapshots.proof,

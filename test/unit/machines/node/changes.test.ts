@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { snapshotIsDue } from '../../../../machines/node/backup-guards.ts';
 import { takeProofs } from '../../../../machines/node/backup-updates.ts';
+import {
+  recentReplacements,
+  replacementPauseMs,
+} from '../../../../machines/node/change-readings.ts';
 import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
 import { changesWarning } from '../../../../src/node/reports/snapshot-status.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
@@ -115,10 +119,17 @@ describe('changes', () => {
     const others = [
       stopped(followed()).fails(id),
       stopped(followed()).elapse('lastChangesDeadline'),
-      // Another node has taken over.
-      stopped(followed().send(probed({ status: status('a', { leaderId: 'mb' }) }))),
     ];
     for (const one of [run, ...others]) expect(one.state).toContain('stopping.handingOver');
+  });
+
+  test('R16: are completed at a stop by a node that was not writing them', () => {
+    const run = followed().send(probed({ status: status('a', { leaderId: 'mb' }) }));
+    run.send({ type: 'operator.stop.requested' }).done('takeSnapshot', taken, 'takeLastSnapshot');
+    expect(run.input('storeChanges', 'storeLastChanges')).toMatchObject({
+      areLast: true,
+      lineage: 'l1',
+    });
   });
 
   test('that fail bring a snapshot out of its schedule, but not at every look', () => {
@@ -143,13 +154,56 @@ describe('changes', () => {
     expect(takeProofs(now, proofs)).toMatchObject({ backup: { toProve } });
   });
 
-  test('that cannot be followed on leave it to full snapshots, and begin anew with the next', () => {
-    const run = wrote(followed(), 950);
-    tell(run, { ended: 'etcd had forgotten changes' });
+  test('restart from a new snapshot at once when they cannot be continued', () => {
+    const run = followed({ ended: 'etcd compacted revisions' });
     expect(run.state).toContain('changes.idle');
-    run.elapse('snapshotPause');
+    expect(replacementPauseMs(run.snapshot.context)).toBe(0);
+    run.elapse('replacementPause');
     expect(run.input('takeSnapshot').mayContinue).toBeUndefined();
+    expect(run.input('takeSnapshot')).toMatchObject({ replaces: 's1', startsLog: true });
     run.done('takeSnapshot', { ...taken, id: 's2', revision: 950 });
+    expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
+  });
+
+  test('R6: continue while the snapshot for changed users is taken, which backs off', () => {
+    const run = followed();
+    const pausesMs = ['s1', 's2', 's3', 's4'].map((snapshotId, at) => {
+      tell(run, { snapshotId, usersChanged: true });
+      const pauseMs = replacementPauseMs({ ...run.snapshot.context, observedAtMs: 0 });
+      run.elapse('replacementPause');
+      expect(run.input('followChanges')).toEqual({ snapshotId });
+      run.done('takeSnapshot', { ...taken, id: `s${at + 2}` });
+      return pauseMs;
+    });
+    expect(pausesMs).toEqual([0, 1_000, 2_000, 4_000]);
+    const { context } = tell(run, { snapshotId: 's5', usersChanged: true }).snapshot;
+    expect(recentReplacements({ ...context, observedAtMs: hourMs })).toBe(0);
+  });
+
+  test('get a new snapshot when a restore test fails, and that one is tested soon', () => {
+    const daily = { ...snapshots, verifyIntervalMs: 24 * hourMs };
+    const run = settledVoter(settings('a', { snapshots: daily })).elapse('snapshotPause');
+    run.done('takeSnapshot', taken).done('thinStore', pruned);
+    const latest = {
+      snapshotId: 's1',
+      outcome: 'failed',
+      sentence: '',
+      provenAt: '',
+      rtoMs: null,
+    } as const;
+    run.elapse('proofPause').done('readProofs', { latest, ageMs: 0, newestId: 's1' });
+    expect(replacementPauseMs(run.snapshot.context)).toBe(0);
+    expect(run.elapse('replacementPause').input('takeSnapshot').replaces).toBe('s1');
+    run.done('takeSnapshot', { ...taken, id: 's2' });
+    run.elapse('proofPause').done('readProofs', { latest, ageMs: 0, newestId: 's2' });
+    run.done('proveSnapshot', { ...latest, snapshotId: 's2' });
+    expect(replacementPauseMs({ ...run.snapshot.context, observedAtMs: 0 })).toBe(60_000);
+  });
+
+  test('move to the change log that another node has started meanwhile', () => {
+    const run = followed({ isSuperseded: true }).elapse('snapshotPause');
+    expect(run.input('takeSnapshot').mayContinue).toBe(true);
+    run.done('takeSnapshot', { ...taken, kind: 'continued', id: 's2' });
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
   });
 });

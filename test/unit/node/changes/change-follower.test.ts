@@ -8,9 +8,11 @@ import type { WatchAnswer, WatchedEvent } from '../../../../src/etcd/client/watc
 import { whyEnded } from '../../../../src/node/changes/chain-end.ts';
 import { ChangeFollower } from '../../../../src/node/changes/change-follower.ts';
 import { ChangeSpool } from '../../../../src/node/changes/change-spool.ts';
+import { CommitTimes } from '../../../../src/node/changes/commit-times.ts';
+import { losesDeletions } from '../../../../src/node/changes/lost-deletions.ts';
 import { segmentFilesIn } from '../../../../src/node/changes/segment-files.ts';
 import { StoreUse } from '../../../../src/node/changes/store-use.ts';
-import { watchUsers } from '../../../../src/node/changes/watch-users.ts';
+import { UsersWatch } from '../../../../src/node/changes/watch-users.ts';
 import { RunningHash } from '../../../../src/snapshots/chain/running-hash.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
 
@@ -65,18 +67,19 @@ async function follow(...watches: (readonly WatchAnswer[])[]) {
     return 9;
   };
   const linearizableRead = async () => undefined;
-  const endpoint = scriptedEndpoint('http://a', { watch, grantedTime, linearizableRead });
+  const status = async () => ({ version: '3.6.0' }) as Awaited<ReturnType<EtcdEndpoint['status']>>;
+  const endpoint = scriptedEndpoint('http://a', { watch, grantedTime, linearizableRead, status });
   const hash = RunningHash.from(start, null);
   const before = { revision: hash.revision, digest: hash.digest };
-  const parts = { endpoint, spool, start, key: null, clock: systemClock, delayMs: 60_000 };
+  const parts = { endpoint, spool, clock: systemClock, delayMs: 60_000 };
   const follower = new ChangeFollower(
     { ...parts, onProgress: () => undefined, watchForEnd: () => new Promise(() => undefined) },
-    { before, after: hash.point, seenMs: 0 },
+    { start, key: null, anchor: { before, after: hash.point, seenMs: 0 }, coveredMs: 0 },
   );
   const problems: unknown[] = [];
   for (const _ of watches) await follower.follow(ending.signal).catch((one) => problems.push(one));
   const segments = spool.waiting.map(({ name }) => `${name.first}-${name.last}`);
-  return { follower, asked, leases, segments, ended: problems.map(whyEnded) };
+  return { asked, leases, segments, ended: problems.map(whyEnded) };
 }
 
 test.each<[string, WatchAnswer[][], object]>([
@@ -126,33 +129,51 @@ test.each<[string, WatchAnswer[][], object]>([
   expect(await follow(...watches)).toMatchObject(expected);
 });
 
-test('S24: a follower is behind while etcd has more than its watch has told', async () => {
-  const { follower } = await follow([told([]), told([11, 12])]);
-  follower.noteRevision(12);
-  expect(follower.openSinceMs).toBeNull();
-  follower.noteRevision(13);
-  expect(follower.openSinceMs).toBeGreaterThan(0);
+test('etcd is asked for its users only if the raft log shows a reason, and not too often', async () => {
+  let [asked, nowMs, mark] = [0, 0, '1'];
+  const usersMark = async () => {
+    asked += 1;
+    return mark;
+  };
+  const users = new UsersWatch({ usersMark }, '1', { nowMs: () => nowMs });
+  const check = (entries: number, isUrgent = false) =>
+    users.check({ raftAppliedIndex: entries + asked, revision: 10 }, { signal, isUrgent });
+  expect([await check(20), await check(20), await check(20, true), asked]).toEqual([
+    'same',
+    'same',
+    'same',
+    1,
+  ]);
+  expect([await check(21), await check(22), asked]).toEqual(['same', 'unknown', 2]);
+  expect([await check(22, true), asked]).toEqual(['same', 3]);
+  [nowMs, mark] = [5_000, '2'];
+  expect(await check(23)).toBe('changed');
 });
 
-test('other users end a chain, and are asked for only when something was written to the log', async () => {
-  let asked = 0;
-  let looks = 0;
-  const endpoint = scriptedEndpoint('http://a', {
-    status: async () => {
-      looks += 1;
-      const raftAppliedIndex = looks < 5 ? 20 + asked : 90;
-      return { raftAppliedIndex, revision: 10 } as Awaited<ReturnType<EtcdEndpoint['status']>>;
-    },
-    usersMark: async () => {
-      asked += 1;
-      return looks < 5 ? '1' : '2 on';
-    },
-  });
-  const clock = { ...systemClock, setTimeout: (run: () => void) => setImmediate(run) };
-  await expect(watchUsers(endpoint, '1', { clock, signal })).rejects.toThrow(
-    'users or roles have changed',
-  );
-  expect({ looks, asked }).toEqual({ looks: 5, asked: 2 });
+test('a revision gets a time span unless a recent read shows that it arrived promptly', () => {
+  const times = new CommitTimes({ revision: 10, atMs: 1_000 });
+  const fromMs = (revision: number, toMs: number, isLate = false) =>
+    times.spanOf(revision, { toMs, isLate }).fromMs;
+  expect(fromMs(11, 1_500, true), 'written before the watch began').toBe(1_000);
+  times.note({ revision: 11, atMs: 5_000 });
+  expect(fromMs(12, 5_400), 'prompt').toBe(5_400);
+  expect(fromMs(13, 60_000), 'e2d was frozen, or its member cut off').toBe(5_000);
+  times.note({ revision: 13, atMs: 61_000 });
+  times.note({ revision: 20, atMs: 61_500 });
+  times.note({ revision: 30, atMs: 70_000 });
+  expect(fromMs(14, 70_100), 'the watch lags').toBe(61_000);
+  expect(fromMs(21, 70_100)).toBe(61_500);
+  expect(fromMs(31, 70_200), 'caught up').toBe(70_200);
+});
+
+test.each([
+  ['3.4.35', true],
+  ['3.4.36', false],
+  ['3.5.17', true],
+  ['3.5.18', false],
+  ['3.6.0-rc.1', false],
+])('R15: a watch of etcd %s can lose deletions: %s', (version, expected) => {
+  expect(losesDeletions(version)).toBe(expected);
 });
 
 test('a month is reckoned by the last hour', () => {

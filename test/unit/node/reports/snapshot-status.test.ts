@@ -155,22 +155,30 @@ test('changes are told with how far the store is behind, and warned of while it 
       atMs: 0,
       changes: { snapshotId: 's-900', revision: 905, waits: true, ...more },
     });
-  const storing = { behindMs: 42_000, monthly: { requests: 12_000, bytes: 5_000 } };
-  const report = () => snapshotReport(run.snapshot, clock(5_000), storing);
+  const storing = { monthly: { requests: 12_000, bytes: 5_000 } };
+  const backupHealth = {
+    behindMs: 42_000,
+    limitMs: 40_000,
+    restorableRevision: 900,
+    checkedAgoMs: 0,
+  };
+  const report = () => snapshotReport(run.snapshot, clock(5_000), { storing, backupHealth });
   followed({});
   expect(report()).toMatchObject({
     intervalMs: day,
-    changes: { ...storing, revision: null, reachableFrom: provenAt, ended: null },
+    changes: { ...storing, behindMs: 42_000, revision: null, reachableFrom: provenAt, ended: null },
   });
   run.fails('storeChanges', 'E2D_STORE_UNREACHABLE');
   expect(snapshotWarnings(report())).toEqual([
-    'the store lacks what was written in the last 42s (rule S19): storeChanges failed',
+    'changes cannot be uploaded (rule S19): storeChanges failed',
+    'the backup is 42s behind (limit 40s): writes after revision 900 cannot be restored from the backup store',
   ]);
+  backupHealth.behindMs = 0;
   run.elapse('changesRetry').done('storeChanges', { snapshotId: 's-900', revision: 905, atMs: 1 });
   expect(report()?.changes).toMatchObject({ revision: 905, failures: 0 });
   followed({ ended: 'etcd had forgotten them' });
   expect(report()?.intervalMs).toBe(60_000);
   expect(snapshotWarnings(report())).toEqual([
-    'changes cannot be stored behind the last snapshot, and another one is taken: etcd had forgotten them',
+    'the change log restarts from a new snapshot: etcd had forgotten them',
   ]);
 });

@@ -1,0 +1,44 @@
+import type { SeenSpan } from '../../../machines/snapshots/chain.ts';
+
+/** The result of a linearizable read: no later revision was committed before `atMs`. */
+export interface RevisionRead {
+  readonly revision: number;
+  /** When the read started, by the wall clock. */
+  readonly atMs: number;
+}
+
+/** A revision that is known to have arrived within this time is dated by its arrival alone. */
+const accuracyMs = 1_000;
+const mostReads = 10_000;
+
+/** Works out when each revision was committed, from reads that are independent of the watch. */
+export class CommitTimes {
+  /** In order of revision. */
+  readonly #reads: RevisionRead[];
+
+  constructor(known: RevisionRead) {
+    this.#reads = [known];
+  }
+
+  /** The highest revision that etcd is known to have. */
+  get newest(): number {
+    return this.#reads.at(-1)?.revision ?? 0;
+  }
+
+  note(read: RevisionRead): void {
+    if (read.revision < this.newest) return;
+    // Dropping a read can only make a span wider.
+    if (read.revision === this.newest || this.#reads.length >= mostReads) this.#reads.pop();
+    this.#reads.push(read);
+  }
+
+  /**
+   * Dates a revision that arrives now. Whatever delayed it (a frozen process, a slow disk, a member
+   * that lags), there is then no recent read without it, and it gets a span.
+   */
+  spanOf(revision: number, { toMs, isLate }: { toMs: number; isLate: boolean }): SeenSpan {
+    while ((this.#reads[1]?.revision ?? revision) < revision) this.#reads.shift();
+    const fromMs = Math.min(this.#reads[0]?.atMs ?? 0, toMs);
+    return { fromMs: isLate || toMs - fromMs > accuracyMs ? fromMs : toMs, toMs };
+  }
+}

@@ -1,0 +1,111 @@
+import type { ChainPoint } from '../../../machines/snapshots/chain.ts';
+import type { CoverageRecord } from '../../../machines/snapshots/coverage-records.ts';
+import type { Clock } from '../../clock/clock.ts';
+import { keepLooking } from '../../clock/keep-looking.ts';
+import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import type { ChangeFollower } from './change-follower.ts';
+import type { LogStart } from './log-start.ts';
+import type { RecordQueue } from './record-queue.ts';
+import { UsersWatch } from './watch-users.ts';
+
+/** Half the accuracy that `CommitTimes` promises. */
+const readEveryMs = 500;
+const longestIdleMs = 60_000;
+/** The pause between two idle records, as a share of the time since the last write. */
+const idleShare = 0.1;
+/** A stop must not wait long for a quorum that may be gone. */
+const lastReadMs = 1_000;
+
+interface CoverageParts {
+  readonly endpoint: Pick<EtcdEndpoint, 'linearizableRead' | 'status' | 'usersMark'>;
+  readonly clock: Clock;
+  readonly delayMs: number;
+  readonly log: Pick<LogStart, 'start' | 'usersMark' | 'users'>;
+  readonly follower: Pick<ChangeFollower, 'end' | 'noteRead' | 'isStoredUpTo'>;
+  readonly records: Pick<RecordQueue, 'add' | 'flush' | 'startFlush' | 'hasWarning'>;
+  readonly onUsersChanged: () => void;
+}
+
+/** Reads etcd's revision alongside the watch, and records what segments cannot show. */
+export class CoverageWatch {
+  readonly #parts: CoverageParts;
+  /** Null once users or roles have changed. */
+  #users: UsersWatch | null;
+  #usersSameAt: ChainPoint;
+  /** The end of the change log at the last segment or idle record, and its monotonic time. */
+  #covered: { readonly revision: number; readonly atMs: number };
+
+  constructor(parts: CoverageParts) {
+    const { endpoint, log, clock, follower } = parts;
+    this.#parts = parts;
+    this.#users = log.users.haveChanged ? null : new UsersWatch(endpoint, log.usersMark, clock);
+    this.#usersSameAt = log.users.sameAt;
+    this.#covered = { revision: follower.end.point.revision, atMs: Number.NEGATIVE_INFINITY };
+  }
+
+  /** Throws if the follower finds that the change log cannot be continued. */
+  watch(signal: AbortSignal): Promise<never> {
+    const { clock, records } = this.#parts;
+    const check = async () => {
+      const isDue = this.#isIdleRecordDue();
+      const isRecorded = await this.#check(isDue, { signal });
+      // A slow backup store must not delay the next read.
+      if (isRecorded || records.hasWarning) records.startFlush(signal);
+      return readEveryMs;
+    };
+    return keepLooking(check, clock, signal);
+  }
+
+  /** Writes a last idle record, if there is quorum and every revision is stored. */
+  async finish(signal: AbortSignal): Promise<void> {
+    await this.#check(true, { signal, timeoutMs: lastReadMs });
+    await this.#parts.records.flush(signal);
+  }
+
+  #isIdleRecordDue(): boolean {
+    const { clock, delayMs, follower } = this.#parts;
+    const { point, seenMs } = follower.end;
+    const nowMs = clock.nowMs();
+    if (point.revision !== this.#covered.revision) {
+      this.#covered = { revision: point.revision, atMs: nowMs };
+    }
+    const grownMs = Math.min(longestIdleMs, idleShare * (this.#wallMs() - seenMs));
+    return nowMs - this.#covered.atMs >= Math.max(delayMs, grownMs);
+  }
+
+  /** Returns true if it has queued an idle record. */
+  async #check(isIdleRecordDue: boolean, options: CallOptions & { signal: AbortSignal }) {
+    const { endpoint, follower, clock } = this.#parts;
+    const [atMs, { point }] = [this.#wallMs(), follower.end];
+    const status = await endpoint
+      .linearizableRead(options)
+      .then(() => endpoint.status(options))
+      .catch(() => null);
+    if (status === null) return false;
+    await follower.noteRead({ revision: status.revision, atMs }, options.signal);
+    const isIdle =
+      isIdleRecordDue && status.revision === point.revision && follower.isStoredUpTo(point);
+    const users = await this.#users?.check(status, { ...options, isUrgent: isIdle });
+    options.signal.throwIfAborted();
+    if (users === 'same') this.#usersSameAt = point;
+    if (users === 'changed') this.#noteUsersChanged();
+    if (!isIdle) return false;
+    this.#covered = { revision: point.revision, atMs: clock.nowMs() };
+    this.#record({ ...point, kind: 'idle', atMs });
+    return true;
+  }
+
+  #noteUsersChanged(): void {
+    this.#users = null;
+    this.#record({ ...this.#usersSameAt, kind: 'users', atMs: this.#wallMs() });
+    this.#parts.onUsersChanged();
+  }
+
+  #record(record: CoverageRecord): void {
+    this.#parts.records.add(this.#parts.log.start, record);
+  }
+
+  #wallMs(): number {
+    return this.#parts.clock.wallTime().getTime();
+  }
+}
