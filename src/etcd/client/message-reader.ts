@@ -18,6 +18,11 @@ export class MessageReader {
     this.#end = end;
   }
 
+  /** The position of the next unread byte. */
+  get offset(): number {
+    return this.#at;
+  }
+
   /** Goes on to the next field, which must be read or skipped; false at the end. */
   next(): boolean {
     if (this.#at === this.#end) return false;

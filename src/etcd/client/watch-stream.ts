@@ -1,22 +1,21 @@
-import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
+import type { ClientHttp2Session } from 'node:http2';
 import type { EndpointTls } from './connection.ts';
 import { CompactedFault, EtcdFault, faultAt } from './etcd-fault.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
 import { faultOfGrpcStatus } from './grpc-status.ts';
-import { decodeWatchAnswer, encodeWatch, type WatchAnswer } from './watch-messages.ts';
+import { answersIn } from './watch-answers.ts';
+import { encodeWatch, type WatchAnswer } from './watch-messages.ts';
 
 export interface WatchCall {
   readonly tls?: EndpointTls | undefined;
   /** The first revision whose events are wanted. */
   readonly from: number;
   readonly signal: AbortSignal;
-  /** The size of the longest answer that is taken whole; 32 MiB by default. */
-  readonly wholeBytes?: number;
 }
 
-class TooLong extends Error {}
+/** gRPC's error for a message of 2 GiB or more, which etcd cannot send. */
+const tooLong = /message (?:larger than max|too large)/;
 
-const prefixBytes = 5;
 /** No event may come for hours: whether anybody is there is asked apart from that. */
 const pingEveryMs = 10_000;
 
@@ -25,8 +24,8 @@ const pingEveryMs = 10_000;
  * end, and with the signal. The first answer has no events: it tells that the watch has begun.
  * While nobody reads on, etcd keeps what comes, and forgets it only by a compaction.
  *
- * Only an answer that is too long for memory is asked for again in fragments. etcd takes a time
- * to cut them that grows with the square of their events: minutes for 150,000 deleted keys.
+ * Only an answer that is too long for gRPC is requested again in fragments. The time that etcd
+ * needs to cut them grows with the square of their events: minutes for 150,000 deleted keys.
  */
 export async function* watchAllKeys(url: string, call: WatchCall): AsyncGenerator<WatchAnswer> {
   let { from } = call;
@@ -40,14 +39,15 @@ export async function* watchAllKeys(url: string, call: WatchCall): AsyncGenerato
         if (inFragments) break;
       }
     } catch (problem) {
-      if (!(problem instanceof TooLong)) throw problem;
+      const isTooLong = problem instanceof EtcdFault && tooLong.test(problem.message);
+      if (!isTooLong || inFragments) throw problem;
     }
   }
 }
 
 async function* answersOf(
   url: string,
-  { tls, from, signal, wholeBytes = 32 * 2 ** 20 }: WatchCall,
+  { tls, from, signal }: WatchCall,
   inFragments: boolean,
 ): AsyncGenerator<WatchAnswer> {
   const failed = (text: string, cause?: unknown) =>
@@ -70,12 +70,11 @@ async function* answersOf(
       outcome ??= faultOfGrpcStatus(headers);
     };
     request.once('response', note).once('trailers', note);
-    const mostBytes = inFragments ? Number.POSITIVE_INFINITY : wholeBytes;
-    for await (const message of messagesOf(request, mostBytes)) yield decodeWatchAnswer(message);
+    yield* answersIn(request);
     throw outcome ?? failed('the watch ended.');
   } catch (problem) {
     if (signal.aborted) throw failed('the call was ended by its caller.', problem);
-    if (problem instanceof TooLong || problem instanceof CompactedFault) throw problem;
+    if (problem instanceof CompactedFault) throw problem;
     if (problem instanceof EtcdFault) throw faultAt(url, problem);
     throw failed('the watch broke off.', problem);
   } finally {
@@ -100,29 +99,4 @@ function keepPinging(session: ClientHttp2Session): () => void {
     });
   }, pingEveryMs);
   return () => clearInterval(timer);
-}
-
-/** Yields the messages of a gRPC stream, each valid until the next is asked for. */
-async function* messagesOf(request: ClientHttp2Stream, mostBytes: number): AsyncGenerator<Buffer> {
-  let held: Buffer[] = [];
-  let heldBytes = 0;
-  let neededBytes = prefixBytes;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
-    held.push(chunk);
-    heldBytes += chunk.length;
-    if (heldBytes < neededBytes) continue;
-    const bytes = held.length === 1 ? chunk : Buffer.concat(held);
-    let at = 0;
-    for (;;) {
-      const left = bytes.length - at;
-      neededBytes = prefixBytes + (left < prefixBytes ? 0 : bytes.readUInt32BE(at + 1));
-      if (neededBytes > mostBytes) throw new TooLong();
-      if (left < neededBytes) break;
-      if (bytes[at] !== 0) throw new EtcdFault('unexpected-answer', 'etcd compresses its events.');
-      yield bytes.subarray(at + prefixBytes, at + neededBytes);
-      at += neededBytes;
-    }
-    held = at === bytes.length ? [] : [bytes.subarray(at)];
-    heldBytes = bytes.length - at;
-  }
 }

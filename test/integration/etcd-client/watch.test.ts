@@ -3,7 +3,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import type { WatchAnswer, WatchedEvent } from '../../../src/etcd/client/watch-messages.ts';
-import { watchAllKeys } from '../../../src/etcd/client/watch-stream.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../support/etcd-launcher.ts';
 
 let cluster: EtcdCluster;
@@ -23,15 +22,12 @@ afterAll(async () => {
 });
 
 /** Reads answers until the last revision that the member had when it was called is there. */
-async function watchedFrom(from: number, wholeBytes?: number): Promise<readonly WatchAnswer[]> {
+async function watchedFrom(from: number): Promise<readonly WatchAnswer[]> {
   const { revision: last } = await endpoint.status();
   const answers: WatchAnswer[] = [];
   const ending = new AbortController();
   const call = { from, signal: ending.signal };
-  const watch = wholeBytes
-    ? watchAllKeys(endpoint.url, { ...call, wholeBytes })
-    : await endpoint.watch(call);
-  for await (const answer of watch) {
+  for await (const answer of await endpoint.watch(call)) {
     // What it points to is valid until the next answer.
     answers.push(structuredClone(answer));
     if (answer.events.at(-1)?.revision === last && !answer.isPartial) break;
@@ -77,12 +73,12 @@ test('a watch tells all events in order, with what a restore needs', async () =>
   expect(await endpoint.grantedTime(leaseId)).toBeNull();
 });
 
-test('only an answer that is too long comes in fragments, which take etcd long to cut', async () => {
+test('a long answer is decoded in parts while it arrives', async () => {
   const value = 'x'.repeat(1_400_000);
   for (const key of ['c1', 'c2', 'c3']) await client.put(key).value(value);
   const { revision } = await endpoint.status();
-  expect((await watchedFrom(revision - 2)).filter(({ isPartial }) => isPartial)).toEqual([]);
-  const answers = await watchedFrom(revision - 2, 3_000_000);
+  const answers = await watchedFrom(revision - 2);
+  expect(new Set(answers.map((answer) => answer.revision))).toEqual(new Set([revision]));
   expect(answers.map(({ isPartial }) => isPartial)).toContain(true);
   expect(answers.flatMap(({ events }) => events.map((one) => one.revision))).toEqual([
     revision - 2,
@@ -93,9 +89,9 @@ test('only an answer that is too long comes in fragments, which take etcd long t
 
 test('and the watch goes on behind it', async () => {
   const { revision } = await endpoint.status();
-  const call = { from: revision - 2, signal: AbortSignal.timeout(60_000), wholeBytes: 3_000_000 };
+  const call = { from: revision - 2, signal: AbortSignal.timeout(60_000) };
   const seen: number[] = [];
-  for await (const { events } of watchAllKeys(endpoint.url, call)) {
+  for await (const { events } of await endpoint.watch(call)) {
     seen.push(...events.map((one) => one.revision - revision));
     if (events.at(-1)?.revision === revision) await client.put('c4').value('short');
     if (seen.at(-1) === 1) break;

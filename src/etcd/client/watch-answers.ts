@@ -1,0 +1,68 @@
+import { EtcdFault } from './etcd-fault.ts';
+import { MessageReader } from './message-reader.ts';
+import { decodeWatchAnswer, type WatchAnswer } from './watch-messages.ts';
+
+const prefixBytes = 5;
+/** A longer message is decoded in pieces of about this size. */
+const pieceBytes = 2 * 1024 * 1024;
+
+/**
+ * Decodes the gRPC stream of a watch. One message can hold a million events, or a thousand large
+ * revisions, so a long one is yielded as several partial answers while it arrives.
+ */
+export async function* answersIn(chunks: AsyncIterable<Buffer>): AsyncGenerator<WatchAnswer> {
+  let first: WatchAnswer | null = null;
+  for await (const { bytes, isLast } of piecesIn(chunks)) {
+    const answer = decodeWatchAnswer(bytes);
+    // The events are the last fields of a message, so the first piece has all the others.
+    first ??= { ...answer, events: [] };
+    yield { ...first, events: answer.events, isPartial: first.isPartial || !isLast };
+    if (isLast) first = null;
+  }
+}
+
+/** Cuts messages between their fields. Each piece is itself a valid protobuf message. */
+async function* piecesIn(
+  chunks: AsyncIterable<Buffer>,
+): AsyncGenerator<{ readonly bytes: Buffer; readonly isLast: boolean }> {
+  let held: Buffer[] = [];
+  let heldBytes = 0;
+  let neededBytes = prefixBytes;
+  /** The bytes of the current message that have not been yielded; null between messages. */
+  let left: number | null = null;
+  for await (const chunk of chunks) {
+    held.push(chunk);
+    heldBytes += chunk.length;
+    if (heldBytes < neededBytes) continue;
+    let rest = held.length === 1 ? chunk : Buffer.concat(held);
+    while (rest.length >= (left ?? prefixBytes)) {
+      if (left === null) {
+        if (rest[0] !== 0) throw new EtcdFault('unexpected-answer', 'etcd compresses its events.');
+        [left, rest] = [rest.readUInt32BE(1), rest.subarray(prefixBytes)];
+      } else {
+        yield { bytes: rest.subarray(0, left), isLast: true };
+        [left, rest] = [null, rest.subarray(left)];
+      }
+    }
+    const cut = rest.length >= pieceBytes ? endOfWholeFields(rest) : 0;
+    if (left !== null && cut > 0) {
+      yield { bytes: rest.subarray(0, cut), isLast: false };
+      [left, rest] = [left - cut, rest.subarray(cut)];
+    }
+    // Doubling keeps the copying linear when a single event is longer than a piece.
+    neededBytes = Math.min(left ?? prefixBytes, Math.max(pieceBytes, 2 * rest.length));
+    held = rest.length === 0 ? [] : [rest];
+    heldBytes = rest.length;
+  }
+}
+
+function endOfWholeFields(bytes: Buffer): number {
+  const reader = new MessageReader(bytes);
+  let end = 0;
+  try {
+    for (; reader.next(); end = reader.offset) reader.skip();
+  } catch {
+    // The last field is incomplete. If it is malformed instead, decoding it will fail.
+  }
+  return end;
+}
