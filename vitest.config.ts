@@ -18,7 +18,7 @@ const faultTests = [
   'lifecycle/!(bootstrap|single|lost-disk)',
   'pki/{life-of-certificates,missed-rotation,rotate}',
   'restore/*',
-  'restore/offline/copy-for-version',
+  'restore/offline/{copy-for-version,replay-versions}',
   'snapshots/changes/{hours,story}',
   'snapshots/taking/*',
   'tls/!(refusals)',

@@ -14,6 +14,7 @@ const everyKey = { key: 'AA==', range_end: 'AA==' };
 export class RandomHistory {
   readonly #url: string;
   readonly #random: SeededRandom;
+  readonly #shortestTtl: number;
   readonly #closing = new AbortController();
   readonly #ttls = new Map<string, number>();
   readonly #seen = new Set<string>();
@@ -22,7 +23,8 @@ export class RandomHistory {
   /** What the live etcd said of itself. */
   readonly hashes: KeyspaceHash[] = [];
 
-  constructor(clientUrl: string, seed: number) {
+  constructor(clientUrl: string, seed: number, shortestTtl = 1) {
+    this.#shortestTtl = shortestTtl;
     this.#url = clientUrl;
     this.#random = new SeededRandom(seed);
   }
@@ -152,7 +154,7 @@ export class RandomHistory {
         return ['kv/txn', { success: [request('txn', written), request('txn', deleted)] }];
       }
       case 6:
-        await this.grant(1 + this.#random.integer(0, 2));
+        await this.grant(this.#shortestTtl + this.#random.integer(0, 2));
         return ['kv/put', this.#put()];
       case 7: {
         const [id] = [...this.#ttls.keys()].slice(-3);

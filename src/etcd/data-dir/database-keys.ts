@@ -2,7 +2,7 @@ import { type Page, readingTree, type Tree } from './bolt-tree.ts';
 import { readFields } from './wal-records.ts';
 
 /** The fields of etcd's `KeyValue`. */
-const [keyField, valueField] = [1, 5];
+const [keyField, createField, valueField] = [1, 2, 5];
 /** A deletion has a letter behind its revision, `<8 bytes>_<8 bytes>`. */
 const revisionBytes = 17;
 
@@ -40,6 +40,21 @@ export function readKeysAt(
       mark === null ? [] : [[key, mark] as const],
     );
     return new Map(there);
+  });
+}
+
+/** Reads the key that was written or deleted last, or null if the database has no keys. */
+export function readLastWrite(
+  path: string,
+): Promise<{ readonly key: Buffer; readonly createRevision: number } | null> {
+  return readingTree(path, async (tree, root) => {
+    for await (const { value } of tree.backwards(await tree.bucket(root, 'key'))) {
+      const fields = readFields(value);
+      const key = fields.get(keyField);
+      if (Buffer.isBuffer(key))
+        return { key, createRevision: Number(fields.get(createField) ?? 0) };
+    }
+    return null;
   });
 }
 

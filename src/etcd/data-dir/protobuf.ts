@@ -3,9 +3,26 @@ export type Field = readonly [number: number, value: number | bigint | Uint8Arra
 
 /** The most bytes in front of a value: its field's number, and its length. */
 const headBytes = 20;
+const batchFields = 1_000;
 
 /** Encodes a protobuf message. What etcd puts in its log is made of numbers and bytes alone. */
 export function message(...fields: readonly Field[]): Buffer {
+  return encode(fields);
+}
+
+/** Encodes a message with any number of fields, without holding them all at once. */
+export function messageOf(fields: Iterable<Field>): Buffer {
+  const parts: Buffer[] = [];
+  let batch: Field[] = [];
+  for (const field of fields) {
+    if (batch.push(field) < batchFields) continue;
+    parts.push(encode(batch));
+    batch = [];
+  }
+  return parts.length === 0 ? encode(batch) : Buffer.concat([...parts, encode(batch)]);
+}
+
+function encode(fields: readonly Field[]): Buffer {
   let room = 0;
   for (const [, value] of fields) {
     room += headBytes + (typeof value === 'object' ? value.length : 0);

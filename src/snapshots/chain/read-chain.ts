@@ -1,5 +1,6 @@
 import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { textOf } from '../../errors/e2d-error.ts';
+import { isEnvironmentError } from '../../errors/environment-error.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 import { BrokenChain } from './broken-chain.ts';
@@ -53,7 +54,7 @@ export async function* readChain(
       }
     } catch (problem) {
       signal.throwIfAborted();
-      if (!(problem instanceof E2dError) || problem.code !== 'E2D_SNAPSHOT_CORRUPT') throw problem;
+      if (problem instanceof BrokenChain || isEnvironmentError(problem)) throw problem;
       throw broken(`${segment.key} cannot be used (${textOf(problem)})`, problem);
     }
     safe = segment.last;

@@ -49,7 +49,7 @@ export async function* readSegment(
     if (line.kind === 'event') {
       if (gathering === null) throw corrupt('it has an event of no revision');
       // etcd tells a long revision in several parts, and a lease may first appear in a later one.
-      gathering.leases.push(...leases.splice(0));
+      for (const lease of leases.splice(0)) gathering.leases.push(lease);
       gathering.events.push(line.event);
       hash.add(gathering.revision, bytes);
     } else if (line.kind === 'lease') leases.push(line.lease);

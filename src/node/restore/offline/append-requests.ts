@@ -16,6 +16,7 @@ const blockBytes = 1024 * 1024;
 /**
  * Appends these requests, as committed, to the log of a member that was just restored and has not
  * started yet: its etcd carries them out when it starts. Returns the index of the last entry.
+ * The caller must have checked `canWriteWal`.
  */
 export async function appendRequests(
   directory: string,
@@ -145,7 +146,10 @@ class LogWriter {
     const block = Buffer.concat(this.#frames);
     this.#frames = [];
     this.#gatheredBytes = 0;
-    await this.#file.write(block, 0, null, this.#offset);
+    // A disk that is almost full accepts a part of the block without an error.
+    for (let done = 0; done < block.length; ) {
+      done += (await this.#file.write(block, done, null, this.#offset + done)).bytesWritten;
+    }
     this.#offset += block.length;
   }
 }

@@ -1,10 +1,11 @@
 import { rm } from 'node:fs/promises';
 import type { LiveHash } from '../../../../machines/snapshots/chain.ts';
 import type { ProofRecord } from '../../../../machines/snapshots/snapshot-record.ts';
-import { E2dError, textOf } from '../../../errors/e2d-error.ts';
+import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { type HashKv, restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
 import { makeScratchFolder } from './scratch-folder.ts';
+import { isCorruptSnapshot } from './tool-failure.ts';
 
 export interface ProofRequest {
   /** The snapshot's content: neither packed nor encrypted. */
@@ -50,7 +51,7 @@ export async function proveSnapshot(request: ProofRequest): Promise<Proof> {
     finding = await proveIn(folder, request, begunMs);
   } catch (problem) {
     signal.throwIfAborted();
-    if (!(problem instanceof E2dError && problem.code === 'E2D_SNAPSHOT_CORRUPT')) throw problem;
+    if (!isCorruptSnapshot(problem)) throw problem;
     finding = failed(problem.message);
   } finally {
     await rm(folder, { recursive: true, force: true });

@@ -30,6 +30,11 @@ export interface ScratchEtcd {
   readonly hasUsers: boolean;
   /** The way to its keys, with all rights. */
   readonly connection: Connection;
+  /** The address and the root token, for clients other than `connection`. */
+  readonly url: string;
+  readonly token: string;
+  /** Waits briefly, and throws the reason if etcd has exited. Call it after a failed request. */
+  throwIfEnding(): Promise<void>;
   /** Rejects when the revision is compacted or still to come. */
   hashKv(revision: number): Promise<HashKv>;
   /**
@@ -83,7 +88,7 @@ function dataDirIn(folder: string): string {
 }
 
 type StartOptions = Omit<ScratchOptions, 'name' | 'dataDir'> &
-  Partial<Pick<ScratchOptions, 'name' | 'dataDir'>>;
+  Partial<Pick<ScratchOptions, 'name' | 'dataDir'>> & { readonly flags?: readonly string[] };
 
 /**
  * Starts etcd on a restored data dir where nobody can reach it: it listens on sockets in a folder
@@ -108,7 +113,10 @@ export async function startScratchEtcd(given: StartOptions): Promise<ScratchEtcd
       problem,
     );
   });
-  const running = new ScratchProcess({ ...options, flags: [user.etcdFlag] });
+  const running = new ScratchProcess({
+    ...options,
+    flags: [user.etcdFlag, ...(given.flags ?? [])],
+  });
   const stop = async () => {
     connection.close();
     await running.kill();
@@ -133,6 +141,9 @@ export async function startScratchEtcd(given: StartOptions): Promise<ScratchEtcd
       revision,
       hasUsers: authRevision !== null,
       connection,
+      url,
+      token: user.token,
+      throwIfEnding: () => running.throwIfEnding(),
       stop,
       end,
       ...readsOf(running, { url, user, connection, options, revision }),

@@ -9,6 +9,7 @@ import { type LoggedRequest, readRequestsAfter } from '../../../etcd/data-dir/un
 import { appendRequests } from './append-requests.ts';
 import { restoreScratch, startScratchEtcd } from './scratch-etcd.ts';
 import { makeScratchFolder } from './scratch-folder.ts';
+import { canWriteWal } from './wal-versions.ts';
 
 export interface SurvivingDataRequest {
   /** The `member` folder of a data dir. */
@@ -37,6 +38,7 @@ export async function collectSurvivingData(request: SurvivingDataRequest): Promi
     const copy = join(folder, 'db');
     const unapplied = await copyAtRest(request, copy);
     if (unapplied.length === 0) return await rename(copy, file);
+    if (!(await canWriteWal(binaries, signal))) throw untestedWal(request, unapplied.length);
     const restoring = { binaries, folder, file: copy, integrity: 'pages', signal } as const;
     const database = await restoreScratch(restoring);
     await rm(copy);
@@ -50,6 +52,20 @@ export async function collectSurvivingData(request: SurvivingDataRequest): Promi
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
+}
+
+function untestedWal({ member, binaries }: SurvivingDataRequest, entries: number): E2dError {
+  const database = join(member, 'snap', 'db');
+  return new E2dError(
+    `Cannot recover from ${member}: its database lacks ${entries} of the requests in its WAL, ` +
+      `and e2d is not tested with the WAL format of this etcd (${binaries.version}).`,
+    {
+      code: 'E2D_RESTORE_REFUSED',
+      remedy:
+        'Nothing was changed. Upgrade e2d, or recover from another survivor or a snapshot. To ' +
+        `discard those requests, stop the node and run "e2d snapshot restore" on a copy of ${database}.`,
+    },
+  );
 }
 
 /** Copies the database, and reads what the log has beyond it, while nobody writes to either. */

@@ -57,6 +57,10 @@ export function corruptSnapshot(file: string, problem: string): E2dError {
   });
 }
 
+export function isCorruptSnapshot(problem: unknown): problem is E2dError {
+  return problem instanceof E2dError && problem.code === 'E2D_SNAPSHOT_CORRUPT';
+}
+
 function shortened(text: string): string {
   const plain = text.replace(/\.$/, '');
   return plain.length > sentenceLengthMax ? `${plain.slice(0, sentenceLengthMax - 1)}…` : plain;

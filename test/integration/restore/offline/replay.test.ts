@@ -1,208 +1,198 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { copyFile, mkdtemp, rm, stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { stat } from 'node:fs/promises';
+import { setTimeout as pause } from 'node:timers/promises';
+import { describe, expect, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
-import {
-  type ReplayRequest,
-  replayChanges,
-} from '../../../../src/node/restore/offline/replay-changes.ts';
-import {
-  type ScratchEtcd,
-  startScratchEtcd,
-} from '../../../../src/node/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
-import { snapshotTool } from '../../../../src/node/restore/offline/snapshot-tool.ts';
-import { type EtcdCluster, startEtcdCluster } from '../../../support/etcd-launcher.ts';
-import { RandomHistory } from '../../../support/random-history.ts';
+import { E2dError } from '../../../../src/errors/e2d-error.ts';
+import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
+import { BrokenChain } from '../../../../src/snapshots/chain/broken-chain.ts';
+import type { RandomHistory } from '../../../support/random-history.ts';
 import { randomRuns } from '../../../support/samples.ts';
-import { binaries } from './snapshots.ts';
+import {
+  base64,
+  bounds,
+  changeAt,
+  deletionOf,
+  enableAuthentication,
+  grantedSeconds,
+  liveHistory,
+  methods,
+  putOf,
+  touchKeysTwice,
+} from './live-history.ts';
 
-const { signal } = new AbortController();
-const ends: (() => Promise<void>)[] = [];
-afterEach(async () => {
-  for (const end of ends.splice(0).reverse()) await end();
-});
+/** Leaves etcd at revision 2. */
+const putOne = (history: RandomHistory) =>
+  history.call('kv/put', { key: base64('a'), value: base64('b') });
 
-const base64 = (text: string) => Buffer.from(text).toString('base64');
+const putAt = (revision: number) => changeAt(revision, [putOf(`new-${revision}`)]);
 
-interface Live {
-  readonly cluster: EtcdCluster;
-  readonly history: RandomHistory;
-  readonly folder: string;
-  readonly snapshot: string;
-}
+describe.each(methods)('replay through the %s', (method) => {
+  const seeds = Array.from({ length: randomRuns(method === 'WAL' ? 4 : 2) }, (_, at) => 100 + at);
 
-async function live(
-  seed: number,
-  before: (history: RandomHistory) => Promise<unknown>,
-  login: readonly string[] = [],
-): Promise<Live> {
-  const cluster = await startEtcdCluster(1, ['--max-txn-ops=20000', '--max-request-bytes=9000000']);
-  ends.push(() => cluster.stop());
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-replay-'));
-  ends.push(() => rm(folder, { recursive: true, force: true }));
-  const { clientUrl } = cluster.member(0);
-  const history = new RandomHistory(clientUrl, seed);
-  await before(history);
-  const snapshot = join(folder, 'snapshot.db');
-  const saved = spawnSync(
-    binaries.etcdctl,
-    [`--endpoints=${clientUrl}`, ...login, 'snapshot', 'save', snapshot],
-    { env: { ETCDCTL_API: '3' } },
-  );
-  expect(saved.status).toBe(0);
-  if (login.length === 0) await history.follow((await history.revision()) + 1);
-  return { cluster, history, folder, snapshot };
-}
-
-async function* upTo(changes: readonly StoredRevision[], revision: number) {
-  for (const change of changes) if (change.revision <= revision) yield change;
-}
-
-interface Replaying extends Pick<ReplayRequest, 'portionBytes' | 'forgetBefore'> {
-  /** Looks at the etcd that serves it. */
-  readonly look?: (etcd: ScratchEtcd) => Promise<void>;
-}
-
-/** Restores to a revision, and asks an etcd that serves it for the hash that the live one gave. */
-async function hashOf(
-  { folder, snapshot, history }: Live,
-  { revision, compactRevision }: { revision: number; compactRevision: number },
-  { look, ...replaying }: Replaying = {},
-) {
-  const file = join(folder, 'replayed.db');
-  await copyFile(snapshot, file);
-  const changes = upTo(history.changes, revision);
-  const parts = { binaries, signal };
-  const reached = await replayChanges({
-    ...{ file, integrity: 'trailer', changes, workDir: folder, ...parts },
-    ...replaying,
-  });
-  expect(reached).toBe(revision);
-  const scratch = await makeScratchFolder(folder);
-  const dataDir = join(scratch, 'data');
-  const [name, peerUrl] = ['a', 'http://127.0.0.1:2380'];
-  await snapshotTool(binaries).restore({
-    ...{ file, dataDir, name, peerUrl, initialCluster: `${name}=${peerUrl}`, token: 't' },
-    ...{ integrity: 'known', bumpRevision: null, signal },
-  });
-  const etcd = await startScratchEtcd({ ...parts, folder: scratch, dataDir, name });
-  try {
-    await look?.(etcd);
-    if (compactRevision > 0) await etcd.compact(compactRevision);
-    return await etcd.hashKv(revision);
-  } finally {
-    await etcd.stop();
-    await rm(scratch, { recursive: true, force: true });
-  }
-}
-
-test.each(Array.from({ length: randomRuns(4) }, (_, index) => 100 + index))(
-  'a random history comes out with the hashes of the live etcd (seed %i)',
-  async (seed) => {
-    const running = await live(seed, (history) => history.steps(100));
-    const { history } = running;
-    for (let part = 0; part < 4; part += 1) {
+  test.each(seeds)('a random history has the hashes of the live etcd (seed %i)', async (seed) => {
+    const { history, hashLike } = await liveHistory(method, { seed, before: (h) => h.steps(100) });
+    for (let part = 0; part < (method === 'WAL' ? 4 : 2); part += 1) {
       await history.steps(150);
       await history.note();
     }
     await history.close();
-    for (const hash of history.hashes) expect(await hashOf(running, hash)).toEqual(hash);
-  },
-);
-
-test('so do transactions and values of any size, in several portions', async () => {
-  const running = await live(1, (history) => history.steps(5));
-  const { history } = running;
-  const puts = Array.from({ length: 10_000 }, (_, index) => ({
-    request_put: { key: base64(`/many/${index}`), value: base64(`value ${index}`) },
-  }));
-  await history.call('kv/txn', { success: puts });
-  await history.call('kv/put', { key: base64('large'), value: base64('x'.repeat(1_500_000)) });
-  await history.steps(20);
-  await history.call('kv/deleterange', { key: base64('/many/'), range_end: base64('/many/9') });
-  // etcd lets one transaction touch a key twice only by a range without an end.
-  const all = { request_delete_range: { key: base64('zz'), range_end: 'AA==' } };
-  const put = { request_put: { key: base64('zz'), value: base64('x') } };
-  for (const success of [[put], [all, put], [put, all]]) await history.call('kv/txn', { success });
-  await history.note();
-  await history.close();
-  for (const hash of history.hashes) {
-    expect(await hashOf(running, hash, { portionBytes: 1 })).toEqual(hash);
-  }
-});
-
-test('what was written over takes no room, and leases keep their time', async () => {
-  const running = await live(4, (history) => history.steps(5));
-  const { history, folder } = running;
-  const lease = await history.grant(7);
-  await history.call('kv/put', { key: base64('leased'), value: base64('x'), lease });
-  const value = base64('x'.repeat(1_000_000));
-  for (let times = 0; times < 50; times += 1)
-    await history.call('kv/put', { key: base64('same'), value });
-  const last = await history.revision();
-  await history.call('kv/compaction', { revision: String(last), physical: true });
-  // etcd keeps the hash of the compacted revision itself from before.
-  await history.call('kv/put', { key: base64('last'), value });
-  await history.note();
-  await history.close();
-  const seconds: string[] = [];
-  const look = async ({ connection }: ScratchEtcd) => {
-    const asked = { ID: lease };
-    const told = connection.local(({ leaseClient }, to) => leaseClient.leaseTimeToLive(asked, to));
-    seconds.push((await told).grantedTTL);
-  };
-  const forgetBefore = () => Number.POSITIVE_INFINITY;
-  for (const hash of history.hashes) {
-    const replaying = { portionBytes: 4_000_000, forgetBefore, look };
-    expect(await hashOf(running, hash, replaying)).toEqual(hash);
-  }
-  expect(seconds).toEqual(['7']);
-  expect((await stat(join(folder, 'replayed.db'))).size).toBeLessThan(30_000_000);
-});
-
-const putAt = (revision: number, version = 1): StoredRevision => {
-  const key = Buffer.from(`new-${version === 1 ? revision : 0}`);
-  const put = { kind: 'put', key, value: key, createRevision: revision, version } as const;
-  return { revision, seen: { fromMs: 0, toMs: 0 }, leases: [], events: [put] };
-};
-
-async function replay({ snapshot, folder }: Live, changes: readonly StoredRevision[]) {
-  const file = join(folder, 'replayed.db');
-  await copyFile(snapshot, file);
-  async function* given() {
-    expect(existsSync(file), 'the database is held twice while changes are made').toBe(false);
-    yield* changes;
-  }
-  return replayChanges({
-    ...{ file, integrity: 'trailer', changes: given() },
-    ...{ workDir: folder, binaries, signal },
+    for (const hash of history.hashes) expect(await hashLike(hash)).toEqual(hash);
   });
-}
 
-test('neither users nor an alarm of the snapshot keep changes out', async () => {
-  const before = async (history: RandomHistory) => {
-    await history.call('kv/put', { key: base64('a'), value: base64('b') });
-    const { header } = await history.call('maintenance/status', {});
-    const { member_id: memberID } = header as { member_id: string };
-    await history.call('auth/user/add', { name: 'root', password: 'secret' });
-    await history.call('auth/role/add', { name: 'root' });
-    await history.call('auth/user/grant', { user: 'root', role: 'root' });
-    await history.call('maintenance/alarm', { action: 'ACTIVATE', memberID, alarm: 'NOSPACE' });
-    await history.call('auth/enable', {});
-  };
-  const running = await live(2, before, ['--user=root:secret']);
-  expect(await replay(running, [putAt(3), putAt(4)])).toBe(4);
+  test('so do large transactions and values, in several portions', async () => {
+    const { history, hashLike } = await liveHistory(method, { before: (h) => h.steps(5) });
+    const puts = Array.from({ length: 10_000 }, (_, index) => ({
+      request_put: { key: base64(`/many/${index}`), value: base64(`value ${index}`) },
+    }));
+    await history.call('kv/txn', { success: puts });
+    await history.call('kv/put', { key: base64('large'), value: base64('x'.repeat(1_500_000)) });
+    await history.steps(20);
+    await history.call('kv/deleterange', { key: base64('/many/'), range_end: base64('/many/9') });
+    await touchKeysTwice(history);
+    await history.note();
+    await history.close();
+    const portionBytes = method === 'WAL' ? 1 : 100_000;
+    for (const hash of history.hashes) expect(await hashLike(hash, { portionBytes })).toEqual(hash);
+  });
+
+  test('a revision can have more deletions than a function can have arguments', async () => {
+    const { replay, serve } = await liveHistory(method, { before: putOne });
+    const names = Array.from({ length: 150_000 }, (_, index) => `/many/${1e6 + index}`);
+    const puts = Array.from({ length: 15 }, (_, part) => {
+      const some = names.slice(part * 10_000, (part + 1) * 10_000);
+      return changeAt(
+        3 + part,
+        some.map((name) => putOf(name)),
+      );
+    });
+    expect(await replay([...puts, changeAt(18, names.map(deletionOf)), putAt(19)])).toBe(19);
+    expect(await serve((etcd) => etcd.countKeys())).toBe(2);
+  });
+
+  test('overwritten values take no space, and leases keep their TTL', async () => {
+    const { history, hashLike, file } = await liveHistory(method, { before: (h) => h.steps(5) });
+    const lease = await history.grant(700);
+    await history.call('kv/put', { key: base64('leased'), value: base64('x'), lease });
+    const value = base64('x'.repeat(1_000_000));
+    for (let times = 0; times < 50; times += 1) {
+      await history.call('kv/put', { key: base64('same'), value });
+    }
+    const last = await history.revision();
+    await history.call('kv/compaction', { revision: String(last), physical: true });
+    // etcd answers with a cached hash for the compacted revision itself.
+    await history.call('kv/put', { key: base64('last'), value });
+    await history.note();
+    await history.close();
+    const replaying = { portionBytes: 4_000_000, forgetBefore: () => Number.POSITIVE_INFINITY };
+    for (const hash of history.hashes) expect(await hashLike(hash, replaying)).toEqual(hash);
+    expect((await readDatabaseLeases(file)).get(lease)).toBe(700);
+    expect((await stat(file)).size).toBeLessThan(30_000_000);
+  });
+
+  test('authentication and alarms do not block it, and users stay as they were', async () => {
+    const before = async (history: RandomHistory) => {
+      await putOne(history);
+      await history.call('auth/user/add', { name: 'app', password: 'word' });
+      const { header } = await history.call('maintenance/status', {});
+      const { member_id: memberID } = header as { member_id: string };
+      await history.call('maintenance/alarm', { action: 'ACTIVATE', memberID, alarm: 'NOSPACE' });
+      await enableAuthentication(history);
+    };
+    const { replay, serve, file } = await liveHistory(method, { before, login: 'root:secret' });
+    async function* changes() {
+      expect(existsSync(file), 'the database is on disk twice during the replay').toBe(false);
+      yield putAt(3);
+      yield changeAt(4, [putOf('held', { leaseId: '77' })], [{ id: '77', grantedSeconds: 900 }]);
+    }
+    expect(await replay(changes(), { forgetBefore: () => 2 })).toBe(4);
+    await serve(async (etcd) => {
+      const { connection } = etcd;
+      const { users } = await connection.quorum(({ auth }, call) => auth.userList(call), bounds);
+      expect({ users, isOn: etcd.hasUsers }).toEqual({ users: ['app', 'root'], isOn: true });
+      const login = { name: 'app', password: 'word' };
+      await connection.quorum(({ auth }, call) => auth.authenticate(login, call), bounds);
+      expect(await etcd.countKeys()).toBe(3);
+      expect(await grantedSeconds(etcd, '77')).toBe(900);
+    });
+  });
+
+  test('a snapshot whose last deletion was compacted keeps its revision', async () => {
+    const before = async (history: RandomHistory) => {
+      await putOne(history);
+      await history.call('kv/deleterange', { key: base64('a') });
+      await history.call('kv/compaction', { revision: '3', physical: true });
+    };
+    const { replay } = await liveHistory(method, { before });
+    expect(await replay([changeAt(3, [deletionOf('a')]), putAt(4)])).toBe(4);
+  });
+
+  test('a failure names the last revision that restores', async () => {
+    const { replay } = await liveHistory(method, { before: putOne });
+    async function* failing(problem: Error) {
+      yield putAt(3);
+      throw problem;
+    }
+    const broken: readonly (readonly StoredRevision[] | AsyncIterable<StoredRevision>)[] = [
+      [putAt(3), changeAt(4, [putOf('a', { version: 7 })]), putAt(5)],
+      [putAt(3), changeAt(4, [deletionOf('missing')]), putAt(5)],
+      [putAt(3), putAt(5)],
+      [putAt(3), changeAt(4, [putOf('b', { leaseId: 'no number' })])],
+      failing(new RangeError('Maximum call stack size exceeded')),
+    ];
+    for (const changes of broken) {
+      const problem = await replay(changes).catch((thrown: unknown) => thrown);
+      expect(problem).toBeInstanceOf(BrokenChain);
+      expect(problem).toMatchObject({ lastGoodRevision: 3 });
+    }
+    const outage = new E2dError('No answer.', { code: 'E2D_STORE_UNREACHABLE' });
+    await expect(replay(failing(outage))).rejects.toBe(outage);
+  });
+
+  test('leases with keys and an unknown TTL are reported once', async () => {
+    let old = '';
+    const before = async (history: RandomHistory) => {
+      await putOne(history);
+      old = await history.grant(800);
+    };
+    const { replay, file } = await liveHistory(method, { before });
+    const leased = (revision: number, id: string) =>
+      changeAt(revision, [putOf(`key-${id}`, { leaseId: id })], [{ id, grantedSeconds: null }]);
+    const changes = [leased(3, old), leased(4, '255'), leased(5, '9')];
+    const warnings: string[] = [];
+    const onWarning = (message: string) => warnings.push(message);
+    await replay([...changes, changeAt(6, [deletionOf('key-9')])], { onWarning });
+    expect(warnings).toEqual([expect.stringMatching(/1 lease .*\(00000000000000ff\).* 60 s/)]);
+    const leases = await readDatabaseLeases(file);
+    expect([leases.get(old), leases.get('255')]).toEqual([800, 60]);
+  });
 });
 
-test('changes that do not fit are refused', async () => {
-  const running = await live(3, (history) =>
-    history.call('kv/put', { key: base64('a'), value: base64('b') }),
-  );
-  const refused = { code: 'E2D_CHAIN_BROKEN' };
-  await expect(replay(running, [putAt(3), putAt(4, 7), putAt(5)])).rejects.toMatchObject(refused);
-  await expect(replay(running, [putAt(3), putAt(5)])).rejects.toMatchObject(refused);
+describe('leases during a replay through the API', () => {
+  const leasedAt = (revision: number, id: string, grantedSeconds: number) =>
+    changeAt(revision, [putOf(`key-${id}`, { leaseId: id })], [{ id, grantedSeconds }]);
+
+  test('they outlive their TTL, and one that expired without keys is granted again', async () => {
+    const { replay, file } = await liveHistory('API', { before: putOne });
+    async function* slowly() {
+      yield leasedAt(3, '1', 15);
+      yield leasedAt(4, '2', 15);
+      yield changeAt(5, [deletionOf('key-2')]);
+      await pause(17_000);
+      yield changeAt(6, [putOf('again', { leaseId: '2' })]);
+    }
+    expect(await replay(slowly())).toBe(6);
+    expect(Object.fromEntries(await readDatabaseLeases(file))).toEqual({ 1: 15, 2: 15 });
+  });
+
+  test('the replay is refused if one expires with its keys', async () => {
+    const { replay } = await liveHistory('API', { before: putOne });
+    async function* stalling() {
+      yield leasedAt(3, '1', 2);
+      // This blocks the renewals, as an overloaded machine would.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_000);
+      yield putAt(4);
+    }
+    await expect(replay(stalling())).rejects.toMatchObject({ code: 'E2D_CHAIN_BROKEN' });
+  });
 });

@@ -1,0 +1,26 @@
+import { textOf } from '../../../errors/e2d-error.ts';
+import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
+import { runProgram } from '../../../etcd/binaries/run-program.ts';
+import { failed } from './scratch-process.ts';
+
+/**
+ * The minor versions whose WAL format the tests cover. etcd does not change its files within a
+ * minor version. Add a version here only together with its entry in the tests' version list.
+ */
+export const walVersions: readonly string[] = ['3.4', '3.5', '3.6', '3.7'];
+
+const versionTimeoutMs = 60_000;
+/** A vendor's suffix such as `-2` or `+build1` does not make a pre-release. */
+const preRelease = /^etcd Version: [\d.]+[-~](?:alpha|beta|rc|pre|dev)/im;
+
+/** Tells whether e2d may write this etcd's WAL, whose format is private to etcd. */
+export async function canWriteWal(binaries: EtcdBinaries, signal: AbortSignal): Promise<boolean> {
+  if (!walVersions.some((minor) => binaries.version.startsWith(`${minor}.`))) return false;
+  // `binaries.version` has lost the suffix that marks a pre-release.
+  const run = { args: ['--version'], env: {}, signal, timeoutMs: versionTimeoutMs };
+  const output = await runProgram(binaries.etcd, run).catch((problem: unknown) => {
+    signal.throwIfAborted();
+    throw failed(`Cannot read the version of ${binaries.etcd}: ${textOf(problem)}.`, problem);
+  });
+  return !preRelease.test(output);
+}
