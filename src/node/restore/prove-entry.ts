@@ -6,7 +6,8 @@ import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.t
 import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import type { ProofRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { isEnvironmentError } from '../../errors/environment-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { proofKey } from '../../snapshots/catalogue/layout.ts';
 import { storedProof } from '../../snapshots/catalogue/snapshot-record.ts';
@@ -32,27 +33,38 @@ export interface ProofParts {
 
 /** etcd allots each segment of its log beforehand, and the next one while it fills the last. */
 const logBytes = 2 * 64 * 2 ** 20;
+const mostSecondsLater = 30;
 
 /**
- * Proves a snapshot, from its download to a serving etcd, and writes the outcome beside it into the
- * store. Rejects when the proof could not be made, which says nothing about the snapshot: with
- * `E2D_DISK_FULL` before anything is written, when the disk would not have room enough left, and
- * with `E2D_SNAPSHOT_NEWER` when only a newer etcd could tell.
+ * Runs a restore test, from the download to a serving etcd, and stores the result with the
+ * snapshot. An internal error is a failed test. Rejects only if the environment prevents the test:
+ * for example with `E2D_DISK_FULL` before anything is written, or with `E2D_SNAPSHOT_NEWER`.
  */
 export async function proveEntry(entry: SnapshotEntry, parts: ProofParts): Promise<ProofRecord> {
-  const { snapshots, clock, signal } = parts;
   if (isOfNewerEtcd(entry, parts.binaries.version)) refuseNewer(entry, parts.binaries);
   await requireRoomToProve(entry, parts.workDir);
-  const begunMs = clock.nowMs();
-  const proof = await outcomeOf(entry, parts, begunMs);
+  const proof = await outcomeOf(entry, parts);
   // The latest proof counts, and one that compared nothing must not clear a snapshot that failed.
   const isMoot = proof.outcome === 'inconclusive' && defectOf(entry) !== null;
-  if (entry.kind === 'e2d' && !isMoot) {
-    const key = proofKey(entry.id, clock.wallTime().getTime());
-    const body = Buffer.from(`${JSON.stringify(storedProof(proof), null, 2)}\n`);
-    await snapshots.catalogue.store.objects.create(key, one(body), { signal });
-  }
+  if (entry.kind === 'e2d' && !isMoot) await storeProof(entry.id, proof, parts);
   return proof;
+}
+
+/** The name of a result holds only the second, and another test may have taken that name. */
+async function storeProof(id: string, proof: ProofRecord, parts: ProofParts): Promise<void> {
+  const { snapshots, clock, signal } = parts;
+  const body = Buffer.from(`${JSON.stringify(storedProof(proof), null, 2)}\n`);
+  const nowMs = clock.wallTime().getTime();
+  for (let later = 0; ; later += 1) {
+    try {
+      const key = proofKey(id, nowMs + later * 1_000);
+      await snapshots.catalogue.store.objects.create(key, one(body), { signal });
+      return;
+    } catch (problem) {
+      const isTaken = problem instanceof E2dError && problem.code === 'E2D_STORE_EXISTS';
+      if (!isTaken || later >= mostSecondsLater) throw problem;
+    }
+  }
 }
 
 /**
@@ -73,33 +85,69 @@ function reserveFor(entry: SnapshotEntry): number {
   return contentBytesOf(entry) + logBytes;
 }
 
-async function outcomeOf(
-  entry: SnapshotEntry,
-  { snapshots, workDir, clock, binaries, signal, onProgress }: ProofParts,
-  begunMs: number,
-): Promise<ProofRecord> {
-  const file = join(workDir, 'content');
+/** Tests the snapshot with its changes. If that breaks down, tests the snapshot alone. */
+async function outcomeOf(entry: SnapshotEntry, parts: ProofParts): Promise<ProofRecord> {
   const stamp = {
     version: 1 as const,
-    provenAt: utcSeconds(clock.wallTime().getTime()),
-    etcdVersion: binaries.version,
+    provenAt: utcSeconds(parts.clock.wallTime().getTime()),
+    etcdVersion: parts.binaries.version,
   };
+  const whole = await attempt(entry, parts, fetchToProve);
+  if (whole.isFinal) return { ...stamp, ...whole.found };
+  const { found } = await attempt(entry, parts, fetchAlone);
+  if (found.outcome === 'failed') return { ...stamp, ...found };
+  return { ...stamp, ...found, withoutChanges: whole.found.sentence };
+}
+
+interface Attempt {
+  readonly found: Omit<ProofRecord, 'version' | 'provenAt' | 'etcdVersion'>;
+  /** False if the test broke down for a reason that may lie in the changes or in e2d. */
+  readonly isFinal: boolean;
+}
+
+/** Rejects only for an error of the environment. */
+async function attempt(
+  entry: SnapshotEntry,
+  { snapshots, workDir, clock, binaries, signal, onProgress }: ProofParts,
+  fetchFor: typeof fetchToProve,
+): Promise<Attempt> {
+  const file = join(workDir, 'content');
+  const begunMs = clock.nowMs();
   try {
+    await rm(file, { force: true });
     const progress = onProgress === undefined ? {} : { onProgress };
     const request = { to: file, signal, ...progress };
-    const fetch = () => fetchToProve(entry, { ...request, snapshots, workDir, binaries });
+    const fetch = () => fetchFor(entry, { ...request, snapshots, workDir, binaries });
     const { hasTrailer, hashKv, problem } = await blamingOnlySteadyFaults(fetch, { signal });
     const fetchedMs = clock.nowMs() - begunMs;
     const proof = { file, hasTrailer, hashKv, binaries, workDir, signal, clock };
     const { outcome, sentence, keys, revision, servingMs } = await proveSnapshot(proof);
     const rtoMs = servingMs === null ? null : Math.round(fetchedMs + servingMs);
-    const found = { ...stamp, outcome, sentence, keys, revision, rtoMs };
-    return problem === null ? found : { ...found, withoutChanges: problem };
+    const changes = problem === null ? {} : { withoutChanges: problem };
+    // A wrong hash is final and fails the snapshot too, because a restore would not notice it.
+    const isFinal = servingMs !== null || problem !== null;
+    return { found: { outcome, sentence, keys, revision, rtoMs, ...changes }, isFinal };
   } catch (problem) {
-    if (!(problem instanceof E2dError) || !blamed.has(problem.code)) throw problem;
-    const sentence = problem.message;
-    return { ...stamp, outcome: 'failed', sentence, keys: null, revision: null, rtoMs: null };
+    signal.throwIfAborted();
+    if (isEnvironmentError(problem)) throw problem;
+    const nothing = { keys: null, revision: null, rtoMs: null };
+    if (problem instanceof E2dError && blamed.has(problem.code)) {
+      return { found: { outcome: 'failed', sentence: problem.message, ...nothing }, isFinal: true };
+    }
+    const sentence = `The restore test stopped with an error: ${textOf(problem).replace(/\.$/, '')}.`;
+    // A bug in e2d must not make a restore skip a snapshot that may be sound.
+    return { found: { outcome: 'inconclusive', sentence, ...nothing }, isFinal: false };
   }
+}
+
+async function fetchAlone(entry: SnapshotEntry, request: MomentRequest): Promise<ToProve> {
+  const { hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
+  return { hasTrailer, hashKv: recordedHashOf(entry), problem: null };
+}
+
+function recordedHashOf(entry: SnapshotEntry): LiveHash | null {
+  const record = entry.kind === 'e2d' ? entry.record : null;
+  return record?.hashKv ? { ...record.hashKv, etcdVersion: record.etcdVersion } : null;
 }
 
 interface ToProve {
@@ -113,8 +161,7 @@ interface ToProve {
 /** Fetches what a lost cluster would go on from: the snapshot, with all changes after it. */
 async function fetchToProve(entry: SnapshotEntry, request: MomentRequest): Promise<ToProve> {
   const { snapshots, signal, to: file } = request;
-  const record = entry.kind === 'e2d' ? entry.record : null;
-  const hashKv = record?.hashKv ? { ...record.hashKv, etcdVersion: record.etcdVersion } : null;
+  const hashKv = recordedHashOf(entry);
   let problem: string | null = null;
   if (entry.kind === 'e2d') {
     const { keys, catalogue } = snapshots;

@@ -1,0 +1,109 @@
+import { createHash } from 'node:crypto';
+import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { defectOf, outcomeTold } from '../../../../machines/snapshots/defects.ts';
+import { systemClock } from '../../../../src/clock/clock.ts';
+import { E2dError } from '../../../../src/errors/e2d-error.ts';
+import { transactionOf } from '../../../../src/node/restore/offline/change-transaction.ts';
+import { proveSnapshot } from '../../../../src/node/restore/offline/prove-snapshot.ts';
+import { proveEntry } from '../../../../src/node/restore/prove-entry.ts';
+import { dataKey, isProofFile } from '../../../../src/snapshots/catalogue/layout.ts';
+import { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
+import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
+import { storeChanges } from '../../../support/stored-history.ts';
+import { buildRecord, objectsOf } from '../../../unit/snapshots/catalogue/build-entries.ts';
+import { changeAt, putOf } from './live-history.ts';
+import { binaries, type Snapshot, takeSnapshot } from './snapshots.ts';
+
+// The real functions run, unless a test makes one throw as a bug would.
+vi.mock('../../../../src/node/restore/offline/change-transaction.ts', { spy: true });
+vi.mock('../../../../src/node/restore/offline/prove-snapshot.ts', { spy: true });
+
+const { signal } = new AbortController();
+let snapshot: Snapshot;
+
+beforeAll(async () => {
+  snapshot = await takeSnapshot();
+});
+afterEach(() => void vi.resetAllMocks());
+afterAll(() => snapshot.clear());
+
+const measured = (bytes: Buffer) => ({
+  sizeBytes: bytes.length,
+  sha256: createHash('sha256').update(bytes).digest('hex'),
+});
+
+/** Creates a backup store with the snapshot and one change after it. */
+async function backup() {
+  const folder = await mkdtemp(join(snapshot.dir, 'store-'));
+  const content = await readFile(snapshot.file);
+  const data = gzipSync(content);
+  const { revision } = snapshot.hashKv;
+  const sizes = { content: measured(content), stored: measured(data) };
+  const record = buildRecord({ ...sizes, revision, etcdVersion: binaries.version });
+  for (const [key, body] of Object.entries({ ...objectsOf(record), [dataKey(record.id)]: data })) {
+    await mkdir(dirname(join(folder, key)), { recursive: true });
+    await writeFile(join(folder, key), body);
+  }
+  await storeChanges(folder, record, [changeAt(revision + 1, [putOf('new')])]);
+  const open = () => new Catalogue(openFileStore(folder));
+  const entry = async () => {
+    const [found] = (await open().list({ signal })).entries;
+    if (found?.kind !== 'e2d') throw new Error('the backup store has no snapshot');
+    return found;
+  };
+  const prove = async (clock = systemClock) => {
+    const keys = { keys: [], encryptionKey: null };
+    const snapshots = { ...keys, config: undefined as never, catalogue: open(), close() {} };
+    const workDir = await mkdtemp(join(snapshot.dir, 'work-'));
+    return proveEntry(await entry(), { snapshots, workDir, clock, binaries, signal });
+  };
+  const results = async () => (await readdir(join(folder, record.id))).filter(isProofFile);
+  return { entry, prove, results, revision };
+}
+
+function overflow(): never {
+  throw new RangeError('Maximum call stack size exceeded');
+}
+
+test('a bug in the replay fails the restore test, and the snapshot stays usable', async () => {
+  const { prove, entry, revision } = await backup();
+  vi.mocked(transactionOf).mockImplementation(overflow);
+  const proof = await prove();
+  expect(proof).toMatchObject({ outcome: 'proven', revision });
+  expect(proof.withoutChanges).toContain('Maximum call stack size exceeded');
+  expect(outcomeTold(proof)).toBe('failed');
+  expect((await entry()).proof).toEqual(proof);
+  expect(defectOf(await entry())).toBeNull();
+});
+
+test('so does a bug that prevents testing the snapshot alone', async () => {
+  const { prove, entry } = await backup();
+  vi.mocked(proveSnapshot).mockImplementation(overflow);
+  const proof = await prove();
+  expect(outcomeTold(proof)).toBe('failed');
+  expect((await entry()).proof).toEqual(proof);
+  expect(defectOf(await entry())).toBeNull();
+});
+
+test('trouble with the machine is not a result', async () => {
+  const { prove, results } = await backup();
+  const full = new E2dError('The disk is full.', { code: 'E2D_DISK_FULL' });
+  vi.mocked(proveSnapshot).mockRejectedValue(full);
+  await expect(prove()).rejects.toBe(full);
+  expect(await results()).toEqual([]);
+});
+
+test('two results of the same second are both stored, and the later one counts', async () => {
+  const { prove, results, entry, revision } = await backup();
+  const now = new Date();
+  const clock = { ...systemClock, wallTime: () => now };
+  vi.mocked(transactionOf).mockImplementationOnce(overflow);
+  await prove(clock);
+  const second = await prove(clock);
+  expect(second).toMatchObject({ outcome: 'proven', revision: revision + 1 });
+  expect(await results()).toHaveLength(2);
+  expect((await entry()).proof).toEqual(second);
+});
