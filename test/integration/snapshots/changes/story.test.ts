@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
 import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
 import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';
 import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
@@ -29,7 +30,6 @@ test('S6: every write is stored within seconds, though the leader is killed mean
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const writer = cluster.writer();
-  // Until changes are stored after the newest snapshot, any leader takes another snapshot instead.
   const first = await waitUntil(
     async () => {
       const stored = await revisionsIn(kept);
@@ -67,4 +67,77 @@ test('S6: every write is stored within seconds, though the leader is killed mean
       .map(async (node) => (await callE2d('status', '--data-dir', node.dataDir)).out),
   );
   expect(shown.join('\n')).toMatch(/Backup: .*revision \d+/);
+});
+
+/** Waits until the change logs in the store have every revision from `from` to `to`. */
+function hasEvery(kept: FileShelf, [from, to]: readonly [number, number], cluster: TestCluster) {
+  const missing = async () => {
+    const stored = await revisionsIn(kept);
+    return Array.from({ length: to - from + 1 }, (_, at) => from + at).filter(
+      (one) => !stored.has(one),
+    );
+  };
+  return waitUntil(async () => (await missing()).length === 0, {
+    what: `revisions ${from} to ${to} are stored`,
+    withinMs: 60_000,
+    explain: async () => `missing: ${await missing()}\n${await cluster.explain()}`,
+  });
+}
+
+/** No timer brings a second snapshot within a test. */
+async function started(size: number) {
+  const kept = fileShelf();
+  onTestFinished(kept.remove);
+  const flags = [...kept.shelf.access, '--backup-delay', '1s', '--snapshot-interval', '1h'];
+  const cluster = new TestCluster({ size, flags });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  return { kept, cluster, first: await kept.shelf.hasSnapshot(0, { cluster }) };
+}
+
+test('R6: a new role brings a snapshot at once, and no write is left out', async () => {
+  const { kept, cluster, first } = await started(1);
+  const node = cluster.node(0);
+  const writer = cluster.writer();
+  await writer.hasWritten(20);
+  const endpoint = createEtcdEndpoint(`http://${node.endpoint}`);
+  onTestFinished(() => endpoint.close());
+  await endpoint.addRole('reader', { timeoutMs: 30_000 });
+  const second = await kept.shelf.hasSnapshot(first.revision + 1, { cluster });
+  expect(second.usersMark).not.toBe(first.usersMark);
+  await writer.hasWritten(20);
+  await writer.stop();
+  const { revision } = await node.gateway.status();
+  await hasEvery(kept, [first.revision + 1, revision], cluster);
+  await waitUntil(
+    async () => (await node.report()).snapshots?.health?.restorableRevision === revision,
+    {
+      what: 'the status shows that everything is restorable',
+      withinMs: 30_000,
+    },
+  );
+  const metrics = await callE2d('metrics', '--data-dir', node.dataDir);
+  expect(metrics.out).toMatch(/^e2d_changes_behind_seconds\S* 0$/m);
+  expect(metrics.out).toMatch(/^e2d_changes_behind_limit_seconds\S* 32$/m);
+});
+
+test('R16: no revision is left out when all nodes stop while none writes the change log', async () => {
+  const { kept, cluster, first } = await started(3);
+  const leader = await cluster.leader();
+  const others = cluster.nodes.filter((node) => node !== leader);
+  const writer = cluster.writer(others);
+  await writer.hasWritten(10);
+  await hasEvery(kept, [first.revision + 1, first.revision + 10], cluster);
+  // As in the middle of a rolling restart, the writer of the log is gone and has no successor yet.
+  leader.freeze();
+  await writer.hasWritten(15);
+  await writer.stop();
+  await Promise.all(others.map((node) => node.stop(90_000)));
+  await hasEvery(kept, [first.revision + 1, writer.acknowledged.at(-1)?.revision ?? 0], cluster);
+  await leader.killBoth();
+  cluster.start();
+  await cluster.isHealthy();
+  await leader.gateway.put('/after', 'the restart');
+  await hasEvery(kept, [first.revision + 1, (await leader.gateway.status()).revision], cluster);
 });
