@@ -26,6 +26,8 @@ export function changesWait({ changes }: NodeContext): boolean {
  * the log is stopping too, or is in the middle of a takeover.
  */
 export function changesAreLeft(context: NodeContext): boolean {
-  const isMember = context.hasServed && context.identity.lineage !== null;
+  const { lineage, plan } = context.identity;
+  // During a restore, etcd may already belong to another lineage than the identity says.
+  const isMember = context.hasServed && lineage !== null && plan === null;
   return context.changes?.followed !== undefined || (isMember && changesAreWanted(context));
 }

@@ -10,6 +10,7 @@ import { UsersWatch } from './watch-users.ts';
 
 /** Half the accuracy that `CommitTimes` promises. */
 const readEveryMs = 500;
+const retryMs = 5_000;
 const longestIdleMs = 60_000;
 /** The pause between two idle records, as a share of the time since the last write. */
 const idleShare = 0.1;
@@ -46,11 +47,14 @@ export class CoverageWatch {
   /** Throws if the follower finds that the change log cannot be continued. */
   watch(signal: AbortSignal): Promise<never> {
     const { clock, records } = this.#parts;
+    let retryAtMs = Number.NEGATIVE_INFINITY;
     const check = async () => {
       const isDue = this.#isIdleRecordDue();
       const isRecorded = await this.#check(isDue, { signal });
+      const isRetry = records.hasWarning && clock.nowMs() >= retryAtMs;
+      if (isRetry) retryAtMs = clock.nowMs() + retryMs;
       // A slow backup store must not delay the next read.
-      if (isRecorded || records.hasWarning) records.startFlush(signal);
+      if (isRecorded || isRetry) records.startFlush(signal);
       return readEveryMs;
     };
     return keepLooking(check, clock, signal);

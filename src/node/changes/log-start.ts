@@ -41,7 +41,7 @@ export function startOfEmptyLog({ takenAtMs, ...snapshot }: BegunSnapshot): LogS
   };
 }
 
-/** Finds the end of a snapshot's change log in the backup store. Throws `ChainEnd` if it has none. */
+/** Finds the end of a stored change log. Throws `ChainEnd` if it cannot be continued. */
 export async function findLogStart(
   { catalogue, keys }: StoreView,
   snapshotId: string,

@@ -102,7 +102,7 @@ export class BackupHealth {
     return read?.lineage === this.#lineage ? read : null;
   }
 
-  /** The newest revision that can be restored. This node's own uploads count until it reads again. */
+  /** The newest revision that can be restored. Own uploads count until the next read. */
   #newestPoint({ backup, changes }: NodeContext): Point | null {
     const read = this.#read();
     const { last, proof } = backup;

@@ -7,6 +7,7 @@ import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-rec
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
 import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
 import { ChangeKeeper } from '../../../../src/node/changes/change-keeper.ts';
+import { latestLog } from '../../../../src/node/changes/continue-behind.ts';
 import { segmentFilesIn } from '../../../../src/node/changes/segment-files.ts';
 import { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
 import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
@@ -93,6 +94,20 @@ test('the hash that etcd gives once an hour proves the changes before it', async
     exit: 0,
     out: expect.stringContaining(`its hash at revision ${liveHash?.revision} is the one recorded`),
   });
+});
+
+test('a change log without segments is continued only if etcd has the hash of its snapshot', async () => {
+  const { folder, record, following, endpoint } = await followed();
+  following.unsubscribe();
+  await endpoint.put('/while', 'no node follows');
+  const find = () => {
+    const view = { catalogue: new Catalogue(openFileStore(folder)), keys: [] };
+    return latestLog(view, { lineage: record.lineage, endpoint, signal });
+  };
+  expect(await find()).toMatchObject({ id: record.id });
+  const other = { ...record, hashKv: { ...record.hashKv, hash: 1 } };
+  await writeFile(join(folder, record.id, 'e2d.json'), JSON.stringify(other));
+  expect(await find()).toBeNull();
 });
 
 test('S24: no changes are stored behind a snapshot that is gone', async () => {

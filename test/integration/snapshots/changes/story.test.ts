@@ -130,7 +130,7 @@ test('R16: no revision is left out when all nodes stop while none writes the cha
   await writer.hasWritten(10);
   await hasEvery(kept, [first.revision + 1, first.revision + 10], cluster);
   // As in the middle of a rolling restart, the writer of the log is gone and has no successor yet.
-  leader.freeze();
+  await leader.killE2d();
   await writer.hasWritten(15);
   await writer.stop();
   await Promise.all(others.map((node) => node.stop(90_000)));
