@@ -56,6 +56,8 @@ async function* inflateBlocks(
     inflater.destroy();
     await feeding;
   }
+  // The source may fail after the last block, for example on a wrong authentication code.
+  if (feeder.failure !== null) throw feeder.failure;
   feeder.giveBack();
 }
 
