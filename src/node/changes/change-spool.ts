@@ -86,7 +86,9 @@ export class ChangeSpool {
     try {
       await this.files.store(objects, first, bounds);
     } catch (problem) {
-      if ((problem as NodeJS.ErrnoException).code !== 'ENOENT') throw problem;
+      // The file is gone, or an unusable object has the segment's name in the backup store.
+      const { code } = problem as NodeJS.ErrnoException;
+      if (code !== 'ENOENT' && code !== 'E2D_CHAIN_BROKEN') throw problem;
       // The later segments of that change log would follow a gap.
       this.lost.add(first.start.snapshotId);
       await this.discard(first.start.snapshotId);

@@ -1,10 +1,13 @@
 import { open } from 'node:fs/promises';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { encrypt } from '../formats/encryption.ts';
+import { corrupt } from '../formats/format-errors.ts';
 import { gzipStored } from '../formats/gzip.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
-import type { ChainStart } from './running-hash.ts';
+import { isAlreadyThere } from '../store/store-error.ts';
+import { readHead, readSegment } from './read-segment.ts';
+import { type ChainStart, RunningHash } from './running-hash.ts';
 import type { ClosedSegment } from './segment-writer.ts';
 import { segmentKey } from './stored-chain.ts';
 
@@ -15,22 +18,57 @@ export interface WrittenSegment extends ClosedSegment {
 }
 
 /**
- * Stores a segment, in one request where it is small. One of the same name is the same: another
- * node was faster.
+ * Stores a segment, unless another node has already stored the same revisions under its name.
+ * Rejects with `E2D_CHAIN_BROKEN` if something else has that name: no retry can succeed then.
  */
 export async function storeSegment(
   objects: ObjectStore,
-  { path, name, sizeBytes: plainBytes, start, key }: WrittenSegment,
+  segment: WrittenSegment,
   bounds: Bounds,
 ): Promise<void> {
+  const { path, name, sizeBytes: plainBytes, start, key } = segment;
   const file = await open(path, 'r');
   try {
     const content = file.createReadStream({ autoClose: false });
     const stored = key === null ? content : gzipStored(encrypt(content, { key, plainBytes }));
     await objects.create(segmentKey(start, name), stored, bounds);
   } catch (problem) {
-    if (!(problem instanceof E2dError) || problem.code !== 'E2D_STORE_EXISTS') throw problem;
+    if (!isAlreadyThere(problem)) throw problem;
+    await confirmStored(objects, segment, bounds);
   } finally {
     await file.close();
+  }
+}
+
+/**
+ * Reads the stored copy of a segment. Its bytes differ from ours in the times and the IV, so its
+ * events are checked against the running hash in the name.
+ */
+async function confirmStored(
+  objects: ObjectStore,
+  { name, start, key }: WrittenSegment,
+  bounds: Bounds,
+): Promise<void> {
+  const objectKey = segmentKey(start, name);
+  const keys = key === null ? [] : [key];
+  try {
+    const { before } = await readHead(await objects.read(objectKey, bounds), keys);
+    const hash = new RunningHash({ revision: name.first - 1, digest: before });
+    const stored = await objects.read(objectKey, bounds);
+    for await (const _ of readSegment(stored, { start, hash, keys }))
+      bounds.signal.throwIfAborted();
+    const { revision, mark } = hash.point;
+    if (revision !== name.last || mark !== name.after) throw corrupt('it has other revisions');
+  } catch (problem) {
+    if (!(problem instanceof E2dError) || !problem.code.startsWith('E2D_SNAPSHOT_')) throw problem;
+    throw new E2dError(
+      `Cannot store revisions ${name.first} to ${name.last}: the backup store already has an ` +
+        `unusable object "${objectKey}" (${textOf(problem)}).`,
+      {
+        code: 'E2D_CHAIN_BROKEN',
+        remedy: 'A new snapshot restarts the change log.',
+        cause: problem,
+      },
+    );
   }
 }

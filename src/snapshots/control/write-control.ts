@@ -1,6 +1,6 @@
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
+import { isAlreadyThere } from '../store/store-error.ts';
 import { type Answer, renderCommand, renderSpec } from './control-messages.ts';
 import {
   answerKey,
@@ -50,8 +50,7 @@ export async function addCommand(
       await objects.create(key, bodyOf(renderCommand({ ...command, timestamp })), bounds);
       return { ...command, key, timestamp };
     } catch (problem) {
-      const isTaken = problem instanceof E2dError && problem.code === 'E2D_STORE_EXISTS';
-      if (!isTaken) throw problem;
+      if (!isAlreadyThere(problem)) throw problem;
     }
   }
 }
