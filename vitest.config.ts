@@ -20,6 +20,7 @@ const faultTests = [
   'restore/*',
   'restore/offline/{copy-for-version,replay-versions}',
   'snapshots/changes/{hours,story}',
+  'snapshots/store/real-servers',
   'snapshots/taking/*',
   'tls/!(refusals)',
   'users/{cluster,versions}',

@@ -150,7 +150,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'an answer without the fields of a listing is none',
     prevents: 'A new cluster because a web server answered in the place of the store.',
-    file: 'src/snapshots/store/s3-store.ts',
+    file: 'src/snapshots/store/s3-page.ts',
     find: 'if (!page.Name || page.IsTruncated === undefined)',
     without: 'if (page === null)',
     caughtBy: {

@@ -1,6 +1,10 @@
 import { createHash } from 'node:crypto';
+import { getEventListeners } from 'node:events';
 import type { Readable } from 'node:stream';
-import { describe, expect, test } from 'vitest';
+import { buffer } from 'node:stream/consumers';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { checkStore } from '../../src/snapshots/store/check-store.ts';
+import { hasConditionalWrites } from '../../src/snapshots/store/conditional-writes.ts';
 import type { ObjectStore } from '../../src/snapshots/store/object-store.ts';
 
 export interface ContractStore {
@@ -13,7 +17,11 @@ const MIB = 1024 * 1024;
 const SNAPSHOT = '2026-11-21T10:00:00Z-000000012345-a1b2c3';
 
 /** What every `ObjectStore` must do. `make` gives a store of its own, empty, for each test. */
-export function describeStoreContract(name: string, make: () => Promise<ContractStore>): void {
+export function describeStoreContract(
+  name: string,
+  make: () => Promise<ContractStore>,
+  { verifiesChecksums = true } = {},
+): void {
   const storeTest = (what: string, body: (store: ObjectStore) => Promise<void>) =>
     test(what, async () => {
       const { store, end } = await make();
@@ -27,7 +35,9 @@ export function describeStoreContract(name: string, make: () => Promise<Contract
 
   describe(`${name} keeps the contract of a store`, () => {
     describeReading(storeTest);
+    describeListing(storeTest);
     describeCreating(storeTest);
+    describeRacing(storeTest, verifiesChecksums);
     describeEnding(storeTest);
   });
 }
@@ -90,6 +100,108 @@ function describeReading(storeTest: StoreTest): void {
     await store.create('a/here', textOf('x'), anyTime());
     for (const key of ['gone', 'a/gone', 'b/gone', 'a'])
       await expect(readText(store, key)).rejects.toMatchObject({ code: 'E2D_STORE_MISSING' });
+  });
+}
+
+function describeListing(storeTest: StoreTest): void {
+  // `-` and `.` sort before the slash, so a server that walks directories has another order.
+  const keys = [
+    'a',
+    'b-c/x',
+    'b.x',
+    'b/a',
+    'b/c/d',
+    'b/c/e',
+    'b/z',
+    'b0',
+    'ba/x',
+    'c/1/1',
+    'c/2/1',
+  ];
+
+  storeTest('lists everything after any key, directory name or part of one', async (store) => {
+    for (const key of keys) await store.create(key, textOf('x'), anyTime());
+    const starts = new Set(keys.flatMap((key) => [...key].map((_, at) => key.slice(0, at + 1))));
+    for (const prefix of ['', 'b', 'b/']) {
+      for (const after of [...starts, 'b/c0', 'b/ ', 'zz']) {
+        const listed = await store.list(prefix, { ...anyTime(), after });
+        expect(
+          listed.map(({ key }) => key),
+          `prefix "${prefix}" after "${after}"`,
+        ).toEqual(keys.filter((key) => key.startsWith(prefix) && key > after));
+      }
+    }
+  });
+
+  storeTest('lists the same keys over several pages', async (store) => {
+    for (const key of keys) await store.create(key, textOf('x'), anyTime());
+    const options = [{}, { after: 'b' }, { except: 'b/' }, { after: 'b/a', except: 'b/c/' }];
+    for (const prefix of ['', 'b', 'b/']) {
+      for (const { after = '', except = '-' } of options) {
+        const listed = await store.list(prefix, { ...anyTime(), after, except, pageSize: 2 });
+        expect(
+          listed.map(({ key }) => key),
+          `"${prefix}" after "${after}" except "${except}"`,
+        ).toEqual(
+          keys.filter((key) => key.startsWith(prefix) && key > after && !key.startsWith(except)),
+        );
+      }
+    }
+  });
+
+  storeTest('reads many objects with one signal, without a warning or a leak', async (store) => {
+    await store.create('a/x', textOf('x'), anyTime());
+    const warnings: string[] = [];
+    const note = ({ name }: Error) => warnings.push(name);
+    process.on('warning', note);
+    onTestFinished(() => void process.off('warning', note));
+    const { signal } = new AbortController();
+    const read = async () => buffer(await store.read('a/x', { signal }));
+    for (let count = 0; count < 16; count += 1) await read();
+    await Promise.all(Array.from({ length: 16 }, read));
+    await expect.poll(() => getEventListeners(signal, 'abort'), { timeout: 30_000 }).toEqual([]);
+    expect(warnings).not.toContain('MaxListenersExceededWarning');
+  });
+}
+
+function describeRacing(storeTest: StoreTest, verifiesChecksums: boolean): void {
+  storeTest('does not mix two large uploads of one key', async (store) => {
+    const bodies = ['a', 'b'].map((letter) => Buffer.alloc(11 * MIB, letter));
+    let release = () => {};
+    const otherIsDone = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    let second: Promise<unknown> = Promise.resolve();
+    // The second upload sends its first parts while the first waits before its last.
+    async function* slow() {
+      yield* bodies.slice(1);
+      release();
+      await first;
+    }
+    async function* fast() {
+      yield* bodies.slice(0, 1);
+      second = store.create('a/raced', slow(), anyTime()).catch((error: unknown) => error);
+      await otherIsDone;
+    }
+    const first = store.create('a/raced', fast(), anyTime());
+    await first;
+    expect(await second).toMatchObject({ code: 'E2D_STORE_EXISTS' });
+    const stored = await buffer(await store.read('a/raced', anyTime()));
+    expect(bodies.map((body) => body.equals(stored))).toEqual([true, false]);
+  });
+
+  storeTest('has conditional writes, and the probe leaves nothing', async (store) => {
+    expect(await hasConditionalWrites(store, anyTime())).toBe(true);
+    expect(await store.list('', anyTime())).toEqual([]);
+  });
+
+  storeTest('passes the store check, which leaves other objects alone', async (store) => {
+    await store.create('a/x', textOf('x'), anyTime());
+    const { checks } = await checkStore(store, anyTime());
+    expect(checks.filter(({ result }) => result !== 'passed')).toMatchObject(
+      verifiesChecksums ? [] : [{ id: 'checksum', result: 'warning' }],
+    );
+    expect(await store.list('', anyTime())).toEqual([{ key: 'a/x', sizeBytes: 1 }]);
   });
 }
 

@@ -210,6 +210,18 @@ export const snapshotCommands: readonly Command[] = [
     load: () => import('./verify.ts'),
   },
   {
+    words: ['snapshot', 'check-store'],
+    summary: 'test whether the backup store supports what e2d relies on',
+    flags: { ...store, ...whichNode, json },
+    examples: [
+      {
+        does: 'Test a bucket before you use it',
+        line: 'e2d snapshot check-store --snapshot-backup-url s3://b/etcd',
+      },
+    ],
+    load: () => import('./check-store.ts'),
+  },
+  {
     words: ['snapshot', 'prune'],
     summary: 'remove the snapshots of a lineage that the retention lets go',
     flags: {

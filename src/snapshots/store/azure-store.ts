@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { BlockBlobClient, ContainerClient, RestError } from '@azure/storage-blob';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -7,9 +7,8 @@ import {
   CloudObjects,
   type CloudService,
   type NewObject,
-  type Page,
-  type PageRequest,
 } from './cloud-objects.ts';
+import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
 import type { Part } from './parts.ts';
 import type { StoreSettings } from './store-settings.ts';
@@ -77,11 +76,12 @@ class AzureContainer implements CloudService {
     this.#restError = restError;
   }
 
-  async page({ prefix, from, token, signal }: PageRequest): Promise<Page | null> {
+  async page({ prefix, from, token, pageSize, signal }: PageRequest): Promise<Page | null> {
     const start = from === undefined ? {} : { startFrom: from };
-    const pages = this.#container
-      .listBlobsFlat({ prefix, abortSignal: signal, ...start })
-      .byPage(token === undefined ? {} : { continuationToken: token });
+    const pages = this.#container.listBlobsFlat({ prefix, abortSignal: signal, ...start }).byPage({
+      ...(token && { continuationToken: token }),
+      ...(pageSize && { maxPageSize: pageSize }),
+    });
     for await (const { serviceEndpoint, segment, continuationToken } of pages) {
       if (!serviceEndpoint || !Array.isArray(segment?.blobItems)) return null;
       const objects = segment.blobItems.map(({ name, properties }) => ({
@@ -108,12 +108,13 @@ class AzureContainer implements CloudService {
   }
 
   async begin(key: string): Promise<NewObject> {
-    return new NewBlob(this.#container.getBlockBlobClient(key));
+    return new NewBlob(this.#container.getBlockBlobClient(key), this.#restError);
   }
 
   async replace(key: string, bytes: Buffer, { signal }: Bounds): Promise<void> {
     const blob = this.#container.getBlockBlobClient(key);
-    await blob.upload(bytes, bytes.length, { abortSignal: signal });
+    const blobHTTPHeaders = { blobContentMD5: md5Of(bytes) };
+    await blob.upload(bytes, bytes.length, { abortSignal: signal, blobHTTPHeaders });
   }
 
   async remove(key: string, { signal }: Bounds): Promise<void> {
@@ -133,48 +134,79 @@ class AzureContainer implements CloudService {
   }
 }
 
-/** Blocks that nobody has made a blob of are gone after a week. */
+const md5Of = (bytes: Buffer) => createHash('md5').update(bytes).digest();
+
+/** Azure deletes the blocks of an unfinished upload after a week. */
 class NewBlob implements NewObject {
   readonly #blob: BlockBlobClient;
+  readonly #restError: typeof RestError;
   readonly #writer = randomUUID();
+  readonly #blockPrefix = randomBytes(4);
   readonly #blocks: string[] = [];
+  #needsBlocks = false;
 
-  constructor(blob: BlockBlobClient) {
+  constructor(blob: BlockBlobClient, restError: typeof RestError) {
     this.#blob = blob;
+    this.#restError = restError;
   }
 
-  async send({ number, bytes, isLast }: Part, { signal: abortSignal }: Bounds): Promise<void> {
-    const md5 = createHash('md5').update(bytes).digest();
+  async send(part: Part, { signal }: Bounds): Promise<void> {
+    try {
+      await this.#write(part, signal);
+    } catch (error) {
+      if (!(error instanceof this.#restError)) throw error;
+      // Another writer's commit discards our blocks, and a locked blob refuses new ones.
+      const { statusCode, code } = error;
+      if (statusCode !== 409 && statusCode !== 412 && code !== 'InvalidBlockList') throw error;
+      // The blob may be our own, if the response to an earlier attempt was lost.
+      const writer = await this.#findWriter(signal);
+      if (writer === this.#writer) return;
+      if (writer !== null) throw this.#conflict('BlobAlreadyExists');
+      if (code !== 'BlobAlreadyExists') throw error;
+      if (this.#needsBlocks) throw this.#conflict('UploadConflict');
+      // Azurite refuses a single write while blocks of an abandoned upload exist, but not a commit.
+      this.#needsBlocks = true;
+      await this.send(part, { signal });
+    }
+  }
+
+  #conflict(code: string): RestError {
+    return new this.#restError(code, { statusCode: 409, code });
+  }
+
+  async #write({ number, bytes, isLast }: Part, abortSignal: AbortSignal): Promise<void> {
+    const md5 = md5Of(bytes);
     const metadata = { [writerName]: this.#writer };
     const asNew = { abortSignal, metadata, conditions: { ifNoneMatch: '*' } };
-    if (isLast && number === 1) {
+    if (isLast && number === 1 && !this.#needsBlocks) {
       const blobHTTPHeaders = { blobContentMD5: md5 };
-      const options = { ...asNew, blobHTTPHeaders };
-      return this.#appear(() => this.#blob.upload(bytes, bytes.length, options), abortSignal);
+      await this.#blob.upload(bytes, bytes.length, { ...asNew, blobHTTPHeaders });
+      return;
     }
-    const block = Buffer.from(String(number).padStart(6, '0')).toString('base64');
+    const block = this.#blockId(number);
     const sent = { abortSignal, transactionalContentMD5: md5 };
     await this.#blob.stageBlock(block, bytes, bytes.length, sent);
     this.#blocks[number - 1] = block;
-    if (isLast)
-      await this.#appear(() => this.#blob.commitBlockList(this.#blocks, asNew), abortSignal);
+    if (isLast) await this.#blob.commitBlockList(this.#blocks, asNew);
   }
 
-  async takeBack({ signal }: Bounds): Promise<void> {
-    if (await this.#isThere(signal)) await this.#blob.delete({ abortSignal: signal });
+  /**
+   * All writers of a blob share its uncommitted blocks, so each needs its own ids. Azure requires
+   * them to be of equal length, and released versions of e2d use six bytes.
+   */
+  #blockId(number: number): string {
+    const id = Buffer.concat([this.#blockPrefix], 6);
+    id.writeUInt16BE(number, 4);
+    return id.toString('base64');
   }
 
-  /** An object that is in the way may be this one, if an answer was lost. */
-  async #appear(write: () => Promise<unknown>, signal: AbortSignal): Promise<void> {
+  /** Returns null if there is no blob, and '' for a blob that e2d did not write. */
+  async #findWriter(abortSignal: AbortSignal): Promise<string | null> {
     try {
-      await write();
+      return (await this.#blob.getProperties({ abortSignal })).metadata?.[writerName] ?? '';
     } catch (error) {
-      if (!(await this.#isThere(signal))) throw error;
+      if (error instanceof this.#restError && error.statusCode === 404) return null;
+      throw error;
     }
-  }
-
-  async #isThere(abortSignal: AbortSignal): Promise<boolean> {
-    const found = await this.#blob.getProperties({ abortSignal }).catch(() => null);
-    return found?.metadata?.[writerName] === this.#writer;
   }
 }

@@ -1,8 +1,10 @@
 import { Readable } from 'node:stream';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { listPages, type Page, type PageRequest } from './list-pages.ts';
 import type {
   Bounds,
   ConditionOutcome,
+  CreateBounds,
   ListBounds,
   ObjectStore,
   StoredObject,
@@ -18,29 +20,11 @@ import { type Answer, wholeObject } from './whole-object.ts';
 const answerWithinMs = 60_000;
 /** The time limit to take back what was written, after a failure or an abort. */
 const aftermathMs = 10_000;
-/** The most pages of one listing. A service that sends pages without end is no store. */
-const mostPages = 1_000;
-/** The last that there is, also where names are sorted by their bytes in UTF-8. */
-const lastCharacter = '\u{10ffff}';
 
 /** What a request ends with that has had no answer for too long. */
 class NoAnswer extends Error {
   override readonly name = 'NoAnswer';
   readonly code = 'NoAnswer';
-}
-
-export interface PageRequest extends Bounds {
-  readonly prefix: string;
-  /** The least key to list. */
-  readonly from?: string;
-  /** From the page before. */
-  readonly token?: string;
-}
-
-export interface Page {
-  readonly objects: readonly StoredObject[];
-  /** Null on the last page. */
-  readonly token: string | null;
 }
 
 /** An object that is being written: it shows once its last part was sent. */
@@ -50,8 +34,8 @@ export interface NewObject {
    * checksum. Rejects where there is such an object already.
    */
   send(part: Part, bounds: Bounds): Promise<void>;
-  /** Takes back what was sent, and the object itself, if it is this one. */
-  takeBack(bounds: Bounds): Promise<void>;
+  /** Discards a failed upload. A complete, intact object stays: others may already rely on it. */
+  takeBack?(bounds: Bounds): Promise<void>;
 }
 
 /** What may be told of a failure: never what a service writes beside its code (S20). */
@@ -92,38 +76,17 @@ export class CloudObjects implements ObjectStore {
     this.#root = prefix === '' ? '' : `${prefix}/`;
   }
 
-  async list(
-    prefix: string,
-    { signal, except, after }: ListBounds,
-  ): Promise<readonly StoredObject[]> {
+  list(prefix: string, bounds: ListBounds): Promise<readonly StoredObject[]> {
+    const { place } = this;
     const doing = `list "${prefix}"`;
-    const refuse = (detail: string) => storeError('failed', { place: this.place, doing, detail });
-    const found: StoredObject[] = [];
-    let start: Omit<PageRequest, 'signal'> = { prefix: this.#root + prefix };
-    if (after !== undefined) start = { ...start, from: this.#root + after };
-    for (let pages = 1; pages <= mostPages; pages += 1) {
-      const { from = '' } = start;
-      const ask = (bounds: Bounds) => this.#service.page({ ...start, ...bounds });
-      const page = await this.#call(doing, ask, signal);
-      // A page of a portal, or of another service, is no empty store (S1).
-      if (page === null) throw refuse('the answer is no listing');
-      for (const { key, sizeBytes } of page.objects) {
-        if (!key.startsWith(start.prefix) || key < from) throw refuse('it lists other objects');
-        found.push({ key: key.slice(this.#root.length), sizeBytes });
-      }
-      if (page.token === null) {
-        return found
-          .filter(({ key }) => except === undefined || !key.startsWith(except))
-          .filter(({ key }) => after === undefined || key > after)
-          .sort((a, b) => (a.key < b.key ? -1 : 1));
-      }
-      const isInside = page.objects.at(-1)?.key.startsWith(`${this.#root}${except}`);
-      start =
-        except !== undefined && isInside
-          ? { prefix: start.prefix, from: `${this.#root}${except}${lastCharacter}` }
-          : { ...start, token: page.token };
-    }
-    throw refuse('its listing has no end');
+    const page = async (request: PageRequest) => {
+      const ask = (attempt: Bounds) => this.#service.page({ ...request, ...attempt });
+      const found = await this.#call(doing, ask, request.signal);
+      // The page of a portal or of another service is not an empty store (S1).
+      if (found !== null) return found;
+      throw storeError('failed', { place, doing, detail: 'the answer is no listing' });
+    };
+    return listPages({ place, root: this.#root, page }, prefix, bounds);
   }
 
   async read(key: string, { signal }: Bounds): Promise<Readable> {
@@ -135,12 +98,13 @@ export class CloudObjects implements ObjectStore {
     return wholeObject(await read(null), { place: this.place, doing, signal, resume });
   }
 
-  async create(key: string, body: AsyncIterable<Uint8Array>, { signal }: Bounds): Promise<true> {
+  async create(key: string, body: AsyncIterable<Uint8Array>, bounds: CreateBounds): Promise<true> {
+    const { signal } = bounds;
     const source = new Source(body);
     try {
       signal.throwIfAborted();
-      const begin = (bounds: Bounds) => this.#service.begin(this.#root + key, bounds);
-      await this.#send(source, await this.#patiently(begin, signal), signal);
+      const begin = (attempt: Bounds) => this.#service.begin(this.#root + key, attempt);
+      await this.#send(source, await this.#patiently(begin, signal), bounds);
       return true;
     } catch (error) {
       signal.throwIfAborted();
@@ -176,9 +140,14 @@ export class CloudObjects implements ObjectStore {
   }
 
   /** While one part is sent, the next is filled, and nothing else is held in memory. */
-  async #send(source: Source, object: NewObject, signal: AbortSignal): Promise<void> {
+  async #send(
+    source: Source,
+    object: NewObject,
+    { signal, expectedBytes }: CreateBounds,
+  ): Promise<void> {
     const failed = new AbortController();
-    const parts = cutIntoParts(abortable(source, AbortSignal.any([signal, failed.signal])));
+    const body = abortable(source, AbortSignal.any([signal, failed.signal]));
+    const parts = cutIntoParts(body, expectedBytes);
     let sending: Promise<void> = Promise.resolve();
     try {
       for await (const part of parts) {
@@ -191,7 +160,8 @@ export class CloudObjects implements ObjectStore {
     } catch (error) {
       await sending.catch(() => undefined);
       const within = AbortSignal.timeout(aftermathMs);
-      await untilAborted(object.takeBack({ signal: within }), within).catch(() => undefined);
+      const takingBack = object.takeBack?.({ signal: within }) ?? Promise.resolve();
+      await untilAborted(takingBack, within).catch(() => undefined);
       throw error;
     }
   }
@@ -242,6 +212,7 @@ export class CloudObjects implements ObjectStore {
 
 /** The codes for an object that a policy or a hold of its bucket keeps. */
 const locks = new Set([
+  'BlobImmutableDueToLegalHold',
   'BlobImmutableDueToPolicy',
   'retentionPolicyNotMet',
   'objectUnderActiveHold',

@@ -238,6 +238,8 @@ async function giveName(from: string, to: string, link: Link): Promise<'linked' 
     await link(from, to);
     return 'linked';
   } catch (error) {
+    // NFS repeats a request whose reply was lost, and then finds the link that it has just made.
+    if (codeOf(error) === 'EEXIST' && (await lstat(from)).nlink > 1) return 'linked';
     if (!/^(EPERM|ENOTSUP|EOPNOTSUPP|ENOSYS|EMLINK)$/.test(codeOf(error))) throw error;
     await renameUnderClaim(from, to);
     return 'renamed';

@@ -7,9 +7,8 @@ import {
   CloudObjects,
   type CloudService,
   type NewObject,
-  type Page,
-  type PageRequest,
 } from './cloud-objects.ts';
+import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
 import type { Part } from './parts.ts';
 import type { CloudLocation } from './store-url.ts';
@@ -104,9 +103,10 @@ class GoogleBucket implements CloudService {
     }
   }
 
-  async page({ prefix, from, token, signal }: PageRequest): Promise<Page | null> {
+  async page({ prefix, from, token, pageSize, signal }: PageRequest): Promise<Page | null> {
     const fields = 'kind,nextPageToken,items(name,size)';
-    const params = { prefix, startOffset: from, pageToken: token, fields };
+    const maxResults = pageSize?.toString();
+    const params = { prefix, startOffset: from, pageToken: token, maxResults, fields };
     const { data } = await this.ask({ path: this.pathOf(), params, signal });
     const page = pageSchema.safeParse(data);
     if (!page.success) return null;
@@ -199,6 +199,7 @@ class NewGoogleObject implements NewObject {
   #sentBytes = 0;
   /** True while it is not known what the service has kept. */
   #isUnsure = false;
+  #isDamaged = false;
 
   constructor(bucket: GoogleBucket, begun: Begun) {
     this.#bucket = bucket;
@@ -239,6 +240,7 @@ class NewGoogleObject implements NewObject {
 
   #compare(found: string | undefined): void {
     if (found === this.#md5.copy().digest('base64')) return;
+    this.#isDamaged = true;
     throw Object.assign(new Error(), { status: 400, code: 'OtherChecksum' });
   }
 
@@ -246,6 +248,7 @@ class NewGoogleObject implements NewObject {
     const { key, writer, session } = this.#begun;
     // Google answers this with 499.
     await this.#bucket.ask({ method: 'DELETE', path: session, signal }).catch(() => undefined);
+    if (!this.#isDamaged) return;
     const params = { fields: 'generation,metadata' };
     const { data } = await this.#bucket.ask({ path: this.#bucket.pathOf(key), params, signal });
     const { generation, metadata } = objectSchema.parse(data);

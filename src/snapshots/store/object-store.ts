@@ -20,15 +20,22 @@ export interface ListBounds extends Bounds {
   readonly except?: string;
   /** Only objects whose key sorts behind this one are listed; others cost nothing. */
   readonly after?: string;
+  /** The most keys to request at once, so that a test can reach a second page. */
+  readonly pageSize?: number;
+}
+
+export interface CreateBounds extends Bounds {
+  /** About the most bytes that the body can have. Needed for an object of more than 48 GiB. */
+  readonly expectedBytes?: number;
 }
 
 /**
- * A place where objects are kept by key. It is append-only (S6): but for `replace`, an object that
- * exists is never written over, and a failed or aborted `create` leaves nothing that a listing
- * would show. Every method retries failures that may pass by themselves, and rejects with an
- * `E2dError` whose code says what is wrong: `E2D_STORE_UNREACHABLE`, `E2D_STORE_DENIED`,
- * `E2D_STORE_MISSING` (no such bucket, folder or object), `E2D_STORE_EXISTS`, `E2D_STORE_FULL` or
- * `E2D_STORE_FAILED`.
+ * Keeps objects by key. It is append-only (S6): only `replace` overwrites an object.
+ * A failed or aborted `create` leaves either nothing or the complete object, and rejects with
+ * `E2D_STORE_EXISTS` only for another writer's. Every method retries transient failures, and
+ * rejects with an `E2dError` whose code says what is wrong: `E2D_STORE_UNREACHABLE`,
+ * `E2D_STORE_DENIED`, `E2D_STORE_MISSING` (no such bucket, directory or object),
+ * `E2D_STORE_EXISTS`, `E2D_STORE_FULL`, `E2D_STORE_LOCKED` or `E2D_STORE_FAILED`.
  */
 export interface ObjectStore {
   /** The location of the store, to show to people; never with a secret in it. */
@@ -42,7 +49,7 @@ export interface ObjectStore {
    * valid until the one after the next is requested. Resolves to true when what is stored was
    * compared with the body, by a checksum; to false when only `read` can show that it is the same.
    */
-  create(key: string, body: AsyncIterable<Uint8Array>, bounds: Bounds): Promise<boolean>;
+  create(key: string, body: AsyncIterable<Uint8Array>, bounds: CreateBounds): Promise<boolean>;
   /**
    * Writes a small object, in the place of one that is there. Only what other tools share may be
    * written over (S6): rejects with `E2D_STORE_EXISTS` for a key that is not below `control/`.
@@ -55,6 +62,11 @@ export interface ObjectStore {
    * the key exists. Absent where `create` is atomic by construction, as in a directory.
    */
   probeCondition?(key: string, bounds: Bounds): Promise<ConditionOutcome>;
+  /**
+   * For probes only: writes a small object with a wrong checksum, and resolves to whether the
+   * service rejected it. Absent where the result of `create` already says so.
+   */
+  probeChecksum?(key: string, bounds: Bounds): Promise<boolean>;
   close(): void;
 }
 

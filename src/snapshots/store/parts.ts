@@ -1,16 +1,9 @@
 import { untilAborted } from './retry.ts';
 
-/**
- * The size of the first parts: the smallest that S3 accepts, and a multiple of 256 KiB, as Google
- * wants it. An upload holds no more than two parts in memory.
- */
-const PART_BYTES = 5 * 1024 * 1024;
+const MIB = 1024 * 1024;
 const FIRST_BUFFER_BYTES = 64 * 1024;
-/**
- * The number of parts of equal size, after which the size doubles. So 10,000 parts, the most that
- * are allowed, make up 302 GiB.
- */
-const EQUAL_PARTS = 2_000;
+/** S3 allows 10,000 parts. The rest is a margin for a body that is larger than expected. */
+const PLANNED_PARTS = 9_500;
 
 export interface Part {
   /** From 1 on. */
@@ -20,8 +13,17 @@ export interface Part {
   readonly isLast: boolean;
 }
 
-export function partBytesOf(number: number): number {
-  return PART_BYTES * 2 ** Math.floor((number - 1) / EQUAL_PARTS);
+/**
+ * Returns the size of all parts of an upload but the last: Cloudflare R2 requires them to be equal.
+ * S3 requires at least 5 MiB, and Google a multiple of 256 KiB.
+ */
+export function partBytesFor(expectedBytes = 0): number {
+  return Math.max(5, Math.ceil(expectedBytes / PLANNED_PARTS / MIB)) * MIB;
+}
+
+interface Filling {
+  readonly number: number;
+  readonly partBytes: number;
 }
 
 /**
@@ -29,25 +31,27 @@ export function partBytesOf(number: number): number {
  * body takes little memory. Later parts get their full size at once, because all but the last are
  * full.
  */
-function withRoom(buffer: Buffer, neededBytes: number, number: number): Buffer {
+function withRoom(buffer: Buffer, neededBytes: number, { number, partBytes }: Filling): Buffer {
   if (buffer.length >= neededBytes) return buffer;
-  const mostBytes = partBytesOf(number);
-  let size = number > 1 ? mostBytes : Math.max(buffer.length, FIRST_BUFFER_BYTES);
+  let size = number > 1 ? partBytes : Math.max(buffer.length, FIRST_BUFFER_BYTES);
   while (size < neededBytes) size *= 4;
-  const larger = Buffer.allocUnsafeSlow(Math.min(size, mostBytes));
+  const larger = Buffer.allocUnsafeSlow(Math.min(size, partBytes));
   buffer.copy(larger);
   return larger;
 }
 
 /** Cuts a body into parts; there is always one, which may be empty. */
-export async function* cutIntoParts(body: AsyncIterable<Uint8Array>): AsyncGenerator<Part> {
+export async function* cutIntoParts(
+  body: AsyncIterable<Uint8Array>,
+  expectedBytes?: number,
+): AsyncGenerator<Part> {
+  const partBytes = partBytesFor(expectedBytes);
   let number = 1;
   let filling: Buffer = Buffer.alloc(0);
   let other: Buffer = Buffer.alloc(0);
   let filledBytes = 0;
   for await (const piece of body) {
     for (let taken = 0; taken < piece.length; ) {
-      const partBytes = partBytesOf(number);
       if (filledBytes === partBytes) {
         yield { number, bytes: filling.subarray(0, filledBytes), isLast: false };
         [filling, other] = [other, filling];
@@ -56,7 +60,7 @@ export async function* cutIntoParts(body: AsyncIterable<Uint8Array>): AsyncGener
         continue;
       }
       const more = piece.subarray(taken, taken + partBytes - filledBytes);
-      filling = withRoom(filling, filledBytes + more.length, number);
+      filling = withRoom(filling, filledBytes + more.length, { number, partBytes });
       filling.set(more, filledBytes);
       filledBytes += more.length;
       taken += more.length;

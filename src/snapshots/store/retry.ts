@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ExponentialBackoff, type IBackoffFactory } from 'cockatiel';
 
@@ -51,6 +52,8 @@ async function waitOut(ms: number, signal: AbortSignal): Promise<void> {
  * then no longer waited for.
  */
 export function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  // Parallel reads share one signal, and Node.js would warn of a leak at the eleventh listener.
+  setMaxListeners(0, signal);
   return new Promise((resolve, reject) => {
     const giveUp = () => reject(signal.reason);
     if (signal.aborted) giveUp();

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import type { S3 } from '@aws-sdk/client-s3';
+import { z } from 'zod';
 
 /**
  * The longest answer that is accepted. A page of a listing has a thousand keys of at most 1 KiB,
@@ -20,6 +21,21 @@ export function limitAnswers(s3: S3): void {
         return output;
       },
     { step: 'deserialize', priority: 'low', name: 'limitAnswers' },
+  );
+}
+
+const namedServer = z.object({ headers: z.object({ server: z.string() }) });
+
+/** Reports the `Server` header of each response that has one. The SDK does not pass it on. */
+export function watchServerHeader(s3: S3, onServer: (server: string) => void): void {
+  s3.middlewareStack.add(
+    (next) => async (args) => {
+      const output = await next(args);
+      const server = namedServer.safeParse(output.response).data?.headers.server;
+      if (server !== undefined) onServer(server);
+      return output;
+    },
+    { step: 'deserialize', priority: 'low', name: 'watchServerHeader' },
   );
 }
 

@@ -2,7 +2,7 @@ import type { PutObjectCommandInput, S3 } from '@aws-sdk/client-s3';
 import { RenewedCredentials } from './renewed-credentials.ts';
 import { untilAborted } from './retry.ts';
 import { agentsFor } from './s3-agents.ts';
-import { limitAnswers } from './s3-answers.ts';
+import { limitAnswers, watchServerHeader } from './s3-answers.ts';
 import { credentialsOf } from './s3-credentials.ts';
 import { s3Error } from './s3-errors.ts';
 import { regionOf } from './s3-region.ts';
@@ -30,12 +30,14 @@ export class S3Bucket {
   /** What each new object asks of the service. */
   readonly encryption: ServerSideEncryption;
   /**
-   * The checksum that writes carry. CRC-32 is faster and the service confirms it, but only MD5 works
-   * everywhere. Null until the first small write has shown which one to use.
+   * The checksum that writes carry. CRC-32 is faster and the service confirms it, but only MD5
+   * works everywhere. Null until the first small write has shown which one to use.
    */
   checksum: ChecksumKind | null;
   /** Whether the service enforces `If-None-Match` on a single write; null until that is known. */
   conditions: 'enforced' | 'missing' | null = null;
+  /** The `Server` header of the latest response. */
+  server = '';
 
   constructor(s3: S3, location: S3Location, { kmsKeyId, endpoint }: S3Settings) {
     this.checksum = (endpoint ?? location.endpoint) === null ? 'crc32' : null;
@@ -44,6 +46,9 @@ export class S3Bucket {
     this.s3 = s3;
     this.name = location.bucket;
     this.place = location.place;
+    watchServerHeader(s3, (server) => {
+      this.server = server;
+    });
   }
 
   /**

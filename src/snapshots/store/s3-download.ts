@@ -40,6 +40,11 @@ export async function download(target: Download): Promise<Readable> {
     (options) => bucket.s3.getObject({ Bucket: bucket.name, Key: key }, options),
     signal,
   );
+  // SeaweedFS answers for a directory with an empty body and an empty ETag.
+  if (output.ETag === '""' && output.ContentLength === 0) {
+    answerOf(output, target).body.destroy();
+    throw storeError('missing', act(target));
+  }
   const resume = (offset: number, etag: string) => resumed(target, offset, etag);
   return wholeObject(answerOf(output, target), { ...act(target), signal, resume });
 }

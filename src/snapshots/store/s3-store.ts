@@ -2,9 +2,11 @@ import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { chainFolder } from '../../../machines/snapshots/chain.ts';
 import { parseSnapshotId } from '../../../machines/snapshots/snapshot-id.ts';
+import { listPages, type PageRequest } from './list-pages.ts';
 import type {
   Bounds,
   ConditionOutcome,
+  CreateBounds,
   ListBounds,
   ObjectStore,
   OpenStore,
@@ -15,7 +17,8 @@ import { type CallOptions, openBucket, type S3Bucket } from './s3-bucket.ts';
 import { download } from './s3-download.ts';
 import { failureOf, refusesCondition, s3Error } from './s3-errors.ts';
 import { headObject } from './s3-head.ts';
-import { putObject } from './s3-put.ts';
+import { listS3Page } from './s3-page.ts';
+import { checksumHeader, putObject, putWithChecksum } from './s3-put.ts';
 import { upload } from './s3-upload.ts';
 import { Source } from './source.ts';
 import { refuseReplacing, storeError } from './store-error.ts';
@@ -26,16 +29,8 @@ import type { S3Location } from './store-url.ts';
  * The age from which on a multipart upload counts as left behind, by a crash or a lost connection.
  */
 const STALE_UPLOAD_MS = 24 * 3_600_000;
-/**
- * The most pages of one listing: enough for hourly snapshots of many years. A service that sends
- * pages without end is no store.
- */
+/** The most pages of unfinished uploads that one clean-up reads. */
 const MOST_PAGES = 1_000;
-/** The last that there is, also where names are sorted by their bytes in UTF-8. */
-const lastCharacter = '\u{10ffff}';
-const endless = 'its listing has no end';
-const foreign = 'it lists what was not asked for';
-const noListing = 'the answer is no listing: perhaps no S3 service answers there';
 
 export interface S3Store extends OpenStore {
   /**
@@ -83,57 +78,25 @@ class S3Objects implements ObjectStore {
     this.#root = prefix === '' ? '' : `${prefix}/`;
   }
 
-  async list(
-    prefix: string,
-    { signal, except, after }: ListBounds,
-  ): Promise<readonly StoredObject[]> {
-    const { s3, name: Bucket } = this.#bucket;
-    const found: StoredObject[] = [];
-    let from: { ContinuationToken?: string; StartAfter?: string } =
-      after === undefined ? {} : { StartAfter: this.#root + after };
-    for (let pages = 1; ; pages += 1) {
-      if (pages > MOST_PAGES) throw this.#unlisted(prefix, endless);
-      const request = { Bucket, Prefix: this.#root + prefix, ...from };
-      const page = await this.#bucket.call(
-        `list "${prefix}"`,
-        (options) => s3.listObjectsV2(request, options),
-        signal,
-      );
-      // A page of a portal, or of another service, has neither: it is no empty store (S1).
-      if (!page.Name || page.IsTruncated === undefined) throw this.#unlisted(prefix, noListing);
-      for (const { Key, Size } of page.Contents ?? []) {
-        if (Key === undefined || Size === undefined) throw this.#unlisted(prefix);
-        if (!Key.startsWith(request.Prefix)) throw this.#unlisted(prefix, foreign);
-        if (!Number.isSafeInteger(Size) || Size < 0) throw this.#unlisted(prefix);
-        found.push({ key: this.#nameOf(Key), sizeBytes: Size });
-      }
-      if (page.IsTruncated !== true) break;
-      if (except !== undefined && found.at(-1)?.key.startsWith(except)) {
-        from = { StartAfter: `${this.#root}${except}${lastCharacter}` };
-        continue;
-      }
-      const { NextContinuationToken: token } = page;
-      if (token === undefined) throw this.#unlisted(prefix);
-      if (from.ContinuationToken === token) {
-        throw this.#unlisted(prefix, endless);
-      }
-      from = { ContinuationToken: token };
-    }
-    return found
-      .filter(({ key }) => except === undefined || !key.startsWith(except))
-      .sort((a, b) => (a.key < b.key ? -1 : 1));
+  list(prefix: string, bounds: ListBounds): Promise<readonly StoredObject[]> {
+    const page = (request: PageRequest) => listS3Page(this.#bucket, request, `list "${prefix}"`);
+    return listPages({ place: this.place, root: this.#root, page }, prefix, bounds);
   }
 
   read(key: string, { signal }: Bounds): Promise<Readable> {
     return download({ bucket: this.#bucket, key: this.#root + key, name: key, signal });
   }
 
-  async create(key: string, body: AsyncIterable<Uint8Array>, { signal }: Bounds): Promise<boolean> {
+  async create(
+    key: string,
+    body: AsyncIterable<Uint8Array>,
+    { signal, expectedBytes }: CreateBounds,
+  ): Promise<boolean> {
     const source = new Source(body);
     const doing = `write "${key}"`;
     const object = { bucket: this.#bucket, key: this.#root + key, doing, signal };
     try {
-      return await upload(source, { ...object, writer: randomUUID() });
+      return await upload(source, { ...object, writer: randomUUID() }, expectedBytes);
     } catch (error) {
       signal.throwIfAborted();
       source.throwIfFailed();
@@ -164,6 +127,22 @@ class S3Objects implements ObjectStore {
         if (failureOf(error).status !== 412) throw error;
         bucket.conditions = 'enforced';
         return 'refused';
+      }
+    };
+    return bucket.call(`write "${key}"`, probe, signal);
+  }
+
+  probeChecksum(key: string, { signal }: Bounds): Promise<boolean> {
+    const bucket = this.#bucket;
+    const checksum = checksumHeader(bucket.checksum ?? 'md5', Buffer.from('other bytes'));
+    const object = { Key: this.#root + key, Body: Buffer.from(key), checksum };
+    const probe = async () => {
+      try {
+        await putWithChecksum(bucket, object, signal);
+        return false;
+      } catch (error) {
+        if (failureOf(error).status === 400) return true;
+        throw error;
       }
     };
     return bucket.call(`write "${key}"`, probe, signal);
@@ -241,9 +220,5 @@ class S3Objects implements ObjectStore {
   /** Returns the key that callers use, without the root. */
   #nameOf(key: string): string {
     return key.slice(this.#root.length);
-  }
-
-  #unlisted(prefix: string, detail = 'the answer is incomplete') {
-    return storeError('failed', { place: this.place, doing: `list "${prefix}"`, detail });
   }
 }

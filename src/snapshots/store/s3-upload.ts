@@ -20,11 +20,12 @@ const AFTERMATH_MS = 10_000;
 export async function upload(
   body: AsyncIterable<Uint8Array>,
   target: NewS3Object,
+  expectedBytes?: number,
 ): Promise<boolean> {
   const { bucket, key, writer, signal } = target;
   const failed = new AbortController();
   const either = AbortSignal.any([signal, failed.signal]);
-  const parts = cutIntoParts(abortable(body, either));
+  const parts = cutIntoParts(abortable(body, either), expectedBytes);
   const first = await parts.next();
   if (first.done === true) return false;
   if (!first.value.isLast) return uploadParts(first.value, parts, { ...target, failed });

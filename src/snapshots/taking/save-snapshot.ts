@@ -166,7 +166,8 @@ async function uploadData(upload: Upload, id: string, work: Work): Promise<PackS
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
   const packed = packSnapshot(content, { compression, key, contentBytes: totalBytes });
-  const isCompared = await upload.create(dataKey(id), packed.stored, bounds);
+  const sized = { ...bounds, expectedBytes: totalBytes };
+  const isCompared = await upload.create(dataKey(id), packed.stored, sized);
   const summary = packed.summary();
   if (!isCompared) await readBack(id, summary, work);
   return summary;

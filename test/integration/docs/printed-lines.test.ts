@@ -169,6 +169,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
       // It would go on until somebody ends it.
       printed('docs/inspect.md: Inspecting a live node').replace('e2d inspect --watch\n', ''),
       printed('docs/metrics.md: Metrics'),
+      printed('docs/backup-stores.md: Check a store'),
       // The last line is for a machine on which nothing runs.
       printed('docs/snapshots.md: Snapshots').replace(/^e2d snapshot restore .*$/m, ''),
       'mkdir found; cp "$(ls -d snapshots/*Z-* | tail -n 1)/etcd.backup.gz" found; cd found',

@@ -45,6 +45,12 @@ export class S3Faults {
   conditionalWrites = true;
   /** A CRC-32 beside a body is answered with 400, as services that do not know it do. */
   checksums = true;
+  /** `If-None-Match` is accepted and has no effect. */
+  ignoresConditions = false;
+  /** `x-amz-checksum-crc32` is accepted, but not repeated in the response. */
+  ignoresCrc = false;
+  /** A write without a checksum that the service knows is refused, as with object lock. */
+  requiresChecksum = false;
   /** The most keys a page of a listing has. */
   pageSize = 1000;
   #staleListing = false;
@@ -78,6 +84,9 @@ export class S3Faults {
     this.#armed.length = 0;
     this.conditionalWrites = true;
     this.checksums = true;
+    this.ignoresConditions = false;
+    this.ignoresCrc = false;
+    this.requiresChecksum = false;
     this.pageSize = 1000;
     this.staleListing = false;
   }

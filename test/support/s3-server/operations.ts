@@ -31,7 +31,7 @@ export function receivedBody({ request, fault }: Work): AsyncIterable<Buffer> {
 /** Whether the write is to happen only where there is no such object. */
 export function isOnlyIfNone({ request, faults }: Work): boolean {
   const condition = header(request, 'if-none-match');
-  if (condition === undefined) return false;
+  if (condition === undefined || faults.ignoresConditions) return false;
   if (!faults.conditionalWrites) {
     throw new S3Refusal(
       501,
@@ -46,7 +46,10 @@ export function isOnlyIfNone({ request, faults }: Work): boolean {
 /** The checksum by which the body was compared, as S3 tells it; refuses one that is not known. */
 export function comparedBy({ request, faults }: Work): Record<string, string> {
   const name = 'x-amz-checksum-crc32';
-  const sum = header(request, name);
+  const sum = faults.ignoresCrc ? undefined : header(request, name);
+  if (faults.requiresChecksum && (sum ?? header(request, 'content-md5')) === undefined) {
+    throw new S3Refusal(400, 'InvalidRequest', 'A checksum is required with Object Lock');
+  }
   if (sum === undefined) return {};
   if (!faults.checksums) throw new S3Refusal(400, 'InvalidArgument', `Unsupported header ${name}`);
   return { [name]: sum };

@@ -12,7 +12,7 @@ import { noSettings } from './s3-fixture.ts';
 
 const settings = { s3: noSettings };
 
-async function azure() {
+export async function startAzure() {
   const { server, connection } = await startAzureServer();
   vi.stubEnv('AZURE_STORAGE_CONNECTION_STRING', connection);
   const store = await openStore('azblob://backups/prod/etcd', settings);
@@ -31,6 +31,6 @@ async function google() {
 
 /** Each with the requests that send an object, and that end a large one. */
 export const clouds = [
-  { name: 'a container of Azure', start: azure, last: /^PUT .*comp=blocklist/, one: /^PUT / },
+  { name: 'a container of Azure', start: startAzure, last: /^PUT .*comp=blocklist/, one: /^PUT / },
   { name: 'a bucket of Google', start: google, last: /^PUT \/session/, one: /^PUT \/session/ },
 ];

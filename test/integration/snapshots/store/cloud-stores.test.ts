@@ -2,7 +2,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { openStore } from '../../../../src/snapshots/store/open-store.ts';
 import type { CloudServer } from '../../../support/cloud-server/cloud-server.ts';
 import { anyTime, describeStoreContract, readText } from '../../../support/store-contract.ts';
-import { clouds } from './cloud-fixture.ts';
+import { clouds, startAzure } from './cloud-fixture.ts';
 import { isMebibytes, mebibytes, noSettings } from './s3-fixture.ts';
 
 const settings = { s3: noSettings };
@@ -93,6 +93,30 @@ describe.each(clouds)('$name', ({ start, last, one }) => {
       message: expect.not.stringContaining('secret'),
     });
   });
+});
+
+test.each(['BlobImmutableDueToLegalHold', 'BlobImmutableDueToPolicy'])(
+  'a blob that Azure keeps with %s is locked, which is no failure',
+  async (code) => {
+    const { server, store, end } = await startAzure();
+    onTestFinished(end);
+    const headers = { 'x-ms-error-code': code, 'content-type': 'application/xml' };
+    const body = `<?xml version="1.0"?><Error><Code>${code}</Code></Error>`;
+    server.fail({ on: /^DELETE /, answer: { status: 409, headers, body } });
+    await expect(store.objects.remove('held', anyTime())).rejects.toMatchObject({
+      code: 'E2D_STORE_LOCKED',
+    });
+  },
+);
+
+test("Azure's refusal of a repeated write is not blamed on another writer", async () => {
+  const { server, store, end } = await startAzure();
+  onTestFinished(end);
+  server.fail({ on: /^PUT /, loseAnswer: true });
+  server.fail({ on: /^HEAD /, answer: { status: 503 } });
+  server.fail({ on: /^HEAD /, answer: { status: 503 } });
+  await store.objects.create('it', text('abc'), anyTime());
+  expect(await readText(store.objects, 'it')).toBe('abc');
 });
 
 test('without credentials for Google it is said how to give them', async () => {

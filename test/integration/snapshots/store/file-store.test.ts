@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync } from 'node:fs';
-import type { link } from 'node:fs/promises';
 import {
   chmod,
   chown,
+  link,
   mkdir,
   mkdtemp,
   readdir,
@@ -299,4 +299,11 @@ describe('a disk that fails', () => {
       execFileSync('umount', ['-l', folder]);
     }
   });
+});
+
+test('a link that NFS made and then reported as existing counts as written', async () => {
+  const repeatedLink: typeof link = (from, to) => link(from, to).then(() => link(from, to));
+  const { objects } = openFileStore(parent, { link: repeatedLink });
+  await objects.create('a/x', textOf('x'), anyTime());
+  expect(await readText(objects, 'a/x')).toBe('x');
 });

@@ -40,7 +40,8 @@ describe('objects in a bucket', () => {
     const { server, objects } = await start({ kmsKeyId: 'alias/backups' });
     await objects.create('small', bodyOf('x'), bounds());
     await objects.create('large', mebibytes(6), bounds());
-    for (const key of ['small', 'large']) {
+    await objects.replace('control/etcd-cluster-spec', 'x', bounds());
+    for (const key of ['small', 'large', 'control/etcd-cluster-spec']) {
       expect(server.headersOf('backups', `prod/etcd/${key}`)).toMatchObject({
         'x-amz-server-side-encryption': 'aws:kms',
         'x-amz-server-side-encryption-aws-kms-key-id': 'alias/backups',

@@ -1,0 +1,27 @@
+import type { Page, PageRequest } from './list-pages.ts';
+import type { S3Bucket } from './s3-bucket.ts';
+import { storeError } from './store-error.ts';
+
+const noListing = 'the answer is no listing: perhaps no S3 service answers there';
+const incomplete = 'the answer is incomplete';
+
+/** Requests one page of a listing. `doing` is the end of "cannot ..." in an error. */
+export async function listS3Page(
+  bucket: S3Bucket,
+  { prefix, from, token, pageSize, signal }: PageRequest,
+  doing: string,
+): Promise<Page> {
+  const failure = (detail: string) => storeError('failed', { place: bucket.place, doing, detail });
+  const start = token === undefined ? { StartAfter: from } : { ContinuationToken: token };
+  const request = { Bucket: bucket.name, Prefix: prefix, MaxKeys: pageSize, ...start };
+  const page = await bucket.call(doing, (to) => bucket.s3.listObjectsV2(request, to), signal);
+  // The page of a portal or of another service has neither field. It is not an empty store (S1).
+  if (!page.Name || page.IsTruncated === undefined) throw failure(noListing);
+  const objects = (page.Contents ?? []).map(({ Key, Size = -1 }) => {
+    if (Key === undefined || !Number.isSafeInteger(Size) || Size < 0) throw failure(incomplete);
+    return { key: Key, sizeBytes: Size };
+  });
+  const next = page.IsTruncated ? page.NextContinuationToken : null;
+  if (next === undefined) throw failure(incomplete);
+  return { objects, token: next, isInDirectoryOrder: bucket.server.startsWith('SeaweedFS') };
+}

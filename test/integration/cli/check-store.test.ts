@@ -1,0 +1,70 @@
+import { readdir } from 'node:fs/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import type { StoreReport } from '../../../src/snapshots/store/check-store.ts';
+import { callE2d } from '../../support/call-e2d.ts';
+import { fileShelf, s3Shelf } from '../../support/shelf.ts';
+
+async function startBucket() {
+  const { server, shelf } = await s3Shelf();
+  onTestFinished(() => server.close());
+  const call = (...args: string[]) => callE2d('snapshot', ...args, ...shelf.access);
+  const check = async () => {
+    const { exit, out } = await call('check-store', '--json');
+    const report: StoreReport = JSON.parse(out);
+    return { exit, ...report, others: report.checks.filter(({ result }) => result !== 'passed') };
+  };
+  return { server, call, check };
+}
+
+test('a directory passes, and is empty afterwards', async () => {
+  const { folder, shelf, remove } = fileShelf();
+  onTestFinished(remove);
+  const { exit, out } = await callE2d('snapshot', 'check-store', ...shelf.access);
+  expect(out).toMatch(/^The backup store file:.* passed all checks\.\n[\s\S]*Listing +passed/);
+  expect(exit).toBe(0);
+  expect(await readdir(folder)).toEqual([]);
+});
+
+test('a bucket passes, and no existing object is touched', async () => {
+  const { server, check } = await startBucket();
+  await server.write('backups', 'prod/etcd/a/x', 'x');
+  expect(await check()).toMatchObject({ exit: 0, result: 'passed', others: [], leftBehind: [] });
+  expect(server.requests.filter(({ key }) => key !== '' && !key.includes('e2d.check-'))).toEqual(
+    [],
+  );
+  expect(server.objects()).toHaveLength(1);
+});
+
+test.each([
+  ['conditional-write', { ignoresConditions: true }, /clean shutdown/],
+  ['listing', { staleListing: true }, /can miss the newest backups/],
+])('a bucket fails the check %s, with the consequence', async (id, traits, consequence) => {
+  const { server, check } = await startBucket();
+  Object.assign(server.faults, traits);
+  expect(await check()).toMatchObject({
+    ...{ exit: 1, result: 'failed', leftBehind: [] },
+    others: [{ id, result: 'failed', consequence: expect.stringMatching(consequence) }],
+  });
+});
+
+test('a read-only bucket fails the first check and skips the others', async () => {
+  const { server, check } = await startBucket();
+  server.faults.add({ method: 'PUT', status: 403 });
+  const { exit, checks } = await check();
+  expect(exit).toBe(1);
+  expect(checks[0]).toMatchObject({ result: 'failed', problem: expect.stringContaining('403') });
+  expect(new Set(checks.slice(1).map(({ result }) => result))).toEqual(new Set(['skipped']));
+});
+
+test('a bucket that denies deleting works, and what is left disturbs nothing', async () => {
+  const { server, call } = await startBucket();
+  server.faults.add({ operation: 'DeleteObject', status: 403 });
+  const before = await call('list', '--json');
+  const { exit, out } = await call('check-store');
+  expect(exit).toBe(0);
+  expect(out).toMatch(
+    /works, with warnings[\s\S]*Delete +warning[\s\S]*Consequence: e2d cannot prune/,
+  );
+  expect(out).toMatch(/Could not delete the test objects in e2d\.check-\w+\//);
+  expect(await call('list', '--json')).toEqual(before);
+});

@@ -1,0 +1,65 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { minimalEnvironment } from '../isolation.ts';
+import { LoopbackBlock } from '../loopback.ts';
+import { waitUntil } from '../wait-until.ts';
+
+export function findCommand(command: string): string | undefined {
+  const directories = (process.env['PATH'] ?? '').split(delimiter);
+  return directories.map((directory) => join(directory, command)).find((path) => existsSync(path));
+}
+
+export interface ServerPlace {
+  /** A loopback address for this server alone. */
+  readonly host: string;
+  /** An empty directory, which is removed when the server stops. */
+  readonly directory: string;
+}
+
+interface Launch {
+  readonly command: string;
+  readonly args: (place: ServerPlace) => readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** Called until it resolves. */
+  readonly ready: (place: ServerPlace) => Promise<unknown>;
+}
+
+export interface ServerProcess extends ServerPlace {
+  stop(): Promise<void>;
+}
+
+/** Starts a server, and resolves when it is ready. */
+export async function startServerProcess(launch: Launch): Promise<ServerProcess> {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-store-'));
+  const place = { host: new LoopbackBlock().next(), directory };
+  const env = { ...minimalEnvironment(directory), ...launch.env };
+  const child = spawn(launch.command, launch.args(place), { cwd: directory, env });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on('data', (chunk) => {
+      output = `${output}${chunk}`.slice(-8_000);
+    });
+  }
+  const exited = once(child, 'exit');
+  const stop = async () => {
+    child.kill('SIGKILL');
+    await exited;
+    await rm(directory, { recursive: true, force: true });
+  };
+  try {
+    await waitUntil(() => launch.ready(place).then(() => true), {
+      what: `${launch.command} is ready`,
+      withinMs: 120_000,
+      everyMs: 250,
+      explain: () => output,
+    });
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return { ...place, stop };
+}
