@@ -115,6 +115,8 @@ export interface Peer {
   readonly copiesKeys?: true;
   /** Its e2d restores the changes that are stored after a snapshot, too. */
   readonly readsChanges?: true;
+  /** Its e2d claims the shutdown record before it restarts etcd (S29). */
+  readonly claimsShutdown?: true;
   /** Its cluster had quorum while another of the same origin was built: it stays (S15). */
   readonly withstands?: true;
   /** While every etcd is to have other settings: the mark of those that its own has. */
@@ -288,6 +290,8 @@ export interface Identity extends ClusterOrders {
    * serve for long (S15).
    */
   readonly formerMembers?: readonly FormerMember[];
+  /** The shutdown record that must be claimed before the acknowledged plan is committed (S29). */
+  readonly takesOver?: { readonly lineage: string; readonly number: number };
   /** The cluster that this node waits beside, without being of it: it may come back (S2). */
   readonly standsBy?: KnownCluster;
   /**

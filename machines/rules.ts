@@ -27,6 +27,7 @@ export const rules = {
   S23: 'No etcd is started on data, or beside members, that its version cannot live with.',
   S24: 'Nothing old is shown, or decided upon, as if it were so now.',
   S25: 'A healthy member leaves only by the order of an operator.',
+  S29: 'A clean shutdown lets new machines take over: the first to claim its record may start.',
 } as const;
 
 export type RuleId = keyof typeof rules;

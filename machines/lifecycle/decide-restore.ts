@@ -10,6 +10,7 @@ import {
   lineageOfNode,
   wasGivenUpFor,
 } from './ancestry.ts';
+import { restoreAfterShutdown, waitForMissing } from './clean-shutdown.ts';
 import type { CitedFacts, Decision } from './decision.ts';
 import { isBoundToGoBack, isCalledBack } from './going-back.ts';
 import {
@@ -203,14 +204,11 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
     )
     .join(', ');
   if (missing !== '' && missing !== facts.membersPresumedLost) {
-    return {
-      kind: 'ask',
-      rule: 'S2',
-      reason: `${everyone} and none has data, but ${missing} of the cluster that the snapshot is of may still have its data`,
-      command:
-        'bring what is missing of that cluster back, or run "e2d restore latest" if its data is gone for good',
-      facts: { ...cited, membersMissed: missing, ...machinesOf(elsewhere) },
-    };
+    const missed = { ...cited, membersMissed: missing, ...machinesOf(elsewhere) };
+    return (
+      restoreAfterShutdown(facts, { everyone, missing, cited }) ??
+      waitForMissing(facts, { everyone, missing, cited: missed })
+    );
   }
   if (isTold || (store === 'snapshot' && restorePolicy === 'auto')) {
     return {

@@ -4,6 +4,7 @@ import { quorumOf, runsWithQuorum } from '../quorum.ts';
 import { hazardBeside, misfitOnData } from '../versions/fit.ts';
 import { decideAdmission } from './admission.ts';
 import { waitForAllClusters, waitForOwnCluster } from './choose-cluster.ts';
+import { waitForShutdownClaim } from './clean-shutdown.ts';
 import {
   decideRestore,
   isOrderedToRestore,
@@ -81,7 +82,7 @@ function decideWithData(facts: LifecycleFacts): Decision {
       facts: cite(facts, { adoptedPid }),
     };
   }
-  const held = waitForSuccessor(facts) ?? askForeignData(facts);
+  const held = waitForSuccessor(facts) ?? askForeignData(facts) ?? waitForShutdownClaim(facts);
   if (held !== null) return held;
   if (answer.kind === 'answers') {
     const memberId = memberOfData(facts);

@@ -11,6 +11,7 @@ import type {
 } from '../facts.ts';
 import { mayBeMember } from '../member-marks.ts';
 import { isSameScheme } from '../schemes.ts';
+import type { ShutdownCheck } from '../shutdown-facts.ts';
 import type { SnapshotOrigin, StoreFact } from '../snapshots/snapshot-facts.ts';
 import type { CitedFacts } from './decision.ts';
 
@@ -59,6 +60,8 @@ export interface LifecycleFacts {
   readonly vouchedPlan: string | null;
   /** The cluster that was found to have taken the place of this node's own (S15). */
   readonly successor: ClusterId | null;
+  /** Absent if this node has no shutdown record to claim (S29). */
+  readonly shutdownCheck?: ShutdownCheck | undefined;
 }
 
 export type Answering = Extract<ClusterAnswer, { kind: 'answers' }>;

@@ -37,6 +37,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     status,
     // Earlier versions cannot, which matters only in a cluster that runs.
     ...(status === 'running' ? { copiesKeys: true, readsChanges: true } : {}),
+    ...(claimsShutdown(snapshot) ? { claimsShutdown: true } : {}),
     data: dataClaim(data, identity),
     clusterId: identity.clusterId,
     lineage: lineageOfNode(identity),
@@ -78,6 +79,12 @@ export function announcementOf(snapshot: Announced): Announcement {
  */
 export function needsOperator(snapshot: Announced): boolean {
   return snapshot.hasTag('waitsForOperator') || liveDataFills(snapshot);
+}
+
+/** Left out where gossip needs the space for a plan. */
+function claimsShutdown(snapshot: Announced): boolean {
+  const { settings, identity } = snapshot.context;
+  return settings.snapshots !== null && identity.clusterId !== null && identity.plan === null;
 }
 
 function statusOf(snapshot: Announced): NodeStatus {

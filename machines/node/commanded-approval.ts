@@ -25,7 +25,7 @@ export function approvalIn(context: NodeContext, reading: StoreReading): Restore
   if (peers.some(({ data, status }) => status === 'running' || data === 'readable')) return null;
   const now = { ...context, ...takeStore(context, reading) };
   const lineage = reading.origin?.lineage ?? identity.lineage;
-  const isAtStake = decideAnew(now).decision?.rule === 'S2';
+  const isAtStake = ['S2', 'S29'].includes(decideAnew(now).decision?.rule ?? '');
   if (isAtStake && command.lineage !== lineage) return null;
   const order = { kind: 'approve', snapshotId: command.backup, lineage } as const;
   return refuseOrder(now, order) === null ? order : null;

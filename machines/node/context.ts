@@ -24,6 +24,7 @@ import type { CloudPlace, OwnProbe } from '../probe-facts.ts';
 import type { MemberDatabase } from '../room/defragmentation.ts';
 import type { DefragmentationOutcome, SpaceOutcome } from '../room/outcomes.ts';
 import { unmarked } from '../settings/next-settings.ts';
+import type { ShutdownCheck } from '../shutdown-facts.ts';
 import type { SnapshotOrigin, StoreFact } from '../snapshots/snapshot-facts.ts';
 import type { TlsListing } from '../tls-migration/listing.ts';
 import { type BackupFacts, type ChangeFacts, noBackup } from './backup-facts.ts';
@@ -157,6 +158,8 @@ export interface NodeContext {
    * until there is a sign of life of them.
    */
   readonly membersPresumedLost: string | null;
+  /** As in `LifecycleFacts`. */
+  readonly shutdownCheck?: ShutdownCheck;
   readonly etcdVersion: string;
   /** The version of the etcd that last ran on the data here; null where it is not known. */
   readonly lastEtcdVersion: string | null;

@@ -1,7 +1,9 @@
 import type { LifecyclePath } from '../lifecycle/decision.ts';
+import type { NodeContext } from './context.ts';
 import { machinesMissed, ownLineages, seekerOf, storeIsNeeded } from './readings.ts';
 import { because, standByRequest, successorRequest } from './requests.ts';
 import { faultOf, nodeSetup, onObserverBroken } from './setup.ts';
+import { silenceRequest } from './shutdown-requests.ts';
 
 const stateOfPath = {
   'restart-existing': 'restartingExisting',
@@ -29,6 +31,30 @@ function whenDecidedTo<Path extends LifecyclePath>(path: Path) {
     meta: { rule: ruleOfPath[path] },
   } as const;
 }
+
+const membersAreLost = {
+  target: 'surveying',
+  actions: ['presumeMembersLost', 'decideOnWhatIsSeen'],
+  meta: { rule: 'S2' },
+} as const;
+
+const presumeLost = { guard: 'presumptionIsAllowed', ...membersAreLost } as const;
+
+const awaitMachinesGone = {
+  id: 'awaitMachinesGone',
+  src: 'awaitMachinesGone',
+  input: ({ context }: { readonly context: NodeContext }) => ({
+    machines: machinesMissed(context),
+    ...because('S2', 'a machine that is gone for good does not come back with its data'),
+  }),
+  onDone: membersAreLost,
+  onError: {
+    actions: {
+      type: 'takeFault',
+      params: ({ event }: { readonly event: { readonly error: unknown } }) => faultOf(event.error),
+    },
+  },
+} as const;
 
 /** Facts come in until the decision table can say which of the six paths to take. */
 export const deciding = nodeSetup.createStateConfig({
@@ -102,6 +128,13 @@ export const deciding = nodeSetup.createStateConfig({
       ],
       meta: { rule: 'S4' },
     },
+    'shutdown.checked': {
+      actions: [
+        { type: 'takeShutdownCheck', params: ({ event }) => event.check },
+        'decideOnWhatIsSeen',
+      ],
+      meta: { rule: 'S29' },
+    },
     'cluster.surveyed': {
       actions: [{ type: 'takeAnswer', params: ({ event }) => event.answer }, 'decideOnWhatIsSeen'],
     },
@@ -125,6 +158,7 @@ export const deciding = nodeSetup.createStateConfig({
       description: 'Waits for facts: the decision says which are missing.',
       always: [
         { guard: 'successorIsNew', target: 'notingSuccessor', meta: { rule: 'S15' } },
+        { guard: 'shutdownIsRecorded', target: 'awaitingSilence', meta: { rule: 'S29' } },
         { guard: 'decisionAsks', target: 'awaitingOperator' },
         { guard: 'decisionRefuses', target: 'contradicted' },
         { guard: 'removalIsUnconfirmed', target: 'doubting' },
@@ -223,29 +257,36 @@ export const deciding = nodeSetup.createStateConfig({
         'Members are missed that may have data: for as long as an operator chose, or until their cloud says that their machines are gone (S2).',
       tags: ['waitsForOperator'],
       entry: 'noteMissed',
-      invoke: {
-        id: 'awaitMachinesGone',
-        src: 'awaitMachinesGone',
-        input: ({ context }) => ({
-          machines: machinesMissed(context),
-          ...because('S2', 'a machine that is gone for good does not come back with its data'),
-        }),
-        onDone: {
-          target: 'surveying',
-          actions: ['presumeMembersLost', 'decideOnWhatIsSeen'],
-          meta: { rule: 'S2' },
+      invoke: awaitMachinesGone,
+      always: [
+        { guard: 'othersAreMissed', target: 'surveying', meta: { rule: 'S2' } },
+        { guard: 'shutdownIsRecorded', target: 'surveying', meta: { rule: 'S29' } },
+      ],
+      after: { presumeLost },
+    },
+    awaitingSilence: {
+      description:
+        'The cluster shut down cleanly. Its old members get the health-check timeout to return (S29).',
+      entry: 'noteMissed',
+      invoke: [
+        awaitMachinesGone,
+        {
+          id: 'awaitSilence',
+          src: 'awaitSilence',
+          input: ({ context }) => silenceRequest(context),
+          onDone: {
+            target: 'surveying',
+            actions: ['noteSilence', 'decideOnWhatIsSeen'],
+            meta: { rule: 'S29' },
+          },
+          onError: onObserverBroken,
         },
-        onError: { actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) } },
-      },
-      always: { guard: 'othersAreMissed', target: 'surveying', meta: { rule: 'S2' } },
-      after: {
-        presumeLost: {
-          guard: 'presumptionIsAllowed',
-          target: 'surveying',
-          actions: ['presumeMembersLost', 'decideOnWhatIsSeen'],
-          meta: { rule: 'S2' },
-        },
-      },
+      ],
+      always: [
+        { guard: 'shutdownIsNoLongerRecorded', target: 'surveying', meta: { rule: 'S29' } },
+        { guard: 'othersAreMissed', target: 'surveying', meta: { rule: 'S2' } },
+      ],
+      after: { presumeLost },
     },
   },
 });

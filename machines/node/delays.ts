@@ -267,6 +267,8 @@ export const delays = {
   proofPause: ({ context }: Known) => proofPauseMs(context),
   handOverDeadline: () => 3_000,
   stopDeadline: ({ context }: Known) => context.settings.stopGraceMs + 5_000,
+  stopReportDeadline: () => 10_000,
+  shutdownRecordDeadline: () => waits.lastSnapshotDeadlineMs,
   departureDeadline: () => 30_000,
   leaveDeadline: () => 3_000,
 };

@@ -22,6 +22,7 @@ import type { Place } from '../membership/zones.ts';
 import type { MemberDatabase } from '../room/defragmentation.ts';
 import type { DefragmentationOutcome, SpaceOutcome } from '../room/outcomes.ts';
 import type { Refusal, RuleId } from '../rules.ts';
+import type { ShutdownEffects, TakeoverRequest } from '../shutdown-facts.ts';
 import type {
   ProofStatus,
   PruneResult,
@@ -94,7 +95,7 @@ interface ChangeRequest extends Through {
  * the output, or fails with a `Fault`. It is stopped, and must stop, when the chart leaves the
  * state that asked for it.
  */
-export interface NodeEffects extends ControlEffects {
+export interface NodeEffects extends ControlEffects, ShutdownEffects<Reason> {
   prepare: { input: { readonly reason: Reason }; output: Prepared };
   /** Writes the identity file, durably, before it returns. */
   writeIdentity: {
@@ -169,6 +170,8 @@ export interface NodeEffects extends ControlEffects {
       readonly hasServed: boolean;
       /** The members of the cluster that is restored from a snapshot; absent for a rebuild. */
       readonly formerMembers?: readonly FormerMember[];
+      /** The shutdown record to claim once they are found absent (S29). */
+      readonly takeover?: TakeoverRequest;
       readonly reason: Reason;
     };
     output: null;

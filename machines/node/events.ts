@@ -13,6 +13,7 @@ import type {
 } from '../facts.ts';
 import type { GossipKeyReading } from '../gossip-key-facts.ts';
 import type { OwnProbe } from '../probe-facts.ts';
+import type { ShutdownCheck } from '../shutdown-facts.ts';
 import type { FollowedChanges, StoreReading } from '../snapshots/snapshot-facts.ts';
 
 /** Everything that a node's chart can learn, as facts in the past tense. `atMs` is monotonic. */
@@ -39,6 +40,8 @@ export type NodeEvent =
   | { readonly type: 'store.read'; readonly atMs: number; readonly reading: StoreReading }
   /** Changes since the latest full snapshot lie ready for the store, or cannot be followed on. */
   | { readonly type: 'changes.followed'; readonly atMs: number; readonly changes: FollowedChanges }
+  /** This member tried to claim the shutdown record of its cluster (S29). */
+  | { readonly type: 'shutdown.checked'; readonly atMs: number; readonly check: ShutdownCheck }
   /** Our own etcd was probed. */
   | { readonly type: 'etcd.probed'; readonly atMs: number; readonly probe: OwnProbe }
   /** All members were asked, starting from a linearizable member list. */

@@ -15,7 +15,9 @@ export function identityAfterStep(context: NodeContext): Identity {
     case 'acknowledge': {
       const { snapshot } = step.plan;
       const former = snapshot && !snapshot.isOrdered ? formerMembersIn(context) : {};
-      return { ...identity, ...former, plan: { stage: 'acknowledged', plan: step.plan } };
+      const { takesOver: _, ...known } = identity;
+      const plan = { stage: 'acknowledged', plan: step.plan } as const;
+      return { ...known, ...former, ...shutdownToClaim(context), plan };
     }
     case 'commit':
       return { ...identity, plan: { stage: 'committed', plan: step.plan } };
@@ -35,13 +37,20 @@ export function identityAfterStep(context: NodeContext): Identity {
  * step on, for they may come back meanwhile (S2); those that an operator gave up, from the launch
  * on.
  */
-function formerMembersIn({
+export function formerMembersIn({
   storeOrigin,
 }: Pick<NodeContext, 'storeOrigin'>): Pick<Identity, 'formerMembers'> {
   const formerMembers = (storeOrigin?.voters ?? []).flatMap(({ id, peerUrls: [peerUrl] }) =>
     id === undefined || peerUrl === undefined ? [] : [{ id, peerUrl }],
   );
   return formerMembers.length === 0 ? {} : { formerMembers };
+}
+
+/** S29: pinned with the plan, so that a coordinator that restarts still claims the record. */
+function shutdownToClaim({ decision, storeOrigin }: NodeContext): Pick<Identity, 'takesOver'> {
+  const shutdown = storeOrigin?.shutdown;
+  if (decision?.rule !== 'S29' || shutdown === undefined) return {};
+  return { takesOver: { lineage: shutdown.lineage, number: shutdown.number } };
 }
 
 /** S5: a restored cluster is another one: nothing of the old member is this node's any more. */

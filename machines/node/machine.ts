@@ -13,6 +13,7 @@ import { because, gossipKeysRequest } from './requests.ts';
 import { restoringFromSnapshot } from './restoring.ts';
 import { running } from './running.ts';
 import { faultOf, nodeSetup, onObserverBroken } from './setup.ts';
+import { shutdownClaimRequest } from './shutdown-requests.ts';
 import { stopping } from './stopping.ts';
 import { yielding } from './succession.ts';
 import { takingBack } from './taking-back.ts';
@@ -31,11 +32,26 @@ export const nodeMachine = nodeSetup.createMachine({
         id: 'prepare',
         src: 'prepare',
         input: because('S18', 'a node finds its place by looking, not by remembering'),
-        onDone: {
-          target: 'active',
-          actions: { type: 'takePrepared', params: ({ event }) => event.output },
-          meta: { rule: 'S18' },
-        },
+        onDone: [
+          {
+            guard: { type: 'shutdownCheckIsPending', params: ({ event }) => event.output },
+            target: 'active',
+            actions: [
+              { type: 'takePrepared', params: ({ event }) => event.output },
+              // It runs in every state until the node stops, and only on a returning member.
+              spawnChild('claimShutdown', {
+                id: 'claimShutdown',
+                input: ({ context }) => shutdownClaimRequest(context),
+              }),
+            ],
+            meta: { rule: 'S29' },
+          },
+          {
+            target: 'active',
+            actions: { type: 'takePrepared', params: ({ event }) => event.output },
+            meta: { rule: 'S18' },
+          },
+        ],
         onError: [
           {
             guard: { type: 'diskIsInTrouble', params: ({ event }) => faultOf(event.error) },
@@ -81,6 +97,10 @@ export const nodeMachine = nodeSetup.createMachine({
             input: ({ event }) => gossipKeysRequest(event),
           }),
           meta: { rule: 'S22' },
+        },
+        'shutdown.checked': {
+          actions: { type: 'takeShutdownCheck', params: ({ event }) => event.check },
+          meta: { rule: 'S29' },
         },
         'loop.delayed': { actions: 'doubtSelf', meta: { rule: 'S17' } },
         'operator.stop.requested': { target: 'stopping' },

@@ -1,4 +1,5 @@
 import type { Seeker } from '../lifecycle/choose-cluster.ts';
+import type { Reason } from './effects.ts';
 
 /** The streams of facts the chart listens to, each while a state lasts. */
 export interface NodeObservers {
@@ -18,6 +19,8 @@ export interface NodeObservers {
   observeStore: { readonly isNeeded: boolean; readonly lineages: readonly string[] };
   /** Watches all keys of our etcd from a full snapshot on, and writes what comes to disk. */
   followChanges: { readonly snapshotId: string };
+  /** Claims the shutdown record for a returning member (S29). */
+  claimShutdown: { readonly lineage: string; readonly memberId: string; readonly reason: Reason };
   observeCertificates: null;
   /** The control files of the store, beside what a cluster of this lineage says itself. */
   observeControl: { readonly lineage: string };

@@ -1,5 +1,6 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, Unheard } from '../facts.ts';
+import type { ShutdownCheck } from '../shutdown-facts.ts';
 import type { StoreFact } from '../snapshots/snapshot-facts.ts';
 import type { TlsListing } from '../tls-migration/listing.ts';
 
@@ -21,6 +22,8 @@ export interface Prepared {
   readonly startedWith?: string;
   readonly tlsListing?: TlsListing;
   readonly store: StoreFact;
+  /** Pending for a member that has a backup store (S29). */
+  readonly shutdownCheck?: ShutdownCheck;
   readonly etcdVersion: string;
   /** The version of the etcd that last ran on the data here; null where it is not known. */
   readonly lastEtcdVersion: string | null;

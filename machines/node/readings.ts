@@ -244,13 +244,13 @@ export function firstLaunchNeverServed({ identity, launch, hasServed }: NodeCont
 
 /** The members that a restore waits for, as the decision names them; null when for none. */
 export function membersMissed({ decision }: Pick<NodeContext, 'decision'>): string | null {
-  const missed = decision?.kind === 'ask' ? decision.facts['membersMissed'] : undefined;
+  const missed = decision?.facts['membersMissed'];
   return typeof missed === 'string' ? missed : null;
 }
 
 /** The ids of their machines in their cloud; empty where one is not known. */
 export function machinesMissed({ decision }: Pick<NodeContext, 'decision'>): readonly string[] {
-  const missed = decision?.kind === 'ask' ? decision.facts['machinesMissed'] : undefined;
+  const missed = decision?.facts['machinesMissed'];
   return typeof missed === 'string' ? missed.split(' ') : [];
 }
 

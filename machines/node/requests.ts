@@ -2,6 +2,7 @@ import { ordersIn } from '../cluster-orders.ts';
 import { inWords } from '../durations.ts';
 import type { ClusterId, ClusterRecord } from '../facts.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
+import { takeoverOf } from '../lifecycle/clean-shutdown.ts';
 import { isBoundToGoBack } from '../lifecycle/going-back.ts';
 import { memberOfData } from '../lifecycle/own-disk.ts';
 import { rivalIn, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
@@ -29,7 +30,12 @@ export function ofDecision({ decision }: NodeContext): { readonly reason: Reason
 }
 
 /** S22: an etcd beside a second disk ends at once, before the two members elect one another. */
-export function yieldRequest({ successor, identity, settings }: NodeContext): Input<'stopEtcd'> {
+export function yieldRequest(context: NodeContext): Input<'stopEtcd'> {
+  const { successor, identity, settings } = context;
+  if (takeoverOf(context) !== null) {
+    const sentence = 'new machines took over this cluster after it shut down';
+    return { graceMs: settings.stopGraceMs, ...because('S29', sentence) };
+  }
   if (successor === null) {
     const sentence = 'the data of one member is on two machines, and the older copy must not vote';
     return { graceMs: 0, ...because('S22', sentence) };

@@ -65,7 +65,7 @@ function refuseApproval(
   }
   const isNamed = order.snapshotId !== null;
   const isAuto = store === 'snapshot' && settings.restorePolicy === 'auto';
-  if (isAuto && decision?.kind !== 'ask' && !isNamed) {
+  if (isAuto && decision?.kind !== 'ask' && decision?.rule !== 'S29' && !isNamed) {
     return 'the restore policy is auto: as soon as all nodes are here, the newest snapshot is restored';
   }
   if (store === 'snapshot' || store === 'ambiguous') return null;

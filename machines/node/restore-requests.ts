@@ -95,10 +95,13 @@ export function claimRequest(context: NodeContext): Input<'vouchForOrder'> {
 }
 
 export function lossRequest({ pid, hasServed, identity }: NodeContext): Input<'confirmLoss'> {
-  const { plan, formerMembers = [] } = identity;
+  const { plan, formerMembers = [], takesOver: shutdown } = identity;
+  const { members: nodes, snapshot } = plan?.plan ?? noPlan;
+  const claim = shutdown &&
+    snapshot && { takeover: { shutdown, nodes, revision: snapshot.revision } };
   return plan?.plan.snapshot?.isRebuild
     ? { pid, hasServed, ...because('S15', 'what has quorum is not rebuilt') }
-    : { pid, hasServed, formerMembers, ...because('S2', 'data outranks a snapshot') };
+    : { pid, hasServed, formerMembers, ...claim, ...because('S2', 'data outranks a snapshot') };
 }
 
 export function installRequest({ identity }: NodeContext): Input<'installSnapshot'> {

@@ -1,4 +1,6 @@
 import type { Fault, PinnedSnapshot, RestoreOrder } from '../facts.ts';
+import { silentSince } from '../lifecycle/clean-shutdown.ts';
+import type { ShutdownCheck } from '../shutdown-facts.ts';
 import { noBackup } from './backup-facts.ts';
 import { claimToProve, unableToGoBack, withoutEtcdForCopy } from './claims.ts';
 import { anyData, type NodeContext, type Update } from './context.ts';
@@ -122,6 +124,14 @@ export function noteMissed(context: NodeContext): Update {
 
 export function presumeMembersLost({ membersMissed: missed }: NodeContext): Update {
   return { membersPresumedLost: missed };
+}
+
+export function noteSilence({ membersMissed: missed, storeOrigin }: NodeContext): Update {
+  return { membersPresumedLost: silentSince(missed ?? '', storeOrigin?.shutdown?.number ?? 0) };
+}
+
+export function takeShutdownCheck(_: NodeContext, shutdownCheck: ShutdownCheck): Update {
+  return { shutdownCheck };
 }
 
 export function noteFetched(_: NodeContext): Update {

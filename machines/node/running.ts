@@ -314,6 +314,7 @@ export const running = nodeSetup.createStateConfig({
   description: 'Runs etcd, and tends the cluster with it and its snapshots.',
   type: 'parallel',
   exit: ['loseSight'],
+  always: { guard: 'clusterWasTakenOver', target: '#node.active.yielding', meta: { rule: 'S29' } },
   on: {
     'etcd.probed': { actions: { type: 'takeProbe', params: ({ event }) => event.probe } },
     'operator.restore.requested': {

@@ -30,6 +30,7 @@ import * as membershipGuards from './membership-guards.ts';
 import type { NodeObservers } from './observers.ts';
 import * as restoreGuards from './restore-guards.ts';
 import * as restoreUpdates from './restore-updates.ts';
+import * as shutdownGuards from './shutdown-guards.ts';
 import * as sightUpdates from './sight-updates.ts';
 import * as spaceGuards from './space-guards.ts';
 import * as spaceUpdates from './space-updates.ts';
@@ -131,6 +132,7 @@ export const nodeSetup = setup({
     ...membershipGuards,
     ...spaceGuards,
     ...controlGuards,
+    ...shutdownGuards,
   }),
   actions: {
     ...actionsFrom({

@@ -110,7 +110,7 @@ function effectOf(action: Action): readonly StepEffect[] {
     case 'xstate.spawnChild':
       return [{ kind: 'start', id, src: String(params['src']), input: params['input'] }];
     case 'xstate.stopChild':
-      return [{ kind: 'stop', id }];
+      return action.params === undefined ? [] : [{ kind: 'stop', id }];
     case 'xstate.raise': {
       const event = params['event'] as AnyEventObject;
       return [{ kind: 'schedule', id, delayMs: Number(params['delay'] ?? 0), event }];

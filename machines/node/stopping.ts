@@ -1,7 +1,9 @@
+import { stopChild } from 'xstate';
 import { lastSnapshotRequest } from './backup-requests.ts';
 import { lastChangesRequest } from './change-requests.ts';
 import { because, takenBackRequest } from './requests.ts';
 import { faultOf, nodeSetup } from './setup.ts';
+import { shutdownRecordRequest, stopReportRequest } from './shutdown-requests.ts';
 import { departureRequest } from './size-requests.ts';
 
 /**
@@ -44,6 +46,15 @@ function takingBack<Next extends '#node.stopped' | '#node.stopping.leavingGossip
     },
   });
 }
+
+const stopAnyway = {
+  target: 'leavingGossip',
+  actions: {
+    type: 'takeFault',
+    params: ({ event }: { readonly event: { readonly error: unknown } }) => faultOf(event.error),
+  },
+  meta: { rule: 'S19' },
+} as const;
 
 /**
  * An orderly end: leadership is handed over, etcd stopped, gossip left; each step is bounded. Where
@@ -145,13 +156,48 @@ export const stopping = nodeSetup.createStateConfig({
           graceMs: context.settings.stopGraceMs,
           ...because('S16', 'an orderly stop of the service ends etcd too'),
         }),
-        onDone: [{ guard: 'launchIsMute', target: 'takingBack' }, { target: 'leavingGossip' }],
+        onDone: [
+          { guard: 'launchIsMute', target: 'takingBack' },
+          { guard: 'stopIsToBeReported', target: 'reportingStop', meta: { rule: 'S29' } },
+          { target: 'leavingGossip' },
+        ],
         onError: {
           target: 'leavingGossip',
           actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
         },
       },
       after: { stopDeadline: { target: 'leavingGossip' } },
+    },
+    reportingStop: {
+      description: 'Reports in the backup store that this member has stopped (S29).',
+      // A claim that is still being retried would void the new report.
+      entry: stopChild('claimShutdown'),
+      invoke: {
+        id: 'reportStop',
+        src: 'reportStop',
+        input: ({ context }) => stopReportRequest(context),
+        onDone: [
+          {
+            guard: { type: 'clusterIsDown', params: ({ event }) => event.output },
+            target: 'recordingShutdown',
+            meta: { rule: 'S29' },
+          },
+          { target: 'leavingGossip' },
+        ],
+        onError: stopAnyway,
+      },
+      after: { stopReportDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
+    },
+    recordingShutdown: {
+      description: 'No member serves: stores the last writes, and then the shutdown record (S29).',
+      invoke: {
+        id: 'recordShutdown',
+        src: 'recordShutdown',
+        input: ({ context }) => shutdownRecordRequest(context),
+        onDone: { target: 'leavingGossip' },
+        onError: stopAnyway,
+      },
+      after: { shutdownRecordDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
     },
     takingBack: takingBack('#node.stopping.leavingGossip'),
     leavingGossip: {

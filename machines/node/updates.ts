@@ -42,6 +42,7 @@ function lifecycleFacts(context: NodeContext): LifecycleFacts {
   return {
     vouchedPlan: context.vouchedPlan,
     successor: context.successor,
+    shutdownCheck: context.shutdownCheck,
     data,
     occupied: context.occupied,
     lostAddress: context.lostAddress,

@@ -1,5 +1,6 @@
 import type { ControlCommand } from '../control-store/control-files.ts';
 import type { MemberId } from '../facts.ts';
+import type { CleanShutdown } from '../shutdown-facts.ts';
 import type { ProofRecord, SnapshotRecord } from './snapshot-record.ts';
 
 /**
@@ -41,6 +42,8 @@ export interface SnapshotOrigin {
   readonly lineage?: string;
   /** Where the log of the member was from which it was taken. */
   readonly raftIndex?: number;
+  /** Present if the cluster shut down cleanly and has not run since (S29). */
+  readonly shutdown?: CleanShutdown;
   readonly voters: readonly {
     readonly id?: MemberId;
     readonly name: string;

@@ -33,6 +33,8 @@ import { type NodeResources, peersOf } from './resources.ts';
 import { confirmAbsence, confirmLoss } from './restore/confirm-loss.ts';
 import { chooseAsOfNow, refuseLaterWrites } from './restore/later-writes.ts';
 import { takeDataBack } from './restore/way-back.ts';
+import { recordShutdown, reportStop } from './shutdown/record-shutdown.ts';
+import { awaitSilence, takeOver } from './shutdown/take-over.ts';
 import { storeOf } from './snapshots/store-of.ts';
 import { takeSnapshot } from './snapshots/take-snapshot.ts';
 import { toFault } from './to-fault.ts';
@@ -60,6 +62,9 @@ export function createEffects(resources: NodeResources): Effects {
     ...restoreEffects(resources),
     awaitMachinesGone: ({ machines }, signal) =>
       machines.length === 0 ? endOf(signal) : resources.awaitMachinesGone(machines, signal),
+    awaitSilence: (request, signal) => awaitSilence(resources, request, signal),
+    reportStop: (request, signal) => reportStop(resources, request, signal),
+    recordShutdown: (request, signal) => recordShutdown(resources, request, signal),
     takeDataBack: () => noted(takeDataBack(host)),
     takeSnapshot: (request, signal) => takeSnapshot(resources, request, signal),
     storeChanges: ({ areLast = false, lineage }, signal) => {
@@ -137,10 +142,12 @@ function restoreEffects(resources: NodeResources): Pick<Effects, RestoreEffect> 
       await vouch(order, own, signal);
       return { planId: order.plan.id };
     },
-    confirmLoss: ({ formerMembers, ...request }, signal) =>
-      formerMembers === undefined
-        ? confirmLoss(resources, request, signal)
-        : confirmAbsence(formerMembers, resources, signal),
+    confirmLoss: async ({ formerMembers, takeover, ...request }, signal) => {
+      if (formerMembers === undefined) return confirmLoss(resources, request, signal);
+      await confirmAbsence(formerMembers, resources, signal);
+      if (takeover !== undefined) await takeOver(resources, takeover, signal);
+      return null;
+    },
     installSnapshot: async ({ plan }) => {
       if (plan.snapshot?.isRebuild) refuseLaterWrites(await host.surveyData(), plan.snapshot);
       return host.installSnapshot(plan);

@@ -29,6 +29,7 @@ import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { ProcessCondition } from '../etcd/process/vital-signs.ts';
 import type { ObjectStore } from '../snapshots/store/object-store.ts';
 import type { LogOwner } from './changes/change-keeper.ts';
+import type { ShutdownHost } from './shutdown/shutdown-host.ts';
 
 export interface ChosenSnapshot {
   readonly choice: PinnedSnapshot;
@@ -155,7 +156,8 @@ export type ChoiceRequest = Pick<
 >;
 
 /** What a node sees of its host without changing anything there. A shadow's host has no more. */
-export interface HostSight extends Pick<Host, 'surveyData' | 'readOwner' | 'unheard' | 'dispute'> {
+export interface HostSight
+  extends Pick<Host, 'surveyData' | 'readOwner' | 'unheard' | 'dispute' | 'shutdown'> {
   readonly snapshots: Pick<
     SnapshotManager,
     'areMissed' | 'scheduledAtMs' | 'read' | 'followChanges' | 'openControl'
@@ -239,6 +241,8 @@ export interface Host {
   hasLastEtcdEnded(): Promise<boolean>;
   /** Null where no store is configured. */
   readonly snapshots: SnapshotManager | null;
+  /** Absent where no store is configured, and for a shadow. */
+  readonly shutdown?: ShutdownHost | undefined;
   /** Null without TLS. */
   readonly certificates: CertificateManager | null;
   /** Fetches the snapshot that is to be restored, and opens it; nothing else changes (S4). */

@@ -31,6 +31,8 @@ import { observeControl } from './control-store/observe-control.ts';
 import { dataVerdicts } from './data-verdict.ts';
 import type { Observers } from './driver.ts';
 import type { NodeSight } from './resources.ts';
+import { claimOnReturn } from './shutdown/claim-on-return.ts';
+import { withCleanShutdown } from './shutdown/take-over.ts';
 import { toFault } from './to-fault.ts';
 import { askUnheard$, heardNow } from './unheard.ts';
 
@@ -67,6 +69,7 @@ export function createObservers(resources: NodeSight): Observers {
       ),
     surveyRivals: (input) => surveyRivals(resources, input),
     followChanges: ({ snapshotId }) => followChanges(resources, snapshotId),
+    claimShutdown: (member) => claimOnReturn(resources, member),
     observeCertificates: () => observeCertificates(resources),
     observeControl: (input) => observeControl(resources, input),
     observeEtcd: () => {
@@ -229,7 +232,9 @@ function observeStore(
   const { snapshots } = host;
   if (snapshots === null) return NEVER;
   const read = () =>
-    abortable$((signal) => snapshots.read(lineages, signal)).pipe(
+    abortable$(async (signal) =>
+      withCleanShutdown(await snapshots.read(lineages, signal), host.shutdown, signal),
+    ).pipe(
       catchError((problem) =>
         of({ fact: 'unreadable', sentence: toFault(problem).message } as const),
       ),

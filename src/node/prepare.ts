@@ -85,6 +85,9 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
     ...(tlsListing === null ? {} : { tlsListing }),
     ...heardNow(resources),
     store: host.snapshots === null ? 'none' : 'unread',
+    ...(host.shutdown && identity.lineage && identity.memberId
+      ? { shutdownCheck: { kind: 'pending' } }
+      : {}),
     etcdVersion: found.value.version,
     lastEtcdVersion: found.value.last,
   };

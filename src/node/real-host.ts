@@ -54,6 +54,7 @@ import { ReceiptManager } from './restore/receipt-manager.ts';
 import { RestoreStaging } from './restore/staging.ts';
 import { resumeTakingBack, takeDataBack } from './restore/take-back.ts';
 import { chooseByOrder, refuseWrittenOn } from './restore/version-copy.ts';
+import { realShutdownHost } from './shutdown/real-shutdown-host.ts';
 import { StoreManager } from './snapshots/manager.ts';
 import { storeOf } from './snapshots/store-of.ts';
 import { revisionOf } from './snapshots/store-watch.ts';
@@ -77,6 +78,7 @@ export class RealHost implements Host {
   readonly #log: Log;
   readonly snapshots: StoreManager | null;
   readonly certificates: FileCertificateManager | null;
+  readonly shutdown: Host['shutdown'];
   readonly receipts: ReceiptManager;
   readonly unheard: UnheardMemory;
   readonly dispute: NonNullable<Host['dispute']>;
@@ -126,6 +128,10 @@ export class RealHost implements Host {
         revision: () => revisionOf(endpoints.at(config.urls.clientAdvertise)),
         onProblem: tellOnce((sentence) => log.warn({ rule: 'S19' }, sentence), clock),
       });
+    const [open, etcdVersion] = [() => storeOf(this).open(), () => this.#etcd.last()];
+    this.shutdown = this.snapshots
+      ? realShutdownHost({ ...config, clock, open, etcdVersion })
+      : undefined;
   }
 
   async ensureFolders(): Promise<void> {

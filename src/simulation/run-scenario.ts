@@ -10,6 +10,7 @@ import { OwnDataKept } from './checkers/own-data.ts';
 import { Reasons } from './checkers/reasons.ts';
 import { Replay } from './checkers/replay.ts';
 import { Restores } from './checkers/restores.ts';
+import { Shutdowns } from './checkers/shutdowns.ts';
 import { StoreKept } from './checkers/store-kept.ts';
 import { StoredChanges } from './checkers/stored-changes.ts';
 import { Strangers } from './checkers/strangers.ts';
@@ -61,6 +62,7 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
     new OwnDataKept(),
     new Restores(() => world),
     new StoreKept(() => world),
+    new Shutdowns(() => world),
     new TrueState(() => world),
     new StoredChanges(() => world),
     new NewLineage(),

@@ -24,6 +24,7 @@ import { restoredData } from './etcd/restored-data.ts';
 import type { E2dProcess, Machine } from './machine.ts';
 import { SimulatedSnapshotManager } from './store/simulated-manager.ts';
 import { choose, fetchAhead, fetchPlanned } from './store/simulated-restore.ts';
+import { simulatedShutdownHost } from './store/simulated-shutdown.ts';
 import { simulatedEtcdVersion } from './store/stored-snapshot.ts';
 
 /** No simulated etcd starts with it. */
@@ -35,6 +36,8 @@ export class SimulatedHost implements Host {
 
   /** Null when no store is configured. */
   readonly snapshots: SnapshotManager | null;
+
+  readonly shutdown: Host['shutdown'];
 
   /** Null when the run has no certificates, as on a node without TLS. */
   readonly certificates: CertificateManager | null;
@@ -53,6 +56,8 @@ export class SimulatedHost implements Host {
       config.snapshots &&
       world.store &&
       new SimulatedSnapshotManager({ life, store: world.store, config: config.snapshots });
+    this.shutdown =
+      this.snapshots && world.store ? simulatedShutdownHost(life, world.store) : undefined;
     this.certificates = world.hasCertificates
       ? new SimulatedCertificates({ life, write: (act) => this.#write(act) })
       : null;

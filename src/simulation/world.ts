@@ -54,7 +54,7 @@ export class World implements SharedWorld {
   readonly links: Links;
   readonly network: GossipNetwork;
   readonly etcd: EtcdModel;
-  readonly machines: readonly SimulatedMachine[];
+  readonly machines: SimulatedMachine[] = [];
   readonly store: SimulatedStore | null;
   /** Clusters that lost more disks than they can spare: acknowledged writes may be gone. */
   readonly lostClusters = new Set<ClusterId>();
@@ -82,10 +82,12 @@ export class World implements SharedWorld {
   hasCertificates = false;
   /** The phase of the change of the cluster's authority; null when there is none. */
   authorityPhase: RotationPhase | null = null;
+  readonly #draft: ClusterDraft;
   readonly #watchers: readonly WorldWatcher[];
 
   constructor(seed: number, draft: ClusterDraft, watchers: readonly WorldWatcher[]) {
     this.random = new SeededRandom(seed);
+    this.#draft = draft;
     this.#watchers = watchers;
     this.links = new Links(this.random.fork());
     this.network = new GossipNetwork(this.time, this.links);
@@ -109,14 +111,24 @@ export class World implements SharedWorld {
         onChange: (change) => this.happened(change),
       });
     this.links.onChange = () => this.etcd.linksChanged();
-    const addresses = Array.from({ length: draft.size }, (_, index) => `10.0.0.${index + 1}`);
-    this.machines = addresses.map(
-      (_, index) =>
-        new SimulatedMachine(this, configOf(draft, index, addresses), {
+    this.addMachines();
+  }
+
+  /** Adds a full set of machines with new names and addresses. They only know of one another. */
+  addMachines(): readonly SimulatedMachine[] {
+    const numbers = Array.from(
+      { length: this.#draft.size },
+      (_, at) => this.machines.length + at + 1,
+    );
+    const added = numbers.map(
+      (number) =>
+        new SimulatedMachine(this, configOf(this.#draft, number, numbers.map(addressOf)), {
           random: this.random.fork(),
           watcher: this,
         }),
     );
+    for (const machine of added) this.machines.push(machine);
+    return added;
   }
 
   lifeBegan(life: Life): void {
@@ -264,13 +276,15 @@ export class World implements SharedWorld {
 
 const [clientPort, peerPort, gossipPort] = [2379, 2380, 7980];
 
-function configOf(draft: ClusterDraft, index: number, addresses: readonly string[]): NodeConfig {
-  const host = addresses[index] ?? '';
+const addressOf = (number: number) => `10.0.0.${number}`;
+
+function configOf(draft: ClusterDraft, number: number, addresses: readonly string[]): NodeConfig {
+  const host = addressOf(number);
   const client = `http://${host}:${clientPort}`;
   const peer = `http://${host}:${peerPort}`;
   const gossip = { host, port: gossipPort };
   return {
-    name: `n${index + 1}`,
+    name: `n${number}`,
     dataDir: '/var/lib/etcd',
     stateDir: '/var/lib/etcd/e2d',
     host,

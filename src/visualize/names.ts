@@ -52,6 +52,9 @@ export function nameOfAction(action: unknown): string {
   if ('type' in action && action.type === 'xstate.spawnChild' && 'src' in action) {
     return `start ${String(action.src)}`;
   }
+  if ('type' in action && action.type === 'xstate.stopChild' && 'actorRef' in action) {
+    return `stop ${String(action.actorRef)}`;
+  }
   const isRaise = 'type' in action && action.type === 'xstate.raise';
   const event = isRaise && 'event' in action ? action.event : null;
   return typeof event === 'object' && event !== null && 'type' in event

@@ -26,6 +26,7 @@ export const eventSentences: Readonly<Record<NodeEvent['type'], string>> = {
   'store.read': 'The snapshot store was listed, or could not be.',
   'changes.followed':
     'Changes since the latest snapshot lie ready for the store, or cannot be followed on.',
+  'shutdown.checked': 'This member tried to claim the shutdown record of its cluster.',
   'etcd.probed': "This node's own etcd was probed.",
   'members.observed': 'All members were asked, starting from a linearizable member list.',
   'members.unlisted': 'All members of the last list were asked, for etcd gives no list now.',

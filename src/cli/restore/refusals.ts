@@ -38,7 +38,9 @@ export function awaitsRestore({ node, etcd, waitingFor }: StatusReport): boolean
   const rule = waitingFor?.rule ?? '';
   // There it may try again and again to restore a snapshot that is of no use.
   if (node.state.startsWith('active.restoringFromSnapshot.')) return etcd.pid === null;
-  return node.state.startsWith('active.deciding.') && ['S1', 'S2', 'S4', 'S6'].includes(rule);
+  return (
+    node.state.startsWith('active.deciding.') && ['S1', 'S2', 'S4', 'S6', 'S29'].includes(rule)
+  );
 }
 
 /** Returns the lineage that is to be given up (S15). Throws `E2D_RESTORE_REFUSED`. */

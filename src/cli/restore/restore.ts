@@ -71,7 +71,7 @@ export async function run(invocation: Invocation): Promise<number> {
  * may still have the data (S2), whatever the node waits for.
  */
 function givesUp({ mode, report, entry }: Found): boolean {
-  const isAsked = mode === 'goBack' || report.waitingFor?.rule === 'S2';
+  const isAsked = mode === 'goBack' || ['S2', 'S29'].includes(report.waitingFor?.rule ?? '');
   return isAsked || votersAway(report, entry).length > 0;
 }
 

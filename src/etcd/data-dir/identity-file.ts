@@ -81,6 +81,7 @@ const identitySchema = z.object({
     .array(z.object({ id: etcdId, peerUrl: text }))
     .readonly()
     .exactOptional(),
+  takesOver: z.object({ lineage: text, number: z.int().positive() }).exactOptional(),
   standsBy: z.object({ clusterId: etcdId, names: z.array(text).readonly() }).exactOptional(),
   supersededBy: z.object({ clusterId: etcdId, lineage: text.nullable() }).exactOptional(),
   calledOff: text.exactOptional(),

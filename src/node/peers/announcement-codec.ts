@@ -41,6 +41,7 @@ const signs = [
   'certificatesEnd',
   'copiesKeys',
   'readsChanges',
+  'claimsShutdown',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

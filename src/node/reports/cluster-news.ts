@@ -33,6 +33,7 @@ import type { News } from './news.ts';
 import { pauseNews } from './pause.ts';
 import { recoveryNews } from './recovery-news.ts';
 import { rivalWarning } from './rival-warning.ts';
+import { shutdownNews } from './shutdown-news.ts';
 import { changesWarning, wholeSeconds } from './snapshot-status.ts';
 import { storeWarning } from './store-warning.ts';
 import { tlsObstacle, tlsProgress } from './tls-migration.ts';
@@ -53,6 +54,7 @@ export function newsTeller(): (step: Step) => readonly News[] {
     ...[restoreNews(), storeNews(), lastSnapshotNews(), memberNews(), pauseNews()],
     defragmentationNews(),
     controlNews,
+    shutdownNews,
     warningNews('control.held', 'S25', controlWarning),
     warningNews('member.kept', 'S11', keptWarning),
     warningNews('changes.ended', 'S6', changesWarning),

@@ -31,6 +31,7 @@ export const newsMeanings = {
   'cluster.restored': 'The cluster was restored from a snapshot: what was written later is gone.',
   'cluster.paused': 'A person has the cluster paused: e2d changes nothing in it meanwhile.',
   'cluster.resumed': 'The pause of the cluster is over: e2d tends it again.',
+  'cluster.shutdown': 'A shutdown record was written, or could not be written or claimed.',
   'cluster.rival': 'Another cluster of the same origin is alive, and takes writes beside this one.',
   'control.order': 'Another tool has left an order in the store: it was taken, or refused.',
   'control.held': 'Something in the control files of the store is not done until a person acts.',

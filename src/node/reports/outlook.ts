@@ -1,4 +1,5 @@
 import type { Peer } from '../../../machines/facts.ts';
+import { takeoverOf } from '../../../machines/lifecycle/clean-shutdown.ts';
 import { seatsOf, wasSentAway } from '../../../machines/membership/size.ts';
 import { isBesideReported } from '../../../machines/membership/untended.ts';
 import { pauseSeen } from '../../../machines/node/readings.ts';
@@ -49,6 +50,9 @@ export function outlookOf(snapshot: NodeSnapshot, reported: Reported): string {
 /** Says what ends here: whoever waits for an etcd that is being ended waits in vain. */
 function ownEnd(snapshot: NodeSnapshot): string | null {
   if (snapshot.matches({ active: 'yielding' })) {
+    if (takeoverOf(snapshot.context) !== null) {
+      return 'stop etcd on this node, because new machines took over its cluster (rule S29)';
+    }
     return snapshot.context.successor === null
       ? 'end the etcd of this node: the data of one member is on two machines (rule S22)'
       : 'end the etcd of this node, whose cluster another one has replaced, and look at that one (rule S15)';
@@ -59,6 +63,9 @@ function ownEnd(snapshot: NodeSnapshot): string | null {
   }
   if (snapshot.matches({ stopping: 'storingChanges' })) {
     return 'store the last changes, and then end etcd and e2d, as it was asked to (rule S16)';
+  }
+  if (snapshot.matches({ stopping: 'recordingShutdown' })) {
+    return 'store the last writes and the shutdown record, and then exit (rule S29)';
   }
   return snapshot.context.settings.keepEtcdOnExit
     ? 'end e2d, as it was asked to; an etcd that runs here goes on (rule S16)'

@@ -54,7 +54,7 @@ function writesOnDisks(world: World): ReadonlySet<string> {
   return new Set(held.flatMap(({ log }) => [...writesIn(log)]));
 }
 
-function lineageOf(data: DataDir): string {
+export function lineageOf(data: DataDir): string {
   const record = stateOf(data, 'committed').get(clusterRecordKey);
   if (record === null) return '';
   return (JSON.parse(record.value) as { readonly lineage: string }).lineage;

@@ -9,6 +9,8 @@ import type { Life } from '../life.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
+import { lineageOf } from './in-service.ts';
+import { isTakenOver } from './shutdowns.ts';
 
 /** Returns the id of the cluster that a plan makes, as etcd computes it. */
 function clusterOf({ id, members }: BootstrapPlan): ClusterId {
@@ -114,6 +116,8 @@ export class Restores implements Checker {
   #holdsOldData({ disk }: SimulatedMachine, plan: BootstrapPlan): boolean {
     const { kept } = disk;
     if (kept === null || kept.clusterId === clusterOf(plan)) return false;
+    // S29: a stopped cluster gives way to the new machines that claimed its shutdown record.
+    if (isTakenOver(this.#world(), lineageOf(kept))) return false;
     const members = this.#world().etcd.clusters().get(kept.clusterId)?.members ?? [];
     return members.some(({ id }) => id === kept.memberId);
   }

@@ -42,6 +42,7 @@ const unreachableMs = 1_500;
 export class SimulatedStore {
   isDown = false;
   isFull = false;
+  hasConditionalWrites = true;
   /** The keys of the segments that a fault has removed, truncated or forged. */
   readonly damagedSegments = new Set<string>();
   slowMs = 0;
@@ -152,6 +153,17 @@ export class SimulatedStore {
         .filter((key) => key.startsWith(prefix) && key > after)
         .sort()
         .map((key) => ({ key, sizeBytes: segmentBytes })),
+    );
+  }
+
+  /** Lists the small text objects. Their listing is never stale, which S29 relies on. */
+  listTexts(prefix: string, caller: StoreCaller): Promise<readonly StoredObject[]> {
+    return this.#call(caller, () =>
+      [...this.#objects].flatMap(([key, body]) =>
+        body.kind === 'text' && key.startsWith(prefix)
+          ? [{ key, sizeBytes: body.text.length }]
+          : [],
+      ),
     );
   }
 

@@ -57,6 +57,10 @@ export class StoreAccess {
     return { ...listing, entries: await withLaterChanges(objects, listing.entries, { signal }) };
   }
 
+  listTexts(prefix: string, { signal }: Bounds): ReturnType<ObjectStore['list']> {
+    return this.#call((caller) => this.#store.listTexts(prefix, caller), { signal });
+  }
+
   read(key: string, { signal }: Bounds): Promise<StoredBody> {
     return this.#call((caller) => this.#store.read(key, caller), { signal });
   }

@@ -34,6 +34,7 @@ export const segmentBytes = 512;
 export type StoredBody =
   | StoredSegment
   | { readonly kind: 'begun' | 'meta' | 'coverage' }
+  | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'record'; record: SnapshotRecord }
   | { readonly kind: 'proof'; readonly proof: ProofRecord }
   | ({ readonly kind: 'data' } & StoredData);

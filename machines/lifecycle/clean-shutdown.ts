@@ -1,0 +1,141 @@
+import type { PlannedMember } from '../facts.ts';
+import { isEverybodys, quorumOf } from '../quorum.ts';
+import type { CleanShutdown, ShutdownRecord, StopReport, Takeover } from '../shutdown-facts.ts';
+import type { CitedFacts, Decision } from './decision.ts';
+import { cite, foundingPeers, type LifecycleFacts } from './lifecycle-facts.ts';
+
+/**
+ * S29: derives the cluster's last revision from the reports of its stopped members. Returns null
+ * while the members without a report could still form a quorum.
+ *
+ * If every member has reported, one of them acknowledged the last write. Otherwise a missing member
+ * may have done so, and raft only guarantees that the write is in the log of a reporting member.
+ */
+export function shutdownRecordOf(reports: readonly StopReport[]): ShutdownRecord | null {
+  const [latest] = reports.toSorted((a, b) => b.appliedIndex - a.appliedIndex);
+  if (latest === undefined) return null;
+  const { memberIds } = latest;
+  const stopped = memberIds.filter((id) => reports.some(({ memberId }) => memberId === id));
+  if (stopped.length < quorumOf(memberIds.length)) return null;
+  const highest = (field: 'acknowledgedRevision' | 'loggedRevision' | 'logIndex') =>
+    reports.reduce((most, report) => Math.max(most, report[field]), 0);
+  const haveAllStopped = stopped.length === memberIds.length;
+  return {
+    revision: highest(haveAllStopped ? 'acknowledgedRevision' : 'loggedRevision'),
+    raftIndex: highest('logIndex'),
+  };
+}
+
+/**
+ * Tells whether a claim belongs to these nodes. A restore that is retried may have another plan,
+ * but the earlier plan cannot have a quorum if most of its nodes are here without data.
+ */
+export function isClaimOf(
+  claimants: Takeover['nodes'],
+  nodes: readonly Pick<PlannedMember, 'nodeId' | 'peerUrl'>[],
+): boolean {
+  const present = claimants.filter(({ nodeId, peerUrl }) =>
+    nodes.some(
+      (one) => one.nodeId === nodeId || (one.peerUrl === peerUrl && !isEverybodys(peerUrl)),
+    ),
+  );
+  return present.length >= quorumOf(claimants.length);
+}
+
+/** Returns the shutdown record that allows these new machines to restore automatically. */
+function usableShutdown(facts: LifecycleFacts): CleanShutdown | null {
+  const { origin, store, restorePolicy, identity } = facts;
+  const shutdown = origin?.shutdown;
+  if (shutdown === undefined || store !== 'snapshot' || restorePolicy !== 'auto') return null;
+  const { claimedBy } = shutdown;
+  const isOurs = !claimedBy || isClaimOf(claimedBy, [identity, ...foundingPeers(facts)]);
+  return isOurs ? shutdown : null;
+}
+
+/** The value of `membersPresumedLost` once these members have been silent after this shutdown. */
+export function silentSince(missing: string, shutdownNumber: number): string {
+  return `${missing}, silent since shutdown ${shutdownNumber}`;
+}
+
+interface Missing {
+  /** A clause that says that all required nodes are here. */
+  readonly everyone: string;
+  /** The names and addresses of the old members. */
+  readonly missing: string;
+  readonly cited: CitedFacts;
+}
+
+/** S29: new machines restore once the members of a cleanly stopped cluster have stayed silent. */
+export function restoreAfterShutdown(
+  facts: LifecycleFacts,
+  { everyone, missing, cited }: Missing,
+): Decision | null {
+  const shutdown = usableShutdown(facts);
+  if (shutdown === null) return null;
+  if (facts.membersPresumedLost !== silentSince(missing, shutdown.number)) return null;
+  return {
+    kind: 'act',
+    path: 'restore-from-snapshot',
+    rule: 'S29',
+    reason: `${everyone} and none has data. The cluster shut down cleanly at revision ${shutdown.revision}, and no old member has answered for --health-check-timeout`,
+    facts: cited,
+  };
+}
+
+/** S2: explains why new machines do not restore yet while old members are missing. */
+export function waitForMissing(
+  facts: LifecycleFacts,
+  { everyone, missing, cited }: Missing,
+): Decision {
+  const shutdown = usableShutdown(facts);
+  if (shutdown !== null) {
+    return {
+      kind: 'wait',
+      rule: 'S29',
+      reason: `${everyone} and none has data. The cluster shut down cleanly at revision ${shutdown.revision}. It is restored automatically once its old members (${missing}) have not answered for --health-check-timeout`,
+      facts: { ...cited, shutdown: shutdown.number },
+    };
+  }
+  const { claimedBy } = facts.origin?.shutdown ?? {};
+  const claimed = claimedBy
+    ? `. Other new machines (${listed(claimedBy)}) began to restore it, and may have newer data`
+    : '';
+  return {
+    kind: 'ask',
+    rule: 'S2',
+    reason: `${everyone} and none has data, but ${missing} of the cluster that the snapshot is of may still have its data${claimed}`,
+    command:
+      'start the missing machines, or run "e2d restore latest" if their data is permanently lost. To restore automatically after a wait, start e2d with --restore-presume-lost-after',
+    facts: cited,
+  };
+}
+
+/** Returns the new machines that took over the cluster whose data is on this node. */
+export function takeoverOf({
+  shutdownCheck,
+  identity,
+}: Pick<LifecycleFacts, 'shutdownCheck' | 'identity'>): Takeover | null {
+  const isTaken = shutdownCheck?.kind === 'taken' && shutdownCheck.lineage === identity.lineage;
+  return isTaken ? shutdownCheck : null;
+}
+
+/** S29: a returning member claims the shutdown record before it starts etcd on its old data. */
+export function waitForShutdownClaim(facts: LifecycleFacts): Decision | null {
+  if (facts.shutdownCheck?.kind === 'pending') {
+    const reason = 'checking in the backup store whether new machines have taken over this cluster';
+    return { kind: 'wait', rule: 'S29', reason, facts: cite(facts) };
+  }
+  const takeover = takeoverOf(facts);
+  if (takeover === null) return null;
+  return {
+    kind: 'ask',
+    rule: 'S29',
+    reason: `new machines (${listed(takeover.nodes)}) took over this cluster after it shut down, so etcd is not started on the old data`,
+    command: `switch this machine off, or move the directory "member" out of its data directory to join the new cluster. Only if the new machines never served and are permanently gone, delete e2d.shutdown/${takeover.lineage}/ from the backup store, or run "e2d recover --source this-node"`,
+    facts: cite(facts),
+  };
+}
+
+function listed(nodes: Takeover['nodes']): string {
+  return nodes.map(({ name, peerUrl }) => `${name} at ${peerUrl}`).join(', ');
+}

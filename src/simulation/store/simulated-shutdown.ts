@@ -1,0 +1,95 @@
+import { Readable } from 'node:stream';
+import { makeSnapshotId, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
+import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { ShutdownHost } from '../../node/shutdown/shutdown-host.ts';
+import { begunKey, dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
+import { shutdownDirectory } from '../../snapshots/shutdown/shutdown-log.ts';
+import type { ObjectStore } from '../../snapshots/store/object-store.ts';
+import { type DataDir, lastIndex } from '../etcd/disk.ts';
+import { stateOf } from '../etcd/durability.ts';
+import { sizeOf } from '../etcd/keyspace.ts';
+import { keyspaceOf } from '../etcd/keyspace-stream.ts';
+import type { E2dProcess } from '../machine.ts';
+import type { SimulatedStore } from './simulated-store.ts';
+import { StoreAccess } from './store-access.ts';
+
+/** The disk and the backup store of a simulated machine, as a clean shutdown uses them (S29). */
+export function simulatedShutdownHost(life: E2dProcess, store: SimulatedStore): ShutdownHost {
+  const access = new StoreAccess(life, store);
+  const objects = withTexts(access, life);
+  const view = { ...access.view, catalogue: { ...access.view.catalogue, store: { objects } } };
+  const readData = () =>
+    life.reach(async () => {
+      const { data, state, trouble } = life.machine.disk;
+      if (data !== null && state === 'readable' && trouble === null) return data;
+      throw new Error('EIO: the data directory cannot be read');
+    }, false);
+  return {
+    open: async () => view,
+    hasConditionalWrites: async () => store.hasConditionalWrites,
+    needsSnapshotAfter: async () => false,
+    async readStoppedData() {
+      const data = await readData();
+      const { revision, config } = stateOf(data, 'committed');
+      return {
+        ...{ memberId: data.memberId, memberIds: config.members.map(({ id }) => id) },
+        ...{ appliedIndex: data.commit, logIndex: lastIndex(data) },
+        ...{ revision, loggedRevision: stateOf(data, 'whole').revision },
+      };
+    },
+    async saveStoppedData({ record: newest }, signal) {
+      const { record, keyspace } = snapshotOf(await readData(), newest, life);
+      const { id, lineage, stored } = record;
+      const body = { kind: 'data', keyspace, sizeBytes: stored.sizeBytes, damage: null } as const;
+      await access.create(begunKey(id), { kind: 'begun' }, { lineage, signal });
+      await access.create(dataKey(id), body, { lineage, signal });
+      await access.create(recordKey(id), { kind: 'record', record }, { lineage, signal });
+      await access.create(metaKey(id), { kind: 'meta' }, { lineage, signal });
+    },
+  };
+}
+
+/** Adds the objects of shutdown records, which are the only ones here that have bytes. */
+function withTexts(access: StoreAccess, { machine }: E2dProcess): ObjectStore {
+  const { objects } = access.view.catalogue.store;
+  return {
+    ...objects,
+    list: (prefix, bounds) =>
+      prefix.startsWith(shutdownDirectory)
+        ? access.listTexts(prefix, bounds)
+        : objects.list(prefix, bounds),
+    async read(key, bounds) {
+      const body = await access.read(key, bounds);
+      if (body.kind !== 'text') throw new Error(`${key} has no bytes.`);
+      return Readable.from([Buffer.from(body.text)]);
+    },
+    async create(key, chunks, { signal }) {
+      let text = '';
+      for await (const chunk of chunks) text += Buffer.from(chunk).toString();
+      const lineage = machine.identity?.lineage ?? '';
+      await access.create(key, { kind: 'text', text }, { lineage, signal });
+      return true;
+    },
+  };
+}
+
+function snapshotOf(data: DataDir, newest: SnapshotRecord, { time, machine }: E2dProcess) {
+  const state = stateOf(data, 'committed');
+  const { clusterId, commit } = data;
+  const keyspace = keyspaceOf({ clusterId, machine: state, data, applied: commit });
+  const { revision, sha256 } = keyspace;
+  const takenAtMs = time.wallTime().getTime();
+  const stored = { sizeBytes: sizeOf(keyspace), sha256 };
+  const record: SnapshotRecord = {
+    ...newest,
+    id: makeSnapshotId({ takenAtMs, revision, suffix: machine.random.hexadecimal(6) }),
+    takenAt: utcSeconds(takenAtMs),
+    ...{ revision, raftIndex: Math.max(commit, newest.raftIndex), stored, content: stored },
+    members: state.config.members.map((member) => ({
+      ...{ ...member, learner: false },
+      ...{ peerUrls: [...member.peerUrls], clientUrls: [...member.clientUrls] },
+    })),
+    trigger: 'interval',
+  };
+  return { record, keyspace };
+}

@@ -1,0 +1,90 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { TestCluster } from '../../support/cluster.ts';
+import { fileShelf, type Shelf } from '../../support/shelf.ts';
+import type { TestNode } from '../../support/test-node.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+function newMachines(size: number, flags: readonly string[]): TestCluster {
+  const cluster = new TestCluster({ size, flags });
+  onTestFinished(() => cluster.destroy());
+  return cluster;
+}
+
+/** Sends SIGTERM to all nodes at once while a client writes to each of them. */
+async function stopUnderLoad(cluster: TestCluster, shelf: Shelf) {
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  await shelf.hasSnapshot(0, { cluster });
+  const writer = cluster.writer(cluster.nodes, 5);
+  await writer.hasWritten(20);
+  const exits = await Promise.all(cluster.nodes.map((node) => node.stop(120_000)));
+  expect(exits.map(({ code }) => code)).toEqual(exits.map(() => 0));
+  await writer.stop();
+  const logs = cluster.nodes.map(({ log }) => log).join('');
+  expect(logs, await cluster.explain()).toContain('cluster shut down cleanly');
+  return writer;
+}
+
+function isFenced(node: TestNode): Promise<unknown> {
+  return waitUntil(async () => (await node.report()).waitingFor?.sentence.includes('took over'), {
+    what: `${node.host} says that new machines took over`,
+    withinMs: 30_000,
+    explain: () => node.explain(),
+  });
+}
+
+test('S29: three new machines restore every acknowledged write, and the old ones stay down', async () => {
+  const { shelf, remove } = fileShelf();
+  onTestFinished(remove);
+  const evening = newMachines(3, shelf.access);
+  await evening.startHealthy();
+  const writer = await stopUnderLoad(evening, shelf);
+
+  const morning = newMachines(3, shelf.access);
+  morning.start();
+  await morning.isHealthy(morning.nodes, 120_000);
+  await writer.assertAllAcknowledged(morning.node(0).gateway);
+
+  // Only the claim can tell the old member now.
+  await Promise.all(morning.nodes.map((node) => node.killBoth()));
+  const old = evening.node(0);
+  old.start();
+  await isFenced(old);
+  expect(old.etcdPids).toEqual([]);
+});
+
+test('S29: one node with snapshots only: a restart voids the record, and the next stop counts', async () => {
+  const { shelf, remove } = fileShelf(['--snapshot-interval', '1h']);
+  onTestFinished(remove);
+  const evening = newMachines(1, shelf.flags);
+  await evening.startHealthy();
+  await evening.node(0).isSettled();
+  await shelf.hasSnapshot(0, { cluster: evening });
+  await evening.node(0).stop();
+  await evening.startHealthy();
+  const claims = [...(await shelf.objects())].filter(([key]) => key.endsWith('/claim.json'));
+  expect(claims.map(([, bytes]) => JSON.parse(String(bytes)).by)).toEqual(['member']);
+  const writer = await stopUnderLoad(evening, shelf);
+
+  const morning = newMachines(1, shelf.flags);
+  morning.start();
+  await morning.isHealthy(morning.nodes, 120_000);
+  await writer.assertAllAcknowledged(morning.node(0).gateway);
+
+  // The operator declares the new machine lost, and takes the way out that the old one names.
+  await morning.node(0).killBoth();
+  const old = evening.node(0);
+  old.start();
+  await isFenced(old);
+  const lineage = (await shelf.snapshots()).at(-1)?.lineage ?? '';
+  const recovered = await old.run(
+    'recover',
+    '--source',
+    'this-node',
+    '--yes',
+    '--lineage',
+    lineage,
+  );
+  expect(recovered.code, recovered.stderr).toBe(0);
+  await evening.isHealthy();
+  await writer.assertAllAcknowledged(old.gateway);
+});
