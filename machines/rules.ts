@@ -10,7 +10,7 @@ export const rules = {
   S6: 'The store is append-only and fenced by lineage.',
   S7: 'Bootstrap is a unanimous plan of exactly the required nodes.',
   S8: 'A lost disk is not a new cluster.',
-  S9: 'Restart is not bootstrap: nodes with data restart, and no store is consulted.',
+  S9: 'Restart is not bootstrap: nodes with data restart, and nothing is restored.',
   S10: 'Only a node with a fresh linearizable read and a gossip majority changes membership.',
   S11: 'A member is removed only on lasting, independent evidence, and only if quorum gains by it.',
   S12: 'A node that lost its disk may replace its own dead member at once.',

@@ -13,6 +13,7 @@ import { planGuards } from './plan-guards.ts';
 import { restartGuards } from './restart-guards.ts';
 import { restoreGuards } from './restore-guards.ts';
 import { secretGuards } from './secret-guards.ts';
+import { shutdownGuards } from './shutdown-guards.ts';
 import { sizeGuards } from './size-guards.ts';
 
 /** Every guard that is taken out to see whether a test notices. */
@@ -31,6 +32,7 @@ export const guards: readonly Guard[] = [
   ...gateGuards,
   ...corpusGuards,
   ...sizeGuards,
+  ...shutdownGuards,
 ];
 
 /** Rules that no code enforces yet, and why. */

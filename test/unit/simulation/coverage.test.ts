@@ -32,6 +32,7 @@ import {
   probed,
   settledVoter,
 } from '../../support/chart-run.ts';
+import { shutdownWalks } from '../../support/shutdown-walks.ts';
 
 const silent = { code: 'unavailable', message: 'nobody answers' } as const;
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
@@ -41,6 +42,7 @@ const statuses = { ma: learner, mb: status('b') };
 
 /** What no seed reaches: each walk leads over one or more of these transitions. */
 const walks: Readonly<Record<string, () => ChartRun>> = {
+  ...Object.fromEntries(Object.entries(shutdownWalks).map(([name, [walk]]) => [name, walk])),
   'a node of another size than its cluster is refused': () =>
     new ChartRun().done('prepare', prepared()).send(answer({ requiredSize: 5, lineage: 'l' })),
   'an operator ends a conflict of addresses': () =>
@@ -282,14 +284,14 @@ function rowsOf(title: string): ReadonlyMap<string, string> {
 
 /** Where the tests of the chart itself go: the beginnings of names of states and transitions. */
 const walkedByChartTests: readonly string[] = [
-  'node.preparing #2 ',
+  'node.preparing #3 ',
   'node.awaitingDisk',
   'node.active.deciding #3 ',
-  'node.active.deciding #11 ',
   'node.active.deciding #12 ',
+  'node.active.deciding #13 ',
   'node.active.deciding.contradicted',
-  'node.active.deciding.surveying #3 ',
-  'node.active.deciding.surveying #5 ',
+  'node.active.deciding.surveying #4 ',
+  'node.active.deciding.surveying #6 ',
   'node.active.deciding.comparing',
   'node.active.registeringAddress',
   'node.active.joining.requesting #1 ',

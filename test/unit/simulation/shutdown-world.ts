@@ -69,7 +69,7 @@ export async function shutdownWorld(
 
   return {
     ...{ world, store, old, pass, until },
-    /** Sends SIGTERM to each machine while clients write. Returns the function that restarts them. */
+    /** Sends SIGTERM to each machine while clients write. Returns a function to restart them. */
     async stop(machines: Machines, { apartMs = 0, isBusy = true } = {}): Promise<() => void> {
       for (const machine of isBusy ? machines : []) void keepWriting(machine);
       await pass(500);

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { Shutdowns } from '../../../src/simulation/checkers/shutdowns.ts';
 import type { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
-import { machineAt } from './checkers/run-world.ts';
+import { dataKey } from '../../../src/snapshots/catalogue/layout.ts';
+import { clientOf, machineAt } from './checkers/run-world.ts';
 import { contextOf, runsEtcd, serves, shutdownWorld, timeoutMs } from './shutdown-world.ts';
 
 type Run = Awaited<ReturnType<typeof shutdownWorld>>;
@@ -117,6 +118,29 @@ describe('S29: new machines wait without a valid record', () => {
     expect(run.shutdownFiles()).toEqual([]);
   });
 
+  test('when the last writes could not be stored', async () => {
+    const run = await shutdownWorld({ size: 1 }, {});
+    const create = run.store.create.bind(run.store);
+    // Snapshot uploads succeed, but never appear.
+    run.store.create = async (key, body, caller) =>
+      body.kind === 'meta' ? undefined : create(key, body, caller);
+    await run.stop(run.old);
+    expect(run.shutdownFiles()).toEqual([expect.stringContaining('member-')]);
+    await expectWait(run);
+  });
+
+  test('when the last snapshot is damaged', async () => {
+    const run = await shutdownWorld({ size: 1 }, {});
+    await run.stop(run.old);
+    const data = run.store.objects.get(dataKey(run.store.snapshots[0]?.id ?? ''));
+    if (data?.kind !== 'data') throw new Error('there is no snapshot');
+    data.damage = 'flipped';
+    const fresh = run.startNewMachines();
+    await run.pass(timeoutMs + restoreMs);
+    expect(fresh.every(hasNoData)).toBe(true);
+    expect(isClaimed(run)).toBe(false);
+  });
+
   test('when etcd outlives e2d', async () => {
     const run = await shutdownWorld({ size: 1, onExit: 'keep-etcd' });
     await run.stop(run.old, { isBusy: false });
@@ -136,7 +160,8 @@ describe('S29: new machines wait without a valid record', () => {
     const before = [...run.store.objects].filter(([key]) => key.startsWith('e2d.shutdown/'));
     start();
     await run.until(() => run.old.every(serves));
-    await run.pass(3_000);
+    void clientOf(run.world, machineAt(run.world, 0)).put('after', 'the restart');
+    await run.pass(10_000);
     machineAt(run.world, 0).powerOff();
     for (const [key, body] of before) {
       run.store.put(key, body);

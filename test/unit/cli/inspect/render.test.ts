@@ -39,7 +39,7 @@ etcd 3.6.14 healthy, pid 4343, member ma · e2d 0.1.0, pid 4242
       └─ ● changes.idle            1h  ○ following
 
 Decision   act: this node has its data, so it restarts from it
-           by rule S9: Restart is not bootstrap: nodes with data restart, and no store is consulted.
+           by rule S9: Restart is not bootstrap: nodes with data restart, and nothing is restored.
            facts: ownData = readable, clusterAnswers = false, memberId = ma, peersAlive = 0,
              requiredSize = 3, store = none
 Next       wait for c: start it, or e2d on a new machine, which takes its place in 1m (rule S11)

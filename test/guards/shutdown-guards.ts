@@ -1,0 +1,94 @@
+import type { Guard } from './guard.ts';
+
+const decisions = 'machines/lifecycle/clean-shutdown.ts';
+const recording = 'src/node/shutdown/record-shutdown.ts';
+const takingOver = 'src/node/shutdown/take-over.ts';
+const simulated = (test: string) => ({ file: 'test/unit/simulation/shutdown.test.ts', test });
+const inChart = (test: string) => ({ file: 'test/unit/machines/node/shutdown.test.ts', test });
+
+/** The guards of a clean shutdown and of the takeover by new machines. */
+export const shutdownGuards: readonly Guard[] = [
+  {
+    id: 'S29-majority',
+    rule: 'S29',
+    guard: 'a shutdown record needs stop reports from a majority',
+    prevents: 'A shutdown record of a cluster that still accepts writes.',
+    file: decisions,
+    find: 'stopped.length < quorumOf(memberIds.length)',
+    without: 'false',
+    caughtBy: {
+      file: 'test/unit/machines/lifecycle/clean-shutdown.test.ts',
+      test: 'needs reports from a majority of the members',
+    },
+  },
+  {
+    id: 'S29-last-revision-stored',
+    rule: 'S29',
+    guard: 'the record is written only when the backup ends at the last revision',
+    prevents: 'A shutdown record that promises writes which are not in the backup.',
+    file: recording,
+    find: 'stored?.revision !== record.revision',
+    without: 'false',
+    caughtBy: simulated('when the last writes could not be stored'),
+  },
+  {
+    id: 'S29-conditional-writes',
+    rule: 'S29',
+    guard: 'nothing is written to a backup store without conditional writes',
+    prevents: 'Old and new machines that both win the claim.',
+    file: recording,
+    find: '!(await host.hasConditionalWrites(objects, { signal }))',
+    without: 'false',
+    caughtBy: simulated('when the backup store has no conditional writes'),
+  },
+  {
+    id: 'S29-older-peers',
+    rule: 'S29',
+    guard: 'no stop is reported while a peer does not know this rule',
+    prevents: 'An older e2d that restarts the cluster while its record is still valid.',
+    file: 'machines/node/shutdown-guards.ts',
+    find: 'peersWithoutClaim(context).length === 0',
+    without: 'true',
+    caughtBy: inChart('no stop is reported while a peer does not know this rule'),
+  },
+  {
+    id: 'S29-claim-before-start',
+    rule: 'S29',
+    guard: 'a returning member waits for its claim, and stays down after a takeover',
+    prevents: 'Old machines that serve next to the restored cluster.',
+    file: 'machines/lifecycle/decide.ts',
+    find: 'waitForShutdownClaim(facts)',
+    without: 'null',
+    caughtBy: inChart('a returning member does not start etcd before its claim'),
+  },
+  {
+    id: 'S29-claim-before-restore',
+    rule: 'S29',
+    guard: 'new machines claim the record before they commit the restore',
+    prevents: 'A restore after an old member has returned and accepted writes.',
+    file: 'src/node/effects.ts',
+    find: 'takeover !== undefined',
+    without: 'false',
+    caughtBy: simulated('the first claim wins'),
+  },
+  {
+    id: 'S29-exact-revision',
+    rule: 'S29',
+    guard: 'the restore must reach the recorded revision',
+    prevents: 'An automatic restore of an older snapshot that loses acknowledged writes.',
+    file: takingOver,
+    find: 'found.revision !== revision',
+    without: 'false',
+    caughtBy: simulated('the last snapshot is damaged'),
+  },
+  {
+    id: 'S29-ran-again',
+    rule: 'S29',
+    guard: 'a record is void once the backup shows that the cluster ran again',
+    prevents: 'A restore based on a record from before a restart under an older e2d.',
+    file: takingOver,
+    find: 'end?.revision !== record.revision || end.newest.record.raftIndex > record.raftIndex',
+    without: 'false',
+    caughtBy: simulated('when the cluster restarted without a claim'),
+  },
+];

@@ -1,0 +1,111 @@
+import type { Peer } from '../../machines/facts.ts';
+import type { NodeEvent } from '../../machines/node/events.ts';
+import type { CleanShutdown, ShutdownCheck } from '../../machines/shutdown-facts.ts';
+import { identity, peer, settings } from './builders.ts';
+import { ChartRun, prepared, settledVoter } from './chart-run.ts';
+
+const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
+
+export const recorded: CleanShutdown = { lineage: 'l1', number: 4, revision: 90 };
+export const taken: ShutdownCheck = {
+  kind: 'taken',
+  lineage: 'l1',
+  nodes: [{ nodeId: 'x', name: 'x', peerUrl: 'http://x:2380' }],
+};
+
+export function checked(check: ShutdownCheck): NodeEvent {
+  return { type: 'shutdown.checked', atMs: 0, check };
+}
+
+/** The backup store has a snapshot of one member on instance i-1, and perhaps a shutdown record. */
+export function storeRead(shutdown: CleanShutdown | null, raftIndex = 100): NodeEvent {
+  const voters = [{ id: 'm1', name: 'old', peerUrls: ['http://old:2380'], machine: 'i-1' }];
+  const origin = { requiredSize: 3, lineage: 'l1', raftIndex, voters };
+  const reading = { sentence: 's', origin: { ...origin, ...(shutdown && { shutdown }) } };
+  return { type: 'store.read', atMs: 0, reading: { fact: 'snapshot', ...reading } };
+}
+
+/** The first of three new machines. */
+export function newMachine(presumeLostAfterMs: number | null = null): ChartRun {
+  return new ChartRun(settings('a', { snapshots: { ...snapshots, presumeLostAfterMs } }))
+    .done('prepare', prepared({ store: 'unread' }))
+    .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b'), peer('c')] });
+}
+
+/** An old member that has its data, and has not reached the backup store yet. */
+export function returningMember(): ChartRun {
+  return new ChartRun(settings('a', { snapshots })).done(
+    'prepare',
+    prepared({
+      identity: identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' }),
+      data: { kind: 'readable', member: null },
+      shutdownCheck: { kind: 'pending' },
+    }),
+  );
+}
+
+/** A member whose etcd has just exited after SIGTERM, next to one peer. */
+export function stoppedMember(other: Partial<Peer> = { claimsShutdown: true }): ChartRun {
+  const peers = [peer('b', { clusterId: 'c1', lineage: 'l1', data: 'readable', ...other })];
+  return settledVoter(settings('a', { snapshots }))
+    .send({ type: 'gossip.changed', atMs: 0, peers })
+    .send({ type: 'operator.stop.requested' })
+    .fails('takeLastSnapshot')
+    .done('handOverLeadership', { moved: false })
+    .done('stopEtcd', null);
+}
+
+const waiting = (presumeLostAfterMs?: number) =>
+  newMachine(presumeLostAfterMs).send(storeRead(recorded));
+const lastMember = () => stoppedMember().done('reportStop', { isDown: true });
+
+/** The ways through the chart that S29 adds, each with the state in which it ends. */
+export const shutdownWalks: Readonly<Record<string, readonly [() => ChartRun, RegExp]>> = {
+  'new machines restore after the silence': [
+    () => waiting().done('awaitSilence', null),
+    /restoring/,
+  ],
+  'a cloud ends the wait early': [() => waiting().done('awaitMachinesGone', null), /restoring/],
+  'a failing cloud does not end it': [
+    () => waiting().fails('awaitMachinesGone'),
+    /awaitingSilence/,
+  ],
+  'a shorter configured wait ends it': [() => waiting(1_000).elapse('presumeLost'), /restoring/],
+  'a record that becomes void ends it': [() => waiting().send(storeRead(null)), /presuming/],
+  'a newer snapshot starts it again': [
+    () => waiting().send(storeRead(recorded, 101)),
+    /awaitingSilence/,
+  ],
+  'a record that appears late starts it': [
+    () => newMachine().send(storeRead(null)).send(storeRead(recorded)),
+    /awaitingSilence/,
+  ],
+  'a broken wait ends e2d': [() => waiting().fails('awaitSilence'), /^failed/],
+  'a returning member starts after its claim': [
+    () => returningMember().send(checked({ kind: 'clear' })),
+    /running/,
+  ],
+  'a member that started without the backup store stops when it finds a takeover': [
+    () =>
+      returningMember()
+        .send(checked({ kind: 'unreachable' }))
+        .done('launchEtcd', { pid: 7 })
+        .send(checked(taken)),
+    /yielding/,
+  ],
+  'a member exits while others serve': [
+    () => stoppedMember().done('reportStop', { isDown: false }),
+    /leavingGossip/,
+  ],
+  'a failed report does not block the exit': [() => stoppedMember().fails('reportStop'), /leaving/],
+  'a slow report does not': [() => stoppedMember().elapse('stopReportDeadline'), /leaving/],
+  'the last member exits after the record': [
+    () => lastMember().done('recordShutdown', { revision: 90 }),
+    /leaving/,
+  ],
+  'a failed record does not block the exit': [
+    () => lastMember().fails('recordShutdown'),
+    /leaving/,
+  ],
+  'a slow record does not': [() => lastMember().elapse('shutdownRecordDeadline'), /leaving/],
+};
