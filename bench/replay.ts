@@ -1,7 +1,7 @@
 /**
  * Making stored changes again, against a client that writes the same in the same order: one after
  * the other, for each has to get the revision that it had. `--changes N` takes another number than
- * 50,000.
+ * 50,000. `--api` replays through etcd's API instead of its WAL.
  */
 import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,11 @@ import { Etcd3 } from 'etcd3';
 import type { StoredRevision } from '../machines/snapshots/chain.ts';
 import { readDatabaseEnd } from '../src/etcd/data-dir/database-end.ts';
 import { replayChanges } from '../src/node/restore/offline/replay-changes.ts';
-import { binaries, takeSnapshot } from '../test/integration/restore/offline/snapshots.ts';
+import { asPreRelease } from '../test/integration/restore/offline/pre-release.ts';
+import {
+  binaries as released,
+  takeSnapshot,
+} from '../test/integration/restore/offline/snapshots.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { alternate, printTable, runsOf } from './compare.ts';
 
@@ -22,6 +26,7 @@ const keys = 1_000;
 const keyOf = (index: number) => `/bench/${index % keys}`;
 
 const folder = await mkdtemp(join(tmpdir(), 'e2d-bench-replay-'));
+const binaries = process.argv.includes('--api') ? await asPreRelease(released, folder) : released;
 const snapshot = await takeSnapshot();
 try {
   const before = await readDatabaseEnd(snapshot.file);

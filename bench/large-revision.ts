@@ -1,0 +1,111 @@
+/**
+ * Backs up and restores one revision with 1,000,000 deletions, or `--keys N`: from etcd's watch
+ * into a segment in a backup store, and from there through both replay methods.
+ */
+import { execFileSync } from 'node:child_process';
+import { copyFile, mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Etcd3 } from 'etcd3';
+import { watchAllKeys } from '../src/etcd/client/watch-stream.ts';
+import { readDatabaseEnd } from '../src/etcd/data-dir/database-end.ts';
+import { replayChanges } from '../src/node/restore/offline/replay-changes.ts';
+import { readChain } from '../src/snapshots/chain/read-chain.ts';
+import { RunningHash } from '../src/snapshots/chain/running-hash.ts';
+import { SegmentWriter } from '../src/snapshots/chain/segment-writer.ts';
+import { storeSegment } from '../src/snapshots/chain/store-segment.ts';
+import { listChain } from '../src/snapshots/chain/stored-chain.ts';
+import { openFileStore } from '../src/snapshots/store/file-store.ts';
+import { asPreRelease } from '../test/integration/restore/offline/pre-release.ts';
+import { binaries } from '../test/integration/restore/offline/snapshots.ts';
+import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
+import { buildRecord } from '../test/unit/snapshots/catalogue/build-entries.ts';
+
+const given = process.argv.indexOf('--keys');
+const keys = given < 0 ? 1_000_000 : Number(process.argv[given + 1]);
+const prefix = '/registry/events/default/event-';
+const perTransaction = 5_000;
+const { signal } = new AbortController();
+
+const folder = await mkdtemp(join(tmpdir(), 'e2d-bench-large-'));
+const snapshot = join(folder, 'snapshot.db');
+await mkdir(join(folder, 'store'));
+const { objects } = openFileStore(join(folder, 'store'));
+const cluster = await startEtcdCluster(1, [`--max-txn-ops=${perTransaction}`]);
+const { clientUrl } = cluster.member(0);
+try {
+  await fill();
+  etcdctl('snapshot', 'save', snapshot);
+  const record = buildRecord({ revision: (await readDatabaseEnd(snapshot)).revision });
+  const start = { lineage: record.lineage, snapshotId: record.id, revision: record.revision };
+  await deleteAll();
+  await measure('backup', async () => {
+    const segment = await recordTwoRevisions(start);
+    await storeSegment(objects, { ...segment, start, key: null }, { signal });
+  });
+  await cluster.stop();
+  const chain = await listChain(objects, record, { keys: [], signal });
+  const methods = { WAL: binaries, API: await asPreRelease(binaries, folder) };
+  for (const [method, binaries] of Object.entries(methods)) {
+    const file = join(folder, 'replayed.db');
+    await copyFile(snapshot, file);
+    await measure(`replay through the ${method}`, async () => {
+      const changes = readChain(objects, chain, { signal });
+      const parts = { file, changes, workDir: folder, binaries, signal };
+      const reached = await replayChanges({ ...parts, integrity: 'trailer' });
+      if (reached !== start.revision + 2) throw new Error(`the replay ended at ${reached}`);
+    });
+  }
+} finally {
+  objects.close();
+  await cluster.stop();
+  await rm(folder, { recursive: true, force: true });
+}
+
+async function fill(): Promise<void> {
+  const client = new Etcd3({ hosts: clientUrl });
+  for (let from = 0; from < keys; from += perTransaction) {
+    const success = Array.from({ length: Math.min(perTransaction, keys - from) }, (_, at) => ({
+      request_put: { key: Buffer.from(`${prefix}${1e9 + from + at}`), value: Buffer.from('v') },
+    }));
+    await client.kv.txn({ success });
+  }
+  client.close();
+}
+
+/** etcd may time out on the deletion, but applies it all the same. The put comes after it. */
+async function deleteAll(): Promise<void> {
+  const client = new Etcd3({ hosts: clientUrl });
+  await client.delete().prefix(prefix).exec().catch(console.error);
+  await client.put('last').value('one').exec().catch(console.error);
+  client.close();
+}
+
+function etcdctl(...args: readonly string[]): void {
+  const options = [`--endpoints=${clientUrl}`, '--command-timeout=10m'];
+  execFileSync(binaries.etcdctl, options.concat(args), {
+    env: { ETCDCTL_API: '3' },
+    stdio: 'pipe',
+  });
+}
+
+async function recordTwoRevisions(start: Parameters<typeof RunningHash.from>[0]) {
+  const hash = RunningHash.from(start, null);
+  const writer = await SegmentWriter.create(join(folder, 'segment'), start, hash);
+  const seen = { fromMs: 0, toMs: 0 };
+  for await (const { events } of watchAllKeys(clientUrl, { from: start.revision + 1, signal })) {
+    for (const { revision, event } of events) {
+      await writer.add({ revision, seen, leases: [], events: [event] });
+    }
+    if (events.at(-1)?.revision === start.revision + 2) break;
+  }
+  return writer.close();
+}
+
+async function measure(what: string, work: () => Promise<void>): Promise<void> {
+  const begunMs = performance.now();
+  await work();
+  const seconds = ((performance.now() - begunMs) / 1_000).toFixed(1);
+  const peak = Math.round(process.resourceUsage().maxRSS / 1024);
+  console.log(`${what}: ${seconds} s, peak memory of this process so far ${peak} MiB`);
+}
