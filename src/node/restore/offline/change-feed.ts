@@ -4,6 +4,7 @@ import { BrokenChain } from '../../../snapshots/chain/broken-chain.ts';
 /** Hands out the changes that the database lacks, in order, and tracks how far the replay got. */
 export class ChangeFeed {
   readonly #changes: AsyncIterator<StoredRevision>;
+  #putBack: StoredRevision | null = null;
   /** The revision of the last change that was handed out, or else of the snapshot. */
   revision = 0;
   /** The newest revision that is expected to restore if the replay fails now. */
@@ -27,7 +28,9 @@ export class ChangeFeed {
     const before = this.lastGoodRevision;
     this.lastGoodRevision = this.revision;
     for (;;) {
-      const next = await this.#changes.next();
+      const next: IteratorResult<StoredRevision> =
+        this.#putBack === null ? await this.#changes.next() : { value: this.#putBack };
+      this.#putBack = null;
       if (next.done === true) break;
       const { revision } = next.value;
       if (revision <= this.revision) continue;
@@ -40,6 +43,16 @@ export class ChangeFeed {
     this.isDone = true;
     this.lastGoodRevision = before;
     return null;
+  }
+
+  /** Undoes the last `next`, which returned this change. */
+  putBack(change: StoredRevision): void {
+    this.#putBack = change;
+    this.revision = change.revision - 1;
+  }
+
+  get hasPutBack(): boolean {
+    return this.#putBack !== null;
   }
 
   async close(): Promise<void> {

@@ -3,7 +3,7 @@ import { textOf } from '../../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../errors/environment-error.ts';
 import { BrokenChain } from '../../../snapshots/chain/broken-chain.ts';
 import { ChangeFeed, replayFailed } from './change-feed.ts';
-import type { ReplayRequest } from './replay.ts';
+import type { Replay, ReplayRequest } from './replay.ts';
 import { replayThroughWal } from './replay-through-wal.ts';
 import { ReplayedLeases } from './replayed-leases.ts';
 import { makeScratchFolder } from './scratch-folder.ts';
@@ -24,12 +24,15 @@ export async function replayChanges(request: ReplayRequest): Promise<number> {
   const isWalKnown = await canWriteWal(binaries, signal);
   const feed = new ChangeFeed(request.changes);
   const leases = new ReplayedLeases({ countsAllKeys: !isWalKnown });
-  const folder = await makeScratchFolder(request.workDir);
   try {
-    const replay = isWalKnown
-      ? replayThroughWal
-      : (await import('./replay-through-api.ts')).replayThroughApi;
-    await replay({ ...request, portionBytes, folder, feed, leases });
+    for (let { integrity } = request; !feed.isDone; integrity = 'known') {
+      const replay = { ...request, integrity, portionBytes, feed, leases };
+      if (!isWalKnown) await runStage(replayPortionThroughApi, replay);
+      // The WAL method leaves a revision that is too large for it. The API applies just that one.
+      else if (feed.hasPutBack)
+        await runStage(replayPortionThroughApi, { ...replay, portionBytes: 1 });
+      else await runStage(replayThroughWal, replay);
+    }
   } catch (problem) {
     signal.throwIfAborted();
     if (problem instanceof BrokenChain || isEnvironmentError(problem)) throw problem;
@@ -38,9 +41,27 @@ export async function replayChanges(request: ReplayRequest): Promise<number> {
     throw replayFailed(textOf(problem), feed.lastGoodRevision, problem);
   } finally {
     await feed.close();
-    await rm(folder, { recursive: true, force: true });
   }
   const warning = leases.warning();
   if (warning !== null) request.onWarning?.(warning);
   return feed.revision;
+}
+
+/** A stage takes the database from `file`, applies some of the changes and puts it back. */
+async function runStage(
+  stage: (replay: Replay) => Promise<void>,
+  replay: Omit<Replay, 'folder'>,
+): Promise<void> {
+  const folder = await makeScratchFolder(replay.workDir);
+  try {
+    await stage({ ...replay, folder });
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** Few replays need this code, so it is loaded on demand. */
+async function replayPortionThroughApi(replay: Replay): Promise<void> {
+  const { replayThroughApi } = await import('./replay-through-api.ts');
+  await replayThroughApi(replay);
 }

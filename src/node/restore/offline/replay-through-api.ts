@@ -14,34 +14,24 @@ import {
   stallMs,
 } from './replay.ts';
 import { restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';
-import { makeScratchFolder } from './scratch-folder.ts';
-import { type RestoreRequest, snapshotTool } from './snapshot-tool.ts';
+import { snapshotTool } from './snapshot-tool.ts';
 import { TransactionClient, type TransactionResult } from './transaction-client.ts';
-import { walVersions } from './wal-versions.ts';
 
 /** One revision must be one request. gRPC allows no message of 2 GiB or more. */
 const flags = [electionFlag, '--max-txn-ops=2000000000', '--max-request-bytes=2000000000'];
 
 /**
- * Replays by sending each revision to a scratch etcd as one transaction. Only etcd and its own
- * snapshot tool interpret etcd's files, so this works with versions that e2d does not know.
+ * Replays one portion by sending each revision to a scratch etcd as one transaction. Only etcd and
+ * its own snapshot tool interpret etcd's files, so this works with versions that e2d does not know.
+ * Each portion gets a new etcd, because its raft log would otherwise fill the memory and the disk.
  *
  * This etcd has a leader, so a lease can expire and add a revision. Leases are therefore renewed,
  * and the revision is checked at the start, after every transaction and at the end.
  */
 export async function replayThroughApi(replay: Replay): Promise<void> {
+  const { file, folder, binaries, integrity, signal, feed } = replay;
   // Leases start to run as soon as etcd serves, so the client must be ready by then.
   await loadEtcd3();
-  for (let { integrity } = replay; !replay.feed.isDone; integrity = 'known') {
-    // Each portion gets a new etcd, because its raft log would fill the memory and the disk.
-    const folder = await makeScratchFolder(replay.folder);
-    await replayPortion(integrity, { ...replay, folder });
-    await rm(folder, { recursive: true, force: true });
-  }
-}
-
-async function replayPortion(integrity: RestoreRequest['integrity'], replay: Replay) {
-  const { file, folder, binaries, signal, feed } = replay;
   const database = await restoreScratch({ binaries, folder, file, integrity, signal });
   await rm(file);
   await requireSpaceForPortion(database, replay);
@@ -50,11 +40,13 @@ async function replayPortion(integrity: RestoreRequest['integrity'], replay: Rep
   const before = await lastWritten();
   const etcd = await startScratchEtcd({ binaries, folder, signal, flags });
   const renewer = new LeaseRenewer(etcd.connection, replay);
-  const client = new TransactionClient(etcd.url, etcd.token);
+  const client = new TransactionClient(etcd.url, etcd.writeToken);
   try {
     await renewer.start();
-    if (!(await startedUnchanged(etcd, before, signal))) throw leaseExpired(replay);
-    if (feed.revision === 0) feed.startAfter(etcd.revision);
+    if (feed.revision === 0 && (await startedUnchanged(etcd, before, signal))) {
+      feed.startAfter(etcd.revision);
+    }
+    if (etcd.revision !== feed.revision) throw leaseExpired(replay);
     await disarmAlarms(etcd, signal);
     await sendPortion({ etcd, renewer, client }, replay);
     await renewer.finish();
@@ -166,13 +158,9 @@ function nullIfTimedOut(problem: unknown): null {
 }
 
 function leaseExpired({ binaries, feed: { lastGoodRevision } }: Replay): BrokenChain {
-  const tested = `${walVersions[0]} to ${walVersions.at(-1)}`;
-  return new BrokenChain(
-    `The change log cannot be replayed exactly: a lease expired in the scratch etcd and its keys ` +
-      `were deleted. With etcd ${binaries.version}, e2d has to renew every lease during the replay.`,
-    {
-      lastGoodRevision,
-      remedy: `Try again on a less busy machine. Releases ${tested} of etcd do not have this limit.`,
-    },
-  );
+  const message =
+    'The change log cannot be replayed exactly: a lease expired in the scratch etcd and its keys ' +
+    `were deleted. With etcd ${binaries.version}, e2d has to renew leases during the replay.`;
+  const remedy = 'Try again on a less busy machine, or restore a snapshot alone, by its ID.';
+  return new BrokenChain(message, { lastGoodRevision, remedy });
 }

@@ -25,6 +25,7 @@ import {
   requestToGrant,
   requestToWrite,
 } from './wal-requests.ts';
+import { largestWalRequest } from './wal-versions.ts';
 
 const pollMs = 25;
 
@@ -37,7 +38,10 @@ const initialCluster = `${member.name}=${member.peerUrl},absent=unix://absent:1`
 /** Pre-vote keeps the term constant, and a WAL that is thrown away needs no raft snapshots. */
 const flags = [electionFlag, '--pre-vote', '--snapshot-count=1000000000000'];
 
-/** Replays by writing the changes into the WAL of a scratch member as committed entries. */
+/**
+ * Replays by writing the changes into the WAL of a scratch member as committed entries. Stops early
+ * at a revision that is too large for this etcd's WAL, and puts it back.
+ */
 export async function replayThroughWal(replay: Replay): Promise<void> {
   const { file, folder, feed, leases, binaries, integrity, signal } = replay;
   const dataDir = join(folder, 'data');
@@ -54,7 +58,7 @@ export async function replayThroughWal(replay: Replay): Promise<void> {
     const from = feed.revision;
     const index = await appendRequests(join(dataDir, 'member', 'wal'), portionOf(first, replay));
     if (feed.revision > from) await applyWal({ from, index, dataDir }, replay);
-    if (feed.isDone) break;
+    if (feed.isDone || feed.hasPutBack) break;
     await renewLog(join(dataDir, 'member'), (await readDatabaseEnd(database)).index);
   }
   await rename(database, file);
@@ -64,15 +68,20 @@ async function* portionOf(
   first: readonly Uint8Array[],
   replay: Replay,
 ): AsyncGenerator<Uint8Array> {
-  const { feed, leases, portionBytes } = replay;
+  const { feed, leases, portionBytes, binaries } = replay;
+  const mostBytes = largestWalRequest(binaries);
   yield* first;
   const compaction = compactionOf(replay);
   if (compaction > 0) yield requestToCompact(compaction);
   for (let sizeBytes = 0; sizeBytes < portionBytes; ) {
     const change = await feed.next();
     if (change === null) break;
-    for (const lease of leases.add(change).added) yield requestToGrant(lease);
     const request = requestToWrite(change.events);
+    if (request.length > mostBytes) {
+      feed.putBack(change);
+      break;
+    }
+    for (const lease of leases.add(change).added) yield requestToGrant(lease);
     sizeBytes += request.length;
     yield request;
   }

@@ -30,9 +30,9 @@ export interface ScratchEtcd {
   readonly hasUsers: boolean;
   /** The way to its keys, with all rights. */
   readonly connection: Connection;
-  /** The address and the root token, for clients other than `connection`. */
+  /** The address and a root token for writes, for clients other than `connection`. */
   readonly url: string;
-  readonly token: string;
+  readonly writeToken: string;
   /** Waits briefly, and throws the reason if etcd has exited. Call it after a failed request. */
   throwIfEnding(): Promise<void>;
   /** Rejects when the revision is compacted or still to come. */
@@ -142,7 +142,7 @@ export async function startScratchEtcd(given: StartOptions): Promise<ScratchEtcd
       hasUsers: authRevision !== null,
       connection,
       url,
-      token: user.token,
+      writeToken: authRevision === null ? user.tokenForWrites() : user.token,
       throwIfEnding: () => running.throwIfEnding(),
       stop,
       end,

@@ -34,6 +34,11 @@ export class ScratchUser {
     this.#token = this.#sign(authRevision);
   }
 
+  /** etcd 3.4 does not report the revision of its users, but it accepts a higher one for writes. */
+  tokenForWrites(): string {
+    return this.#sign(2 ** 52);
+  }
+
   #sign(revision: number): string {
     const signed = [
       { alg: 'HS256', typ: 'JWT' },

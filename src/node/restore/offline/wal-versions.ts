@@ -1,5 +1,6 @@
 import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
+import { compareVersions } from '../../../etcd/binaries/etcd-version.ts';
 import { runProgram } from '../../../etcd/binaries/run-program.ts';
 import { failed } from './scratch-process.ts';
 
@@ -23,4 +24,10 @@ export async function canWriteWal(binaries: EtcdBinaries, signal: AbortSignal): 
     throw failed(`Cannot read the version of ${binaries.etcd}: ${textOf(problem)}.`, problem);
   });
   return !preRelease.test(output);
+}
+
+/** Returns the size in bytes of the largest request that this etcd can read from its WAL. */
+export function largestWalRequest({ version }: EtcdBinaries): number {
+  // Before 3.5.5, etcd takes an entry of 10 MiB or more for damage.
+  return compareVersions(version, '3.5.5') < 0 ? 10_000_000 : Number.POSITIVE_INFINITY;
 }

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
@@ -16,6 +16,7 @@ import {
 import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
 import { startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { RandomHistory } from '../../../support/random-history.ts';
+import { asPreRelease } from './pre-release.ts';
 import { binaries as usual } from './snapshots.ts';
 
 const { signal } = new AbortController();
@@ -31,6 +32,8 @@ interface LiveOptions {
   readonly before: (history: RandomHistory) => Promise<unknown>;
   readonly login?: string;
   readonly binaries?: EtcdBinaries;
+  /** An overloaded machine cannot renew leases of a second or two, as the API method has to. */
+  readonly shortestTtl?: number;
 }
 
 type Replaying = Partial<Omit<ReplayRequest, 'changes'>>;
@@ -38,13 +41,13 @@ type Replaying = Partial<Omit<ReplayRequest, 'changes'>>;
 /** Starts a real etcd, takes a snapshot and records what is written after it. Ends with the test. */
 export async function liveHistory(method: Method, options: LiveOptions) {
   const { seed = 1, before, login, binaries = usual } = options;
+  const { shortestTtl = method === 'API' ? 600 : 1 } = options;
   const cluster = await startEtcdCluster(1, ['--max-txn-ops=20000', '--max-request-bytes=9000000']);
   onTestFinished(() => cluster.stop());
   const folder = await mkdtemp(join(tmpdir(), 'e2d-replay-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   const { clientUrl } = cluster.member(0);
-  // An overloaded machine cannot renew leases of a second or two, as the API method has to.
-  const history = new RandomHistory(clientUrl, seed, method === 'API' ? 600 : 1);
+  const history = new RandomHistory(clientUrl, seed, shortestTtl);
   await before(history);
   const snapshot = join(folder, 'snapshot.db');
   const user = login === undefined ? [] : [`--user=${login}`];
@@ -90,14 +93,6 @@ export async function liveHistory(method: Method, options: LiveOptions) {
   }
 
   return { history, folder, file, replay, serve, hashLike };
-}
-
-/** Returns the same etcd, reporting itself as a release candidate. e2d does not write its WAL. */
-export async function asPreRelease(binaries: EtcdBinaries, folder: string): Promise<EtcdBinaries> {
-  const etcd = join(folder, 'etcd-rc');
-  const version = `[ "$1" = --version ] && exec echo 'etcd Version: ${binaries.version}-rc.1'`;
-  await writeFile(etcd, `#!/bin/sh\n${version}\nexec '${binaries.etcd}' "$@"\n`, { mode: 0o700 });
-  return { ...binaries, etcd };
 }
 
 export async function enableAuthentication(history: RandomHistory): Promise<void> {

@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { locateEtcd } from '../../../../src/etcd/binaries/locate.ts';
+import { readKeysAt } from '../../../../src/etcd/data-dir/database-keys.ts';
+import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
 import { walVersions } from '../../../../src/node/restore/offline/wal-versions.ts';
 import { cacheDir, etcdVersions } from '../../../support/etcd-versions.ts';
 import type { RandomHistory } from '../../../support/random-history.ts';
@@ -16,10 +18,17 @@ import {
 
 const { signal } = new AbortController();
 
-/** The newest patch of every minor version whose WAL e2d writes. */
+/** The newest patch of every minor version whose WAL e2d writes. A missing one fails its test. */
 const versions = walVersions.map(
   (minor) => etcdVersions.findLast((version) => version.startsWith(`${minor}.`)) ?? minor,
 );
+
+/** Returns a revision of 12 MB, which etcd 3.4 cannot read from its WAL. */
+function largeAt(revision: number) {
+  const value = Buffer.alloc(1_500_000);
+  const puts = Array.from({ length: 8 }, (_, index) => ({ ...putOf(`big-${index}`), value }));
+  return changeAt(revision, puts);
+}
 
 function use(version: string) {
   vi.stubEnv('E2D_ETCD_BIN_DIR', join(cacheDir, version));
@@ -33,7 +42,8 @@ test.each(versions.flatMap((version) => methods.map((method) => [version, method
     const binaries = await use(version);
     expect(binaries.version).toBe(version);
     const before = (history: RandomHistory) => history.steps(50);
-    const { history, hashLike, replay } = await liveHistory(method, { seed: 7, binaries, before });
+    const options = { seed: 7, binaries, before, shortestTtl: 600 };
+    const { history, hashLike, replay } = await liveHistory(method, options);
     await history.steps(100);
     await history.call('kv/put', { key: base64('large'), value: base64('x'.repeat(1_500_000)) });
     await touchKeysTwice(history);
@@ -41,19 +51,22 @@ test.each(versions.flatMap((version) => methods.map((method) => [version, method
     await history.close();
     const replaying = { portionBytes: 1_000_000 };
     for (const hash of history.hashes) expect(await hashLike(hash, replaying)).toEqual(hash);
-    // Early patch releases could not read a WAL entry of more than 10 MB.
-    const value = Buffer.alloc(1_500_000);
-    const puts = Array.from({ length: 8 }, (_, index) => ({ ...putOf(`big-${index}`), value }));
-    expect(await replay([...history.changes, changeAt(last + 1, puts)])).toBe(last + 1);
+    expect(await replay([...history.changes, largeAt(last + 1)])).toBe(last + 1);
   },
 );
 
-test.each(methods)('the newest etcd replays through the %s with authentication', async (method) => {
-  const binaries = await use(versions.at(-1) ?? '');
+test.each([
+  [versions[0] ?? '', 'WAL'],
+  [versions.at(-1) ?? '', 'WAL'],
+  [versions.at(-1) ?? '', 'API'],
+] as const)('etcd %s replays through the %s with authentication', async (version, method) => {
+  const binaries = await use(version);
   const options = { binaries, before: enableAuthentication, login: 'root:secret' };
-  const { replay, serve } = await liveHistory(method, options);
-  const leased = changeAt(2, [putOf('a', { leaseId: '5' })], [{ id: '5', grantedSeconds: 600 }]);
-  expect(await replay([leased, changeAt(3, [putOf('b')])], { forgetBefore: () => 1 })).toBe(3);
-  const found = await serve(async (etcd) => [etcd.hasUsers, await etcd.countKeys()]);
-  expect(found).toEqual([true, 2]);
+  const { replay, file } = await liveHistory(method, options);
+  const leased = (revision: number) => changeAt(revision, [putOf(`${revision}`, { leaseId: '5' })]);
+  const first = { ...leased(2), leases: [{ id: '5', grantedSeconds: 600 }] };
+  expect(await replay([first, largeAt(3), leased(4)], { forgetBefore: () => 2 })).toBe(4);
+  const keys = await readKeysAt(file, { revision: 4, markOf: () => '' });
+  expect(keys.size).toBe(10);
+  expect(await readDatabaseLeases(file)).toEqual(new Map([['5', 600]]));
 });

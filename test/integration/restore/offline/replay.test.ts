@@ -1,10 +1,13 @@
 import { existsSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
+import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
 import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
+import { TransactionClient } from '../../../../src/node/restore/offline/transaction-client.ts';
 import { BrokenChain } from '../../../../src/snapshots/chain/broken-chain.ts';
 import type { RandomHistory } from '../../../support/random-history.ts';
 import { randomRuns } from '../../../support/samples.ts';
@@ -20,6 +23,7 @@ import {
   putOf,
   touchKeysTwice,
 } from './live-history.ts';
+import { binaries } from './snapshots.ts';
 
 /** Leaves etcd at revision 2. */
 const putOne = (history: RandomHistory) =>
@@ -166,6 +170,34 @@ describe.each(methods)('replay through the %s', (method) => {
     const leases = await readDatabaseLeases(file);
     expect([leases.get(old), leases.get('255')]).toEqual([800, 60]);
   });
+});
+
+test('a crash of etcd during the replay is not blamed on the snapshot', async () => {
+  const { replay, folder } = await liveHistory('WAL', { before: putOne });
+  const etcd = join(folder, 'crashing-etcd');
+  const script = `[ "$1" = --version ] && exit\necho 'panic: bad entry' >&2\nexit 2`;
+  await writeFile(etcd, `#!/bin/sh\n${script}\n`, { mode: 0o700 });
+  await expect(replay([putAt(3)], { binaries: { ...binaries, etcd } })).rejects.toMatchObject({
+    code: 'E2D_CHAIN_BROKEN',
+    lastGoodRevision: 2,
+    message: expect.stringContaining('bad entry'),
+  });
+});
+
+test('a transaction that times out in the API is checked, and not sent again', async () => {
+  const { replay } = await liveHistory('API', { before: putOne });
+  const { send } = TransactionClient.prototype;
+  const spy = vi.spyOn(TransactionClient.prototype, 'send');
+  onTestFinished(() => spy.mockRestore());
+  async function timeOut(this: TransactionClient, message: Buffer): Promise<never> {
+    await send.call(this, message);
+    throw new EtcdFault('deadline', 'etcdserver: request timed out');
+  }
+  spy.mockImplementationOnce(timeOut);
+  expect(await replay([putAt(3), putAt(4)])).toBe(4);
+  spy.mockImplementationOnce(timeOut);
+  const mismatch = changeAt(3, [putOf('a', { version: 7 })]);
+  await expect(replay([mismatch])).rejects.toMatchObject({ lastGoodRevision: 2 });
 });
 
 describe('leases during a replay through the API', () => {
