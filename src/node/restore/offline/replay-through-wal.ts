@@ -96,7 +96,7 @@ interface Portion {
   readonly dataDir: string;
 }
 
-/** Runs etcd until its database has the whole WAL. A killed etcd resumes where its database ends. */
+/** Runs etcd until it has applied the WAL. A killed etcd resumes where its database ends. */
 async function applyWal({ from, index, dataDir }: Portion, replay: Replay): Promise<void> {
   const { folder, feed } = replay;
   const database = scratchDatabase(folder);

@@ -38,7 +38,7 @@ interface LiveOptions {
 
 type Replaying = Partial<Omit<ReplayRequest, 'changes'>>;
 
-/** Starts a real etcd, takes a snapshot and records what is written after it. Ends with the test. */
+/** Starts etcd, takes a snapshot and records what is written after it. Ends with the test. */
 export async function liveHistory(method: Method, options: LiveOptions) {
   const { seed = 1, before, login, binaries = usual } = options;
   const { shortestTtl = method === 'API' ? 600 : 1 } = options;
@@ -82,7 +82,7 @@ export async function liveHistory(method: Method, options: LiveOptions) {
     }
   }
 
-  /** Replays up to the revision of a hash from the live etcd, and returns the hash of the result. */
+  /** Replays up to the revision of a live hash, and returns the hash of the result. */
   async function hashLike({ revision, compactRevision }: KeyspaceHash, more: Replaying = {}) {
     const changes = history.changes.filter((change) => change.revision <= revision);
     expect(await replay(changes, more)).toBe(revision);
