@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { realpath, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { S3 } from '@aws-sdk/client-s3';
 import { BlobServiceClient } from '@azure/storage-blob';
@@ -50,34 +48,15 @@ async function prepareBucket(endpoint: string): Promise<void> {
   }
 }
 
-/** SeaweedFS finds its own gRPC ports reliably only at this distance from the HTTP ports. */
-const grpcOffset = 10_000;
-
-async function freePortPair(): Promise<number> {
-  const isFree = async (port: number) => {
-    const server = createServer().listen(port, '127.0.0.1');
-    return once(server, 'listening').then(
-      () => once(server.close(), 'close').then(() => true),
-      () => false,
-    );
-  };
-  for (;;) {
-    // Each gRPC port is above all HTTP ports.
-    const grpc = await freePort();
-    const http = grpc - grpcOffset;
-    if (http >= 10_000 && http < 20_000 && (await isFree(http))) return http;
-  }
-}
-
 async function startSeaweedFs(): Promise<StoreServer> {
   // SeaweedFS also listens on 127.0.0.1, and names sockets in /tmp after its gRPC ports.
   const ports: string[] = [];
   const sockets: string[] = [];
-  const s3Port = await freePortPair();
+  const s3Port = await freePort();
   for (const service of ['master', 'volume', 'filer', 's3']) {
-    const port = service === 's3' ? s3Port : await freePortPair();
-    ports.push(`-${service}.port=${port}`);
-    sockets.push(`/tmp/seaweedfs-${service}-grpc-${port + grpcOffset}.sock`);
+    const [http, grpc] = [service === 's3' ? s3Port : await freePort(), await freePort()];
+    ports.push(`-${service}.port=${http}`, `-${service}.port.grpc=${grpc}`);
+    sockets.push(`/tmp/seaweedfs-${service}-grpc-${grpc}.sock`);
   }
   const endpointOf = (host: string) => `http://${host}:${s3Port}`;
   const server = await startServerProcess({
