@@ -34,7 +34,7 @@ describe('help', () => {
     const { out } = await e2d('help', 'snapshot');
     const family = commands.filter(({ words }) => words[0] === 'snapshot');
     for (const { words, summary } of family)
-      expect(out).toContain(`  ${words.join(' ').padEnd(16)}  ${summary}`);
+      expect(out).toContain(`  ${words.join(' ').padEnd(20)}  ${summary}`);
     expect(out).not.toContain('playground');
   });
 

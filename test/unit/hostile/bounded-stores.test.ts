@@ -127,7 +127,7 @@ describe('an S3 service', () => {
 
   test.each([
     ['goes on and on', page('', next('same')), /its listing has no end/],
-    ['lists what was not asked for', page(object('q/a', '7')), /lists what was not asked for/],
+    ['lists what was not asked for', page(object('q/a', '7')), /lists keys of another prefix/],
     ['tells of no size', page(object('p/a', '-7')), /the answer is incomplete/],
     ['tells of a size beyond all', page(object('p/a', '1e300')), /the answer is incomplete/],
     ['answers at great length', page(' '.repeat(17 * 2 ** 20)), /AnswerTooLong/],
