@@ -22,6 +22,7 @@ type Point = Omit<RestorePoint, 'coveredMs'> & Partial<RestorePoint>;
 const mostSightings = 4_096;
 /** After a takeover, a node needs a moment to learn what its predecessor has stored. */
 const takeoverMs = 5_000;
+const usualUploadMs = 10_000;
 
 /**
  * Computes the one figure of backup health: the age of the oldest acknowledged write that cannot be
@@ -64,7 +65,7 @@ export class BackupHealth {
     this.#noteRevision(context);
     const health = this.report(context);
     const warning = behindWarning(health);
-    this.#store.readOften(warning !== null || health.behindMs === null);
+    this.#store.readOften(warning !== null || this.#isInDoubt(context, health));
     if (health.behindMs === null || (warning !== null) === this.#isLogged) return [];
     this.#isLogged = warning !== null;
     return warning === null
@@ -95,6 +96,13 @@ export class BackupHealth {
     const atMostMs = Math.max(atLeastMs, wallMs - (point?.coveredMs ?? wallMs));
     const isClear = atLeastMs > limitMs || (point?.coveredMs !== undefined && atMostMs <= limitMs);
     return { ...known, checkedAgoMs, behindMs: isClear ? atMostMs : null };
+  }
+
+  /** Tells whether continuous backup is further behind than usual, or may be. */
+  #isInDoubt(context: NodeContext, { behindMs }: BackupHealthReport): boolean {
+    if (!changesAreWanted(context) || this.#sightings.length === 0) return false;
+    const usualMs = (context.settings.snapshots?.backupDelayMs ?? 0) + usualUploadMs;
+    return behindMs === null || behindMs > usualMs;
   }
 
   #read() {

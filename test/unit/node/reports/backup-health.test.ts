@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { SnapshotSettings } from '../../../../machines/node/context.ts';
 import type { SnapshotReport } from '../../../../machines/status-report.ts';
 import { backupSentence } from '../../../../src/cli/snapshot/outlook.ts';
@@ -16,7 +16,8 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
   let nowMs = 0;
   let read: RestorePoints | null = null;
   const clock = { nowMs: () => nowMs, wallTime: () => new Date(nowMs) };
-  const health = new BackupHealth(clock, { restorePoints: () => read, readOften: () => undefined });
+  const readOften = vi.fn();
+  const health = new BackupHealth(clock, { restorePoints: () => read, readOften });
   const run = settledVoter(settings('a', { snapshots }));
   const log: string[] = [];
   const report = () => health.report(run.snapshot.context);
@@ -37,7 +38,7 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
   }
   const shown = () => snapshotReport(run.snapshot, clock, { backupHealth: report() });
   return {
-    ...{ run, log, at, report, shown },
+    ...{ run, log, at, report, shown, readOften },
     follows: (more: object) => {
       const changes = { snapshotId: 's1', revision: 900, waits: false, ...more };
       run.send({ type: 'changes.followed', atMs: nowMs, changes });
@@ -111,6 +112,17 @@ test('another node reports what it last read, and counts on once reads fail or s
   reads(900);
   expect(at(105, 995), 'no node writes the change log').toBe(98);
   expect(snapshotWarnings(shown())).toHaveLength(1);
+});
+
+test('another node reads the backup store more often before the limit is reached', () => {
+  const { at, reads, readOften } = node({ leaderId: 'mb' });
+  at(5, 901);
+  for (const [seconds, isOften] of [[10, false], [30, true]] as const) {
+    at(seconds, 901);
+    reads(900);
+    at(seconds, 901);
+    expect(readOften).toHaveBeenLastCalledWith(isOften);
+  }
 });
 
 test('a restart of e2d does not make an old backlog look new', () => {
