@@ -221,7 +221,7 @@ export class ChangeFollower {
 
   #requireNoneLost(): void {
     if (!this.#parts.spool.lost.has(this.#log.start.snapshotId)) return;
-    throw new ChainEnd('segments were lost from the state directory');
+    throw new ChainEnd('a segment was lost before it could be stored');
   }
 
   /** Compares the last segment, which was read again, with the stored one. */

@@ -21,6 +21,7 @@ import {
 import { formatDuration } from '../../config/durations.ts';
 import { inSeries } from '../../errors/shown.ts';
 import type { DriverEntry } from '../driver.ts';
+import { failedProof } from '../snapshots/proof-status.ts';
 import { controlNews, controlWarning } from './control-news.ts';
 import { corruptWarning } from './corrupt-warning.ts';
 import { databaseNews, roomNews } from './database-news.ts';
@@ -58,6 +59,7 @@ export function newsTeller(): (step: Step) => readonly News[] {
     warningNews('control.held', 'S25', controlWarning),
     warningNews('member.kept', 'S11', keptWarning),
     warningNews('changes.ended', 'S6', changesWarning),
+    warningNews('backup.testFailed', 'S6', ({ backup }) => failedProof(backup.proof)),
     corruptNews(),
     warningNews('cluster.rival', 'S15', rivalWarning),
     warningNews('store.other', 'S4', storeWarning),

@@ -40,6 +40,7 @@ export const newsMeanings = {
   'store.back': 'Snapshots are taken again, or their store can be read again.',
   'changes.ended':
     'Changes cannot be stored behind the last snapshot: another one is taken, and followed.',
+  'backup.testFailed': 'A restore test failed.',
   'backup.behind': 'Writes older than the limit cannot be restored from the backup store.',
   'backup.caughtUp': 'The backup is within its limit again.',
   'snapshot.last':

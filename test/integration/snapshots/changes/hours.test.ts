@@ -158,7 +158,7 @@ test('changes that are lost from the state dir end their chain', async () => {
     return endedNow();
   };
   const why = await waitUntil(hasEnded, { what: 'the chain ends', withinMs: 30_000 });
-  expect(why).toBe('segments were lost from the state directory');
+  expect(why).toBe('a segment was lost before it could be stored');
 });
 
 test('a hash that cannot be compared proves no snapshot, and clears none that failed', async () => {

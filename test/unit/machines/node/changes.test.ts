@@ -6,6 +6,7 @@ import {
   replacementPauseMs,
 } from '../../../../machines/node/change-readings.ts';
 import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
+import { newsTeller } from '../../../../src/node/reports/cluster-news.ts';
 import { changesWarning } from '../../../../src/node/reports/snapshot-status.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
@@ -193,6 +194,8 @@ describe('changes', () => {
     } as const;
     run.elapse('proofPause').done('readProofs', { latest, ageMs: 0, newestId: 's1' });
     expect(replacementPauseMs(run.snapshot.context)).toBe(0);
+    const step = { atMs: 0, event: { type: 'any' }, snapshot: run.snapshot, effects: [] };
+    expect(newsTeller()(step).map(({ news }) => news)).toContain('backup.testFailed');
     expect(run.elapse('replacementPause').input('takeSnapshot').replaces).toBe('s1');
     run.done('takeSnapshot', { ...taken, id: 's2' });
     run.elapse('proofPause').done('readProofs', { latest, ageMs: 0, newestId: 's2' });
