@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { open as openFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Member } from '../../../machines/facts.ts';
 import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
@@ -12,6 +12,7 @@ import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { readRequestsAfter } from '../../etcd/data-dir/unapplied-writes.ts';
 import { readLogEnd } from '../../etcd/data-dir/wal-end.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
+import { boltBytes } from '../../snapshots/formats/bolt.ts';
 import { hasConditionalWrites } from '../../snapshots/store/conditional-writes.ts';
 import { saveSnapshot } from '../../snapshots/taking/save-snapshot.ts';
 import type { SnapshotSource } from '../../snapshots/taking/snapshot-source.ts';
@@ -95,10 +96,14 @@ async function saveStoppedData(
 /** Reads a database file the way etcd streams it: followed by its SHA-256. */
 async function sourceOf(database: string, newest: SnapshotRecord): Promise<SnapshotSource> {
   const { index, revision } = await readDatabaseEnd(database);
-  const { size } = await stat(database);
+  const size = await usedBytes(database);
   async function* chunks(signal: AbortSignal) {
     const hash = createHash('sha256');
-    for await (const chunk of createReadStream(database, { signal, highWaterMark: 1 << 20 })) {
+    for await (const chunk of createReadStream(database, {
+      signal,
+      end: size - 1,
+      highWaterMark: 1 << 20,
+    })) {
       hash.update(chunk);
       yield chunk;
     }
@@ -116,8 +121,18 @@ async function sourceOf(database: string, newest: SnapshotRecord): Promise<Snaps
   };
 }
 
+/** etcd grows its database file in steps of 16 MiB. A snapshot has only the part that is in use. */
+async function usedBytes(database: string): Promise<number> {
+  const file = await openFile(database);
+  try {
+    return (await boltBytes(file)) ?? (await file.stat()).size;
+  } finally {
+    await file.close();
+  }
+}
+
 /**
- * Before 3.5.20, etcd does not write promotions to its database, so every member counts as a voter.
+ * Some versions of etcd do not write promotions to the database, so every member counts as a voter.
  * Names and client URLs may be missing there too.
  */
 function asVoter(member: Omit<Member, 'learner'>, { members }: SnapshotRecord): Member {

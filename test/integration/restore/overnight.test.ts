@@ -65,6 +65,9 @@ test('S29: one node with snapshots only: a restart voids the record, and the nex
   expect(claims.map(([, bytes]) => JSON.parse(String(bytes)).by)).toEqual(['member']);
   const writer = await stopUnderLoad(evening, shelf);
 
+  const [last] = await shelf.snapshots();
+  expect(last?.content.sizeBytes).toBeLessThan(8 * 1024 * 1024);
+
   const morning = newMachines(1, shelf.flags);
   morning.start();
   await morning.isHealthy(morning.nodes, 120_000);
