@@ -463,8 +463,8 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'data of another member is not started',
     prevents: 'Two members of one id, after disks were swapped.',
     file: 'machines/lifecycle/decide.ts',
-    find: ' ?? askForeignData(facts);',
-    without: ';',
+    find: ' ?? askForeignData(facts)',
+    without: '',
     caughtBy: inLooking('data of another member is not started'),
   },
   {

@@ -68,7 +68,8 @@ test('changes do not go on behind a snapshot of a history that was rolled back',
   const endOutage = strike('store-down');
   putBack();
   start();
-  await run.pass(4_000);
+  // The start waits five seconds for the backup store (S29).
+  await run.pass(9_000);
   await write(5, 100);
   endOutage();
   await run.pass(8_000);
