@@ -5,7 +5,7 @@ import { CompactedFault, EtcdFault } from '../../etcd/client/etcd-fault.ts';
 const timeoutMs = 60_000;
 
 /**
- * Tells whether a watch of this etcd silently omits the deletions of the revision at which it was
+ * Tells whether a watch of this etcd can omit the deletions of the revision at which it was
  * compacted. See https://github.com/etcd-io/etcd/issues/18089 and 19179.
  */
 export function losesDeletions(version: string): boolean {
