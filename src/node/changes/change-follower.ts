@@ -12,23 +12,12 @@ import type { ChangeSpool } from './change-spool.ts';
 import { CommitTimes, type RevisionRead } from './commit-times.ts';
 import { LeaseTimes } from './lease-times.ts';
 import { LiveHashes } from './live-hashes.ts';
-import type { LogStart } from './log-start.ts';
+import type { Anchor, LogStart } from './log-start.ts';
 import { losesDeletions, requireUncompacted } from './lost-deletions.ts';
 import type { OpenFile } from './segment-files.ts';
 
 /** The size at which a segment is closed at once, before compression. */
 const fullBytes = 8 * 1024 * 1024;
-
-/**
- * Where to go on: behind the last complete segment. That is read from etcd once more, and so shows
- * whether etcd's history is still the stored one, after a restart or a change of who stores it.
- */
-export interface Anchor {
-  readonly before: { readonly revision: number; readonly digest: string };
-  readonly after: ChainPoint;
-  /** When its last revision was seen, by the wall clock. */
-  readonly seenMs: number;
-}
 
 export interface FollowerParts {
   readonly endpoint: EtcdEndpoint;

@@ -9,9 +9,19 @@ import type { SnapshotKey } from '../../snapshots/formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
 import { ChainEnd, ChainSuperseded } from './chain-end.ts';
-import type { Anchor } from './change-follower.ts';
 import type { SegmentFiles } from './segment-files.ts';
 import { baseIn } from './watch-chain.ts';
+
+/**
+ * The last complete segment. The follower reads it from etcd again after a restart or a takeover,
+ * which shows whether etcd's history is still the stored one.
+ */
+export interface Anchor {
+  readonly before: { readonly revision: number; readonly digest: string };
+  readonly after: ChainPoint;
+  /** When its last revision was seen, by the wall clock. */
+  readonly seenMs: number;
+}
 
 /** A snapshot whose revision is fixed. Its upload may still be under way. */
 export interface BegunSnapshot {
