@@ -182,7 +182,7 @@ function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | nul
     rule: 'S1',
     reason: `${everyone} and none has data, but ${doubt}`,
     command:
-      'bring the whole snapshot store back; if what is missed is gone for good, look at "e2d snapshot list", and run "e2d restore ID" with the one you want',
+      'make that snapshot usable: supply its encryption key, its etcd version or its missing files. If it is permanently lost, pick another from "e2d snapshot list" and run "e2d restore ID"',
     facts: cite(facts, { present: presentNodes(facts) }),
   };
 }

@@ -61,7 +61,8 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
     const obstacle = obstacleTo(judged.entry, request);
     if (obstacle === null) fit.push(judged);
     else passedOver.push({ id: judged.entry.id, sentence: obstacle });
-    if (obstacle !== null && fit.length === 0) obstructed.push(...passedOver.slice(-1));
+    if (obstacle !== null && fit.length === 0)
+      obstructed.push({ id: judged.entry.id, sentence: obstacle });
   }
   for (const { entry, sentence } of current.outside) passedOver.push({ id: entry.id, sentence });
   const first = fit[0]?.entry;
@@ -71,14 +72,12 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
   );
   const unread = concerned.map(({ id, problem }) => ({ id, sentence: problem }));
   const unopened = first === undefined ? [] : whatMayOpen(current.order, obstructed);
-  passedOver.push(...unread);
-  obstructed.push(...unread);
   return {
     candidates: fit.map(({ entry }) => entry),
     inDoubt: [...unopened, ...concerned.filter(({ isBroken }) => !isBroken)],
     reasons: new Map(fit.map(({ entry, sentence }) => [entry.id, sentence])),
-    passedOver,
-    obstructed,
+    passedOver: [...passedOver, ...unread],
+    obstructed: [...obstructed, ...unread],
     ambiguous: null,
   };
 }
@@ -110,15 +109,18 @@ function withoutCandidates(ambiguous: readonly string[]): Candidates {
   };
 }
 
-function obstacleTo(entry: SnapshotEntry, request: CandidatesRequest): string | null {
+type Means = Pick<CandidatesRequest, 'etcdVersion' | 'keyIds'>;
+
+/** Says why a snapshot cannot be restored with this etcd and these keys; null if it can. */
+export function obstacleTo(entry: SnapshotEntry, request: Means): string | null {
   return (
     defectOf(entry) ?? versionObstacle(entry, request.etcdVersion) ?? keyObstacle(entry, request)
   );
 }
 
-function keyObstacle(entry: SnapshotEntry, { keyIds }: CandidatesRequest): string | null {
+function keyObstacle(entry: SnapshotEntry, { keyIds }: Means): string | null {
   const keyId = entry.kind === 'e2d' ? entry.record.encryptionKeyId : null;
   if (keyId === null || keyIds.includes(keyId)) return null;
-  const held = keyIds.length === 0 ? 'no key is at hand' : `at hand: ${keyIds.join(', ')}`;
-  return `It is encrypted with the key ${keyId}; ${held}.`;
+  const given = keyIds.length === 0 ? 'none was given' : `given: ${keyIds.join(', ')}`;
+  return `It needs the encryption key ${keyId} (${given}): pass that key with --snapshot-decryption-key-file.`;
 }

@@ -1,11 +1,19 @@
-import { basesOf, type History, type Moment, soundIn } from './moment.ts';
+import { isBefore, type Moment } from './moment.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, histories, latestHistory } from './snapshot-order.ts';
 
+/** A stretch of one lineage without a restore or a rollback. Revisions only grow within it. */
+export interface History {
+  readonly lineage: string;
+  /** Newest first. */
+  readonly snapshots: readonly E2dEntry[];
+  /** The first snapshot after the cluster left this history; absent for the current one. */
+  readonly heir?: E2dEntry;
+}
+
 /**
- * Returns the histories that a cluster has lived, the latest first. Each ends where the cluster was
- * restored or rolled back; what an operator gave up then had been the cluster's own until that
- * moment, and is among them.
+ * Returns the histories that a cluster went through, the latest first. They include those that an
+ * operator discarded with a restore, because the cluster was in them until then.
  */
 export function livedBy(entries: readonly SnapshotEntry[], lineage: string): readonly History[] {
   const lineages = histories(entries);
@@ -16,11 +24,11 @@ export function livedBy(entries: readonly SnapshotEntry[], lineage: string): rea
   while (typeof name === 'string' && !passed.has(name)) {
     passed.add(name);
     const own: readonly E2dEntry[] = lineages.get(name) ?? [];
-    for (let left = own; left.length > 0; ) {
-      const part = latestHistory(left);
-      lived.push({ ...historyOf(name, part), ...(heir && { heir }) });
-      heir = part.at(-1);
-      left = left.slice(part.length);
+    for (let left = own.filter((entry) => !isVersionCopy(entry)); left.length > 0; ) {
+      const snapshots = latestHistory(left);
+      lived.push({ lineage: name, snapshots, ...(heir && { heir }) });
+      heir = snapshots.at(-1);
+      left = left.slice(snapshots.length);
     }
     const parent = own[0]?.record.parent;
     const before: readonly (string | null | undefined)[] = [parent?.replaces, parent?.lineage];
@@ -29,31 +37,40 @@ export function livedBy(entries: readonly SnapshotEntry[], lineage: string): rea
   return lived;
 }
 
-function historyOf(lineage: string, newestFirst: readonly E2dEntry[]): History {
-  return { lineage, order: newestFirst.map((entry) => ({ entry })) };
+/** A copy of the keys for another etcd version is not a state that its lineage ever had. */
+function isVersionCopy({ record }: E2dEntry): boolean {
+  return record.raftTerm === 0;
 }
 
-/** Returns the place of the history that was lived at a moment; -1 where all began later. */
+/** Returns the history that a snapshot belongs to. */
+export function historyOf(entry: E2dEntry, entries: readonly SnapshotEntry[]): History {
+  const { lineage } = entry.record;
+  const found = livedBy(entries, lineage).find(({ snapshots }) =>
+    snapshots.some(({ id }) => id === entry.id),
+  );
+  return found ?? { lineage, snapshots: [entry] };
+}
+
+/** Returns the index of the history that the cluster was in at a point; -1 if all began later. */
 export function placeOf(moment: Moment, lived: readonly History[]): number {
-  return lived.findIndex((history) => basesOf(moment, history).length > 0);
+  return lived.findIndex(({ snapshots }) => snapshots.some((entry) => isBefore(entry, moment)));
 }
 
 /**
- * Returns other lineages that the cluster may have been at a moment: they came of the history that
- * it is looked for in, which had ended by then, and the present one does not descend from them.
+ * Returns other lineages that the cluster may have been at a point. They descend from `history`,
+ * which had ended by then, and the current lineage does not descend from them.
  */
 export function rivalsAt(
   moment: Moment,
   history: History,
   { entries, lived }: { entries: readonly SnapshotEntry[]; lived: readonly History[] },
 ): readonly string[] {
-  const wentOn = basesOf(moment, history).length < soundIn(history).length;
-  if (history.heir === undefined || wentOn) return [];
+  const precedes = (entry: E2dEntry) => isBefore(entry, moment);
+  if (history.heir === undefined || !history.snapshots.every(precedes)) return [];
   const others = [...histories(entries)].filter(([name, own]) => {
     const parent = own[0]?.record.parent;
-    const isKin = [parent?.lineage, parent?.replaces].includes(history.lineage ?? '');
-    const isPassed = lived.some((one) => one.lineage === name);
-    return isKin && !isPassed && basesOf(moment, historyOf(name, own)).length > 0;
+    const isKin = [parent?.lineage, parent?.replaces].includes(history.lineage);
+    return isKin && !lived.some((one) => one.lineage === name) && own.some(precedes);
   });
   return others.map(([name]) => name);
 }

@@ -1,48 +1,20 @@
-import { defectOf } from './defects.ts';
+import { largest } from '../largest.ts';
 import { heirsOf } from './lineages.ts';
 import { revisionJump } from './past.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import { type E2dEntry, goesBack, isE2dEntry, latestHistory, takenAtMs } from './snapshot-order.ts';
+import { type E2dEntry, takenAtMs } from './snapshot-order.ts';
 
-/** A moment of a cluster's history, as far as the store has it. */
+/** A point in a cluster's history. `latest` is the newest stored revision. */
 export type Moment =
   | { readonly kind: 'latest' }
   | { readonly kind: 'revision'; readonly revision: number }
   /** By the clock of the node that stored the changes. */
   | { readonly kind: 'time'; readonly timeMs: number };
 
-/** The history of a cluster: its lineage, and the snapshots of it, the newest first. */
-export interface History {
-  readonly lineage: string | null;
-  readonly order: readonly { readonly entry: SnapshotEntry }[];
-  /** The first snapshot after the cluster had left this history; absent where it did not. */
-  readonly heir?: E2dEntry;
-}
-
-/** Returns the full snapshots that nothing is known to be wrong with, the newest first. */
-export function soundIn({ order }: History): readonly E2dEntry[] {
-  const entries = order.map(({ entry }) => entry).filter(isE2dEntry);
-  return entries.filter((entry) => defectOf(entry) === null);
-}
-
-/**
- * Returns the full snapshots from which a moment may be reached, the newest first: those that were
- * taken before it, since the cluster was last rolled back or restored.
- */
-export function basesOf(moment: Moment, history: History): readonly E2dEntry[] {
-  const before = soundIn(history).filter((entry) => {
-    if (moment.kind === 'revision') return entry.record.revision <= moment.revision;
-    return moment.kind === 'latest' || takenAtMs(entry) <= moment.timeMs;
-  });
-  return latestHistory(before);
-}
-
-/** Returns the full snapshot that was taken next in the same history; null where there is none. */
-export function nextAfter(base: E2dEntry, history: History): E2dEntry | null {
-  const sound = soundIn(history);
-  const next = sound[sound.indexOf(base) - 1];
-  if (next?.record.lineage !== base.record.lineage || goesBack(next, base)) return null;
-  return next;
+/** Tells whether a snapshot was taken at or before a point. */
+export function isBefore(entry: E2dEntry, moment: Moment): boolean {
+  if (moment.kind === 'revision') return entry.record.revision <= moment.revision;
+  return moment.kind === 'latest' || takenAtMs(entry) <= moment.timeMs;
 }
 
 /**
@@ -58,7 +30,7 @@ export function leftAt({ record, id }: E2dEntry, { entries, restored }: Restored
   const points = heirsOf(entries, record.lineage)
     .map(({ revision }) => revision)
     .filter((revision) => revision >= record.revision);
-  return points.length === 0 ? null : Math.max(...points);
+  return points.length === 0 ? null : largest(points);
 }
 
 interface Restored {
@@ -74,7 +46,7 @@ interface Restored {
 
 /** Describes a moment, as in "Revision 7 cannot be reached". */
 export function momentInWords(moment: Moment): string {
-  if (moment.kind === 'latest') return 'the latest moment';
+  if (moment.kind === 'latest') return 'the latest revision';
   if (moment.kind === 'revision') return `revision ${moment.revision}`;
   return new Date(moment.timeMs).toISOString();
 }

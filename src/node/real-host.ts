@@ -287,6 +287,7 @@ export class RealHost implements Host {
     const copying = { ...parts, etcd: this.#etcd, manager, clock: this.#clock };
     const chosen = await chooseByOrder(order, copying);
     for (const sentence of chosen.passedOver) this.#log.warn({ rule: 'S4' }, sentence);
+    this.receipts.warn(chosen.passedOver);
     return chosen;
   }
 

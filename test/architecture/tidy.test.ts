@@ -68,8 +68,7 @@ describe('the code', () => {
   });
 
   test('does not spread stored data into arguments', () => {
-    const files = readFiles(STORED_DATA).filter(({ path }) => !MAY_SPREAD.test(path));
-    expect(files.flatMap(findSpreadArguments)).toEqual([]);
+    expect(readFiles(STORED_DATA).flatMap(findSpreadArguments)).toEqual([]);
   });
 
   test('is pure where it decides', () => {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
-import { basesOf } from '../../../machines/snapshots/moment.ts';
+import { nameOfMoment } from '../../../machines/snapshots/snapshot-id.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
@@ -101,20 +101,18 @@ function membersGiven(invocation: Invocation) {
 
 async function storedBytes(source: HandSource): Promise<number> {
   if (source.kind === 'file') return (await stat(source.path)).size;
-  const entry = source.kind === 'store' ? source.entry : basesOf(source.moment, source.history)[0];
-  return entry?.storedBytes ?? 0;
+  return source.plan.entry.storedBytes;
 }
 
 /**
  * The same call for what was fetched: whoever copies it later means that, and not the latest by
  * then.
  */
-function pinnedCall(invocation: Invocation, { kind }: HandSource, { facts }: Fetched): Invocation {
-  if (kind === 'file') return invocation;
-  if (kind === 'store') return { ...invocation, args: [facts.id] };
+function pinnedCall(invocation: Invocation, source: HandSource, fetched: Fetched): Invocation {
+  if (source.kind === 'file') return invocation;
+  const { id, revision } = fetched.facts;
   const { flags } = invocation;
-  const others = flags.given.filter(({ option }) => !(option in momentFlags));
-  const text = String(facts.revision);
-  const revision = { option: 'to-revision', origin: '--to-revision', text };
-  return { ...invocation, args: [], flags: { ...flags, given: [...others, revision] } };
+  const given = flags.given.filter(({ option }) => !(option in momentFlags));
+  const name = fetched.changesUpTo === null ? id : nameOfMoment(id, revision);
+  return { ...invocation, args: [name], flags: { ...flags, given } };
 }

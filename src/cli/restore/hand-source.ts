@@ -1,18 +1,18 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { Moment } from '../../../machines/snapshots/moment.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { snapshotKeyFilesOf } from '../../config/snapshot-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { HandSource } from '../../node/restore/hand-source.ts';
-import { type OpenSnapshots, readKeys } from '../../node/snapshots/open-snapshots.ts';
+import { requirePlan } from '../../node/snapshots/follow-plan.ts';
+import { readKeys } from '../../node/snapshots/open-snapshots.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { momentOf } from '../snapshot/moment-of.ts';
-import { tellProblems, withStore } from '../snapshot/session.ts';
-import { namedIn } from './chosen-moment.ts';
+import { readBackup, seekerFor } from '../snapshot/past.ts';
+import { withStore } from '../snapshot/session.ts';
+import { requestOf } from './chosen-moment.ts';
 
 /**
  * Runs `work` with the source that the argument names: the file at that path, if there is one, or
@@ -37,28 +37,12 @@ export async function withSource<T>(
     return work({ kind: 'file', path, keys });
   }
   if (argument?.startsWith('/') || argument?.startsWith('.')) throw noSuchFile(path);
-  return withStore(session, invocation, async ({ snapshots, signal }) => {
-    const { entries, problems } = await snapshots.catalogue.list({ signal, withHeirs: true });
-    tellProblems(problems, invocation);
-    return work(sourceIn({ entries, snapshots }, argument ?? 'latest', moment));
+  return withStore(session, invocation, async (opened) => {
+    const backup = await readBackup(opened, invocation);
+    const query = { request: requestOf(invocation, backup), seeker: seekerFor(null, backup) };
+    const plan = await requirePlan(backup, query);
+    return work({ kind: 'store', snapshots: opened.snapshots, backup, query, plan });
   });
-}
-
-interface Content {
-  readonly entries: readonly SnapshotEntry[];
-  readonly snapshots: OpenSnapshots;
-}
-
-/** Finds what an operator names: `latest` is the newest moment that the store leads to. */
-function sourceIn(
-  content: Content,
-  argument: string,
-  moment: Moment | null,
-): Exclude<HandSource, { readonly kind: 'file' }> {
-  const { entries } = content;
-  const named = namedIn(entries, argument, { flagged: moment, lineage: null });
-  if (named.moment === null) return { kind: 'store', entry: named.entry, ...content };
-  return { kind: 'moment', moment: named.moment, history: named.history, ...content };
 }
 
 function badUse(problem: string, { command }: Invocation): E2dError {

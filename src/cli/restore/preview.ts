@@ -1,3 +1,4 @@
+import { largest } from '../../../machines/largest.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { outcomeTold } from '../../../machines/snapshots/defects.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
@@ -71,7 +72,7 @@ export function renderApproval(parts: PreviewParts): string {
     ['snapshot', parts.entry.id],
     ...snapshotFacts(parts).filter(([, fact]) => fact !== '?'),
   ];
-  const width = Math.max(...rows.map(([name = '']) => name.length));
+  const width = largest(rows.map(([name = '']) => name.length));
   const range = leftBehindOf(parts);
   return [
     ...rows.map(([name = '', fact]) => `${name.padEnd(width)}  ${fact}`),

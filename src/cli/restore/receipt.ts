@@ -15,6 +15,7 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
     ['moved aside', movedAside.length === 0 ? `nothing on ${node}` : movedAside.join(', ')],
     ['', 'the other nodes keep theirs beside their data likewise'],
     ['receipt', `${path} on ${node}`],
+    ...(receipt.warnings ?? []).map((warning): Row => ['WARNING', warning]),
   ];
   return linesOf(rows);
 }

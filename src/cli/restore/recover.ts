@@ -53,6 +53,8 @@ export async function run(invocation: Invocation): Promise<number> {
     if (named === undefined) refuseWithoutLineage(stored.latest, withOwnData);
     const source = typeof named === 'string' ? named : null;
     const chosen = chosenSource(view.ranked, source, stored.find, withOwnData);
+    if (source === null && chosen.source.kind === 'snapshot' && stored.refusal)
+      throw stored.refusal;
     terminal.out(renderIntent(chosen, view));
     if (isDry) return 0;
     if (named === undefined) refuseWithoutStore(report, stored.problem, withOwnData);

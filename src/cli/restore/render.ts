@@ -24,7 +24,7 @@ export interface PreviewParts {
 export function renderPreview(parts: PreviewParts): string {
   const { fetched, restore, memberPlan, config, binaries, nowMs } = parts;
   const { id, revision, rows, sizeBytes, takenAt, lineage, etcdVersion, members } = fetched.facts;
-  const { changesUpTo, obstacles } = fetched;
+  const { changesUpTo, warnings } = fetched;
   const { name, token } = memberPlan;
   const age = takenAt === null ? null : ageInWords(nowMs - Date.parse(takenAt));
   const range = restore.leftBehind(fetched.facts);
@@ -35,7 +35,7 @@ export function renderPreview(parts: PreviewParts): string {
     ...(changesUpTo === null
       ? []
       : [['with changes', `up to ${spanInWords(changesUpTo)}`] as const]),
-    ...(obstacles === null ? [] : [['NOT FURTHER', `${obstacles} in the store`] as const]),
+    ...warnings.map((warning) => ['WARNING', warning] as const),
     ['lineage', lineage ?? 'it does not say'],
     ['contains', `revision ${revision}, ${rows} rows, ${sizeInWords(sizeBytes)}`],
     ['of members', members.length === 0 ? 'it does not say' : members.join(', ')],

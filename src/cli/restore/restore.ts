@@ -3,15 +3,17 @@ import { revisionReached } from '../../../machines/snapshots/past.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { LogPosition } from '../../../machines/snapshots/snapshot-order.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { requirePlan } from '../../node/snapshots/follow-plan.ts';
 import { askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { momentFlags } from '../snapshot/moment-flags.ts';
+import { readBackup, seekerFor } from '../snapshot/past.ts';
 import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
 import { callOff } from './call-off.ts';
 import { carryOut, confirmLineage, nodeOf, obstacleTo, refuseInVain } from './carry-out.ts';
-import { chosenMoment } from './chosen-moment.ts';
+import { newestListed, requestOf, shownPlan } from './chosen-moment.ts';
 import { heldData, votersAway } from './data-at-stake.ts';
 import { leftBehindOf, renderApproval, renderGoingBack } from './preview.ts';
 import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
@@ -85,13 +87,19 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
   const timeoutMs = Number(ownFlag('timeout', invocation));
   const report = await askStatus(node, { timeoutMs, signal });
   const mode = restoreModeOf(report);
-  const findIn = async ({ snapshots }: StoreSession) => {
-    const listing = await snapshots.catalogue.list({ signal, withHeirs: true });
-    const { entries, problems } = listing;
-    tellProblems(problems, invocation);
+  const findIn = async (opened: StoreSession) => {
+    const backup = await readBackup(opened, invocation);
     const { lineage } = report.cluster;
-    const content = { entries, lineage, snapshots, signal };
-    const { entry, shown, storedUpTo = 0, ...changes } = await chosenMoment(invocation, content);
+    const seeker = seekerFor(lineage, backup);
+    const plan = await requirePlan(backup, { request: requestOf(invocation, backup), seeker });
+    tellProblems(plan.warnings, invocation);
+    const { entry } = plan;
+    const { listing } = backup;
+    const { entries } = listing;
+    const { shown, ...changes } = await shownPlan(plan, backup);
+    // The preview says what the restore discards, so it needs the end of the log.
+    if (entry.kind === 'e2d') await backup.logOf(entry);
+    const storedUpTo = newestListed(lineageOf(entry) ?? '', backup);
     const position = mode === 'goBack' ? await askLogPosition(node, { timeoutMs, signal }) : null;
     const reached = Math.max(revisionReached(listing, lineageOf(entry) ?? ''), storedUpTo);
     const isOfPast = isBefore(entry, entries, lineage);

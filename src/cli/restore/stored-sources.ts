@@ -1,15 +1,24 @@
 import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
 import { candidatesFor } from '../../../machines/snapshots/candidates.ts';
 import { revisionReached } from '../../../machines/snapshots/past.ts';
+import type {
+  Refusal,
+  RestorePlan,
+  RestorePoint,
+} from '../../../machines/snapshots/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
+import { errorOf, nameOfPoint, requestNamed } from '../../node/snapshots/follow-plan.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import type { Invocation } from '../command.ts';
+import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
+import { readBackup, seekerFor } from '../snapshot/past.ts';
 import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
-import { withLastChanges } from './chosen-moment.ts';
+import { newestListed, shownPlan } from './chosen-moment.ts';
 import { type LatestLineage, latestLineage } from './latest-lineage.ts';
 
 /** The snapshots in the store, as sources of a recovery. Those that cannot be used say why. */
@@ -20,6 +29,8 @@ export interface StoredSources {
   readonly reached: number;
   /** The reason why the store was not read; null when it was. */
   readonly problem: string | null;
+  /** Why `latest` is refused: then no snapshot is chosen unless the operator names it. */
+  readonly refusal?: E2dError;
   /** Finds a snapshot by its id, or by the beginning of it. Throws `E2D_SNAPSHOT_UNKNOWN`. */
   readonly find: (text: string) => StoredSource;
 }
@@ -57,15 +68,8 @@ export async function storedSources(
   const answersInTime = AbortSignal.timeout(storeTimeoutMs);
   const bounded = { ...session, signal: AbortSignal.any([session.signal, answersInTime]) };
   try {
-    const read = async ({ snapshots, signal }: StoreSession) => {
-      const listing = await snapshots.catalogue.list({ signal, withHeirs: true });
-      tellProblems(listing.problems, invocation);
-      const keyIds = snapshots.keys.map(({ id }) => id);
-      const content = { ...listing, lineage: sought.cluster.lineage, snapshots, signal };
-      const tell = (problem: string) => tellProblems([problem], invocation);
-      const entries = await withLastChanges(content, tell);
-      return sourcesOf({ ...listing, entries }, sought, keyIds);
-    };
+    const read = async (opened: StoreSession) =>
+      plannedSources(await readBackup(opened, invocation), sought, invocation);
     return await withStore(bounded, invocation, read, report);
   } catch (problem) {
     session.signal.throwIfAborted();
@@ -75,6 +79,47 @@ export async function storedSources(
     return nothing(problem.message);
   }
 }
+
+/** Shows the snapshot that `latest` starts from with its changes, and plans what `--source` names. */
+async function plannedSources(
+  backup: BackupReader,
+  sought: SoughtFor,
+  invocation: Invocation,
+): Promise<StoredSources> {
+  const { lineage } = latestLineage(sought.cluster, backup.listing.entries);
+  const seeker = seekerFor(lineage, backup);
+  const planOf = (name: string) => backup.plan(requestNamed(name, backup.listing.entries), seeker);
+  const latest = await planOf('latest');
+  const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
+  const best = nearest === undefined ? latest : await planOf(nameOfPoint(nearest));
+  const refusal = latest.kind === 'refusal' && nearest ? errorOf(latest, asSource) : undefined;
+  if (refusal !== undefined) tellProblems([refusal.message], invocation);
+  const { shown } = best.kind === 'plan' ? await shownPlan(best, backup) : { shown: null };
+  const { listing } = backup;
+  const { keyIds } = backup.requester(seeker);
+  const sourcesWith = (plan: RestorePlan | Refusal, entry: SnapshotEntry | null) => {
+    const isBase = ({ id }: SnapshotEntry) => plan.kind === 'plan' && id === plan.entry.id;
+    const entries = listing.entries.map((one) => (isBase(one) ? (entry ?? one) : one));
+    return sourcesOf({ ...listing, entries }, sought, keyIds);
+  };
+  const sources = sourcesWith(best, shown);
+  const reached = Math.max(sources.reached, refusal ? newestListed(lineage ?? '', backup) : 0);
+  const named = ownFlag('source', invocation);
+  if (typeof named !== 'string' || named === 'this-node')
+    return { ...sources, reached, ...(refusal && { refusal }) };
+  const plan = named === 'latest' ? latest : await planOf(named);
+  if (plan.kind === 'refusal') {
+    const find = () => {
+      throw errorOf(plan, asSource);
+    };
+    return { ...sources, reached, find };
+  }
+  tellProblems(plan.warnings, invocation);
+  const { shown: chosen } = await shownPlan(plan, backup);
+  return { ...sources, reached, find: () => sourcesWith(plan, chosen).find(chosen.id) };
+}
+
+const asSource = { optionFor: (point: RestorePoint) => `--source ${nameOfPoint(point)}` };
 
 function withoutStore(problem: string, { cluster }: SoughtFor): StoredSources {
   return {

@@ -72,7 +72,16 @@ export const snapshotCommands: readonly Command[] = [
   {
     words: ['snapshot', 'list'],
     summary: 'list the snapshots in the store, the latest first',
-    flags: { ...store, ...whichNode, json },
+    flags: {
+      ranges: option(toggle, {
+        group: 'Output',
+        help: 'list the ranges of time and revisions that can be restored',
+      }),
+      ...store,
+      ...readingKeys,
+      ...whichNode,
+      json,
+    },
     examples: [
       { does: 'All of a bucket', line: 'e2d snapshot list --snapshot-backup-url s3://b/etcd' },
     ],

@@ -3,6 +3,8 @@ import { badConfig } from '../../config/bad-config.ts';
 import { checkDeletion } from '../../snapshots/catalogue/deletion.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { removeSnapshot } from '../../snapshots/catalogue/prune.ts';
+import { removeChain } from '../../snapshots/chain/chain-folders.ts';
+import { lineageFolder } from '../../snapshots/chain/stored-chain.ts';
 import type { Invocation } from '../command.ts';
 import { sizeInWords } from '../output/amounts.ts';
 import { callWith } from '../output/command-line.ts';
@@ -33,8 +35,15 @@ export async function run(invocation: Invocation): Promise<number> {
       });
     }
     const removed: string[] = [];
-    for (const { id } of wanted) {
-      await removeSnapshot(catalogue.store.objects, id, { signal });
+    const { objects } = catalogue.store;
+    for (const entry of wanted) {
+      const { id } = entry;
+      await removeSnapshot(objects, id, { signal });
+      if (entry.kind === 'e2d') {
+        // A change log without its snapshot would make the planner refuse `latest`.
+        const prefix = `${lineageFolder(entry.record.lineage)}${id}/`;
+        await removeChain(objects, await objects.list(prefix, { signal }), { signal });
+      }
       removed.push(id);
       if (!isOn('json', invocation)) terminal.out(`removed ${id}\n`);
     }

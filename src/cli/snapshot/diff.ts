@@ -1,15 +1,16 @@
 import type { StoredEvent } from '../../../machines/snapshots/chain.ts';
 import type { Moment } from '../../../machines/snapshots/moment.ts';
+import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { harmless } from '../../errors/shown.ts';
 import { changesSince } from '../../node/snapshots/changes-since.ts';
+import { requirePlan } from '../../node/snapshots/follow-plan.ts';
 import { keysAt } from '../../node/snapshots/keys-at.ts';
-import { bestWay, type Way } from '../../node/snapshots/ways-to-moment.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn } from '../own-flags.ts';
 import { moment } from './moment-flags.ts';
 import { momentGiven } from './moment-of.ts';
-import { type Beginning, beginningIn, inPast, type Past } from './past.ts';
+import { inPast, type Past, queryFor } from './past.ts';
 
 /** Whether a key was there at the first moment, and is at the second. */
 interface Fate {
@@ -19,8 +20,11 @@ interface Fate {
 
 type Fates = ReadonlyMap<string, Fate>;
 
-interface Point extends Pick<Beginning, 'place'> {
-  readonly way: Way;
+interface Point {
+  /** The index of its history among all that the cluster went through, the latest first. */
+  readonly place: number;
+  readonly revision: number;
+  readonly plan: RestorePlan;
 }
 
 /** Shows which keys differ between two moments, the earlier one first: from the store alone. */
@@ -28,10 +32,9 @@ export async function run(invocation: Invocation): Promise<number> {
   return inPast(invocation, async (past) => {
     const points: Point[] = [];
     for (const text of invocation.args) {
-      const beginning = beginningIn(past, momentArgument(text, invocation), invocation);
-      points.push(await pointAt(beginning, past));
+      points.push(await pointAt(momentArgument(text, invocation), past));
     }
-    points.sort((a, b) => b.place - a.place || a.way.to - b.way.to);
+    points.sort((a, b) => b.place - a.place || a.revision - b.revision);
     const [from, to] = points as [Point, Point];
     const fates = (await changedBetween(from, to, past)) ?? (await comparedAt(from, to, past));
     const changed = [...fates].filter(([, { was, is }]) => was || is);
@@ -44,7 +47,7 @@ export async function run(invocation: Invocation): Promise<number> {
       return 0;
     }
     if (rows.length === 0) {
-      terminal.err(`No key differs between revisions ${from.way.to} and ${to.way.to}.\n`);
+      terminal.err(`No key differs between revisions ${from.revision} and ${to.revision}.\n`);
     }
     for (const { key, ...fate } of rows) {
       terminal.out(`${signOf(fate)} ${harmless(key.toString())}\n`);
@@ -60,10 +63,12 @@ function momentArgument(text: string, { command }: Invocation): Moment {
   throw badConfig({ problems, warnings: [] }, helpOf(command));
 }
 
-async function pointAt({ moment: at, place }: Beginning, past: Past): Promise<Point> {
-  const { lived, snapshots, signal } = past;
-  const history = lived[place] ?? { lineage: null, order: [] };
-  return { place, way: await bestWay(at, history, { snapshots, signal, flag: 'revision' }) };
+async function pointAt(at: Moment, past: Past): Promise<Point> {
+  const plan = await requirePlan(past.backup, queryFor(at, past, 'revision'));
+  const place = past.lived.findIndex(({ snapshots }) =>
+    snapshots.some(({ id }) => id === plan.entry.id),
+  );
+  return { place, revision: plan.revision ?? 0, plan };
 }
 
 /** Reads the changes alone; null where they do not lead from one moment to the other. */
@@ -71,14 +76,14 @@ async function changedBetween(from: Point, to: Point, past: Past): Promise<Fates
   const history = past.lived[from.place];
   if (history === undefined || from.place !== to.place) return null;
   const fates = new Map<string, Fate>();
-  const since: Moment = { kind: 'revision', revision: from.way.to };
+  const since: Moment = { kind: 'revision', revision: from.revision };
+  if (from.revision === to.revision) return fates;
   for await (const step of changesSince(since, history, past)) {
-    const revision = step.kind === 'gap' ? step.from : step.change.revision;
-    if (revision > to.way.to) break;
     if (step.kind === 'gap') return null;
     for (const event of step.change.events) note(event, fates);
+    if (step.change.revision === to.revision) return fates;
   }
-  return fates;
+  return null;
 }
 
 /** The first change of a key tells whether it was there before. */
@@ -90,7 +95,7 @@ function note(event: StoredEvent, fates: Map<string, Fate>): void {
 
 /** Compares all keys: no changes lead to what a cluster was after it went back. */
 async function comparedAt(from: Point, to: Point, past: Past): Promise<Fates> {
-  const [before, after] = [await keysAt(from.way, past), await keysAt(to.way, past)];
+  const [before, after] = [await keysAt(from.plan, past), await keysAt(to.plan, past)];
   const differ = [...new Set([...before.keys(), ...after.keys()])].filter(
     (key) => before.get(key) !== after.get(key),
   );

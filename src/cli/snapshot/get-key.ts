@@ -1,24 +1,21 @@
 import { isUtf8 } from 'node:buffer';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { basesOf, type History, type Moment } from '../../../machines/snapshots/moment.ts';
+import { writeFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import type { History } from '../../../machines/snapshots/lived.ts';
+import type { Moment } from '../../../machines/snapshots/moment.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
 import { changesSince } from '../../node/snapshots/changes-since.ts';
-import { fetchSnapshot } from '../../node/snapshots/fetch-snapshot.ts';
-import { type Way, wholeWay } from '../../node/snapshots/ways-to-moment.ts';
-import { placeAt } from '../../snapshots/catalogue/find.ts';
-import { readChain } from '../../snapshots/chain/read-chain.ts';
+import { followPlan } from '../../node/snapshots/follow-plan.ts';
+import { inSnapshot } from '../../node/snapshots/keys-at.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { sizeInWords } from '../output/amounts.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import type { GivenTime } from './moment-flags.ts';
 import { momentGiven } from './moment-of.ts';
-import { inPast, type Past } from './past.ts';
-import type { StoreSession } from './session.ts';
+import { inPast, type Past, queryFor } from './past.ts';
 
 /** Brings back one key from the store: the cluster is asked only to write it, with `--put`. */
 export async function run(invocation: Invocation): Promise<number> {
@@ -27,7 +24,10 @@ export async function run(invocation: Invocation): Promise<number> {
   const output = ownFlag('output', invocation) as string | undefined;
   return inPast(invocation, async (session) => {
     const at = given === undefined ? null : momentGiven(given);
-    const value = await valueAt(name, at, { ...session, invocation });
+    const key = Buffer.from(name);
+    const value = await (at === null
+      ? lastValue(key, { ...session, invocation })
+      : valueAt(key, at, session));
     if (value === null) throw noKey(name, at);
     const { terminal } = invocation;
     if (output !== undefined) {
@@ -44,36 +44,43 @@ export async function run(invocation: Invocation): Promise<number> {
 
 type Asking = Past & { readonly invocation: Invocation };
 
-/** Returns the value at a moment, or the last one that the key had; null when there is none. */
-async function valueAt(name: string, at: Moment | null, asking: Asking): Promise<Buffer | null> {
-  const { snapshots, signal, lived, entries } = asking;
-  const key = Buffer.from(name);
-  const moment = at ?? { kind: 'latest' };
-  const history = lived[placeAt(moment, lived, entries)] ?? { lineage: null, order: [] };
-  const way = await wholeWay(moment, history, { snapshots, signal, flag: '--at' });
-  let value: Buffer | null | undefined;
-  const { objects } = snapshots.catalogue.store;
-  for await (const { events } of readChain(objects, way.chain, { signal, to: way.to })) {
-    for (const event of events.filter((one) => key.equals(one.key))) {
-      if (event.kind === 'put') value = Buffer.from(event.value);
-      else if (at !== null) value = null;
+/** Returns the value at a point; null if the key did not exist then. */
+function valueAt(key: Buffer, at: Moment & { from?: string }, past: Past): Promise<Buffer | null> {
+  return followPlan(past.backup, queryFor(at, past, '--at'), async (plan) => {
+    let value: Buffer | null | undefined;
+    for await (const { events } of past.backup.changes(plan.legs)) {
+      for (const event of events.filter((one) => key.equals(one.key))) {
+        value = event.kind === 'put' ? Buffer.from(event.value) : null;
+      }
     }
-  }
-  if (value === undefined) value = await valueBefore(key, way, asking);
-  if (value !== null || at !== null) return value;
-  const revision = await lastDeletionOf(key, history, asking);
-  return revision === null
-    ? null
-    : valueAt(name, { kind: 'revision', revision: revision - 1 }, asking);
+    if (value !== undefined) return value;
+    return inSnapshot(plan, past, (file, revision) => readKeyAt(file, { key, revision }));
+  });
 }
 
-/** Searches all changes that are stored of a history: a snapshot may have been taken since. */
-async function lastDeletionOf(key: Buffer, history: History, asking: Asking) {
-  const oldest = basesOf({ kind: 'latest' }, history).at(-1);
-  if (oldest === undefined) return null;
-  const since = { kind: 'revision', revision: oldest.record.revision } as const;
+/** Returns the last value that the key had, also before the cluster was last restored. */
+async function lastValue(key: Buffer, past: Asking): Promise<Buffer | null> {
+  for (const [place, history] of past.lived.entries()) {
+    const from = history.snapshots[0]?.id ?? '';
+    let value = await valueAt(
+      key,
+      place === 0 ? { kind: 'latest' } : { kind: 'latest', from },
+      past,
+    );
+    const deletion = value === null ? await lastDeletionOf(key, history, past) : null;
+    if (deletion !== null)
+      value = await valueAt(key, { kind: 'revision', revision: deletion - 1, from }, past);
+    if (value === null) continue;
+    const note = `This value is from lineage ${history.lineage}, before the cluster was restored or rolled back.\n`;
+    if (place > 0) past.invocation.terminal.err(note);
+    return value;
+  }
+  return null;
+}
+
+async function lastDeletionOf(key: Buffer, history: History, past: Past): Promise<number | null> {
   let last: number | null = null;
-  for await (const step of changesSince(since, history, asking)) {
+  for await (const step of changesSince({ kind: 'revision', revision: 0 }, history, past)) {
     if (step.kind === 'gap') continue;
     const { revision, events } = step.change;
     if (events.some((one) => one.kind === 'delete' && key.equals(one.key))) last = revision;
@@ -98,18 +105,6 @@ function textIn(name: string, value: Buffer): string {
     code: 'E2D_OUTPUT_FILE',
     remedy: 'Have it written with --output FILE, or put back with --put.',
   });
-}
-
-/** Reads the value from the full snapshot, which has what was not changed since. */
-async function valueBefore(key: Buffer, { entry }: Way, { snapshots, signal }: StoreSession) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-key-'));
-  try {
-    const to = join(folder, 'content');
-    await fetchSnapshot(entry, snapshots, { to, signal, isScratch: true });
-    return await readKeyAt(to, { key, revision: entry.record.revision });
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
 }
 
 /** Writes the key only where it is not there: what somebody wrote since then counts more. */

@@ -1,11 +1,17 @@
 import { systemClock } from '../../clock/clock.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
+import { listRanges } from './ranges.ts';
 import { renderSnapshots } from './render-list.ts';
 import { inStore, tellProblems } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  return inStore(invocation, async ({ snapshots: { catalogue }, signal }) => {
+  return inStore(invocation, async (session) => {
+    if (isOn('ranges', invocation)) return listRanges(session, invocation);
+    const {
+      snapshots: { catalogue },
+      signal,
+    } = session;
     const { place } = catalogue.store.objects;
     const listing = await catalogue.list({ signal });
     const { terminal } = invocation;

@@ -1,12 +1,16 @@
 import type { StoredRevision } from '../../../machines/snapshots/chain.ts';
+import { placeOf } from '../../../machines/snapshots/lived.ts';
+import type { Moment } from '../../../machines/snapshots/moment.ts';
+import { refusal } from '../../../machines/snapshots/planner/refusals.ts';
 import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { harmless } from '../../errors/shown.ts';
-import { changesThrough } from '../../node/snapshots/changes-since.ts';
+import { changesSince } from '../../node/snapshots/changes-since.ts';
+import { errorOf } from '../../node/snapshots/follow-plan.ts';
 import type { Invocation } from '../command.ts';
 import { sizeInWords } from '../output/amounts.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { timeOf } from './moment-of.ts';
-import { beginningIn, inPast } from './past.ts';
+import { inPast, type Past } from './past.ts';
 import { spanInWords } from './render-changes.ts';
 
 /** Shows which keys were changed when: from the store alone, the cluster may be gone. */
@@ -18,10 +22,8 @@ export async function run(invocation: Invocation): Promise<number> {
   return inPast(invocation, async (past) => {
     const since =
       timeMs === null ? ({ kind: 'latest' } as const) : ({ kind: 'time', timeMs } as const);
-    const { moment, place } = beginningIn(past, since, invocation);
-    const oldestFirst = past.lived.slice(0, place + 1).reverse();
     let isEmpty = true;
-    for await (const step of changesThrough(moment, oldestFirst, past)) {
+    for await (const step of stepsSince(since, past, invocation)) {
       if (step.kind === 'return') {
         invocation.terminal.out(isJson ? returnAsJson(step.heir) : returnAsLine(step.heir));
         continue;
@@ -46,6 +48,23 @@ export async function run(invocation: Invocation): Promise<number> {
     }
     return 0;
   });
+}
+
+/** Yields the changes of each history since a point, and the restores or rollbacks between them. */
+async function* stepsSince(since: Moment, past: Past, { terminal }: Invocation) {
+  const earliest = past.lived.at(-1)?.snapshots.at(-1)?.record;
+  if (earliest === undefined)
+    throw errorOf(refusal('noSnapshot', 'The backup store holds no snapshot taken by e2d.'));
+  const place = placeOf(since, past.lived);
+  if (place < 0) {
+    terminal.err(
+      `Warning: the store begins at ${earliest.takenAt}, with revision ${earliest.revision}: it is told from there on.\n`,
+    );
+  }
+  for (const history of past.lived.slice(0, place < 0 ? undefined : place + 1).reverse()) {
+    yield* changesSince(since, history, past);
+    if (history.heir !== undefined) yield { kind: 'return', heir: history.heir } as const;
+  }
 }
 
 function asLines({ revision, seen, events }: StoredRevision): string {

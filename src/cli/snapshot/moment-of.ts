@@ -18,9 +18,10 @@ function wallTimeOf(given: GivenTime): number {
   return 'atMs' in given ? given.atMs : systemClock.wallTime().getTime() - given.agoMs;
 }
 
-/** Returns the moment that one word names. */
+/** Returns the point that one word names. The store never covers the present, so `now` is `latest`. */
 export function momentGiven(given: GivenTime | { readonly revision: number }): Moment {
   if ('revision' in given) return { kind: 'revision', revision: given.revision };
+  if ('agoMs' in given && given.agoMs === 0) return { kind: 'latest' };
   return { kind: 'time', timeMs: wallTimeOf(given) };
 }
 

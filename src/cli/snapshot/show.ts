@@ -1,35 +1,35 @@
 import type { Candidates } from '../../../machines/snapshots/candidates.ts';
+import type { Refusal, RestorePlan } from '../../../machines/snapshots/planner/types.ts';
+import { hasKeyFor } from '../../../machines/snapshots/planner/view.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { findEtcd } from '../../etcd/binaries/find.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
+import { anyEtcd, BackupReader } from '../../node/snapshots/backup-reader.ts';
+import { errorOf } from '../../node/snapshots/follow-plan.ts';
 import { candidatesIn } from '../../node/snapshots/read-store.ts';
-import { breaksInWords } from '../../node/snapshots/ways-to-moment.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
-import { listChain } from '../../snapshots/chain/stored-chain.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
 import { sizeInWords } from '../output/amounts.ts';
 import { isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { renderSnapshot } from './render.ts';
-import { inStore, type StoreSession, tellProblems } from './session.ts';
+import { inStore, tellProblems } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async ({ snapshots, ...session }) => {
     const { catalogue } = snapshots;
-    const listing = await catalogue.list({ signal: session.signal, withHeirs: true });
+    const backup = await BackupReader.open(snapshots, session);
     const seeker = await seekerHere(invocation, session);
-    const entry = findEntry(listing.entries, invocation.argument ?? '', seeker.lineage);
-    const chances = chancesOf(
-      entry.id,
-      candidatesIn(listing, snapshots, {
-        lineages: seeker.lineage === null ? [] : [seeker.lineage],
-        etcdVersion: seeker.etcdVersion,
-      }),
-    );
+    const entry = findEntry(backup.listing.entries, invocation.argument ?? '', seeker.lineage);
+    const lineages = seeker.lineage === null ? [] : [seeker.lineage];
+    const automatic = { lineages, etcdVersion: seeker.etcdVersion, mayFallBack: true };
+    const latest = await backup.plan({ kind: 'latest' }, automatic);
+    const { listing } = backup;
+    const chances = chancesWith(entry.id, latest, candidatesIn(listing, snapshots, automatic));
     const { place } = catalogue.store.objects;
     const { terminal } = invocation;
     if (isOn('json', invocation)) {
@@ -38,32 +38,24 @@ export async function run(invocation: Invocation): Promise<number> {
       return 0;
     }
     const nowMs = systemClock.wallTime().getTime();
-    const changes = await changesInWords(entry, { snapshots, signal: session.signal });
+    const changes = await changesInWords(entry, backup);
     terminal.out(renderSnapshot(entry, { place, nowMs, chances, changes }));
     tellProblems(listing.problems, invocation);
     return 0;
   });
 }
 
-/** Says how far the changes after a snapshot lead; null where there are none, or no key. */
-async function changesInWords(
-  entry: SnapshotEntry,
-  { snapshots: { catalogue, keys }, signal }: Pick<StoreSession, 'snapshots' | 'signal'>,
-): Promise<string | null> {
+/** Says how far a snapshot's own change log leads; null if it has none, or the key is missing. */
+async function changesInWords(entry: SnapshotEntry, backup: BackupReader): Promise<string | null> {
   if (entry.kind !== 'e2d') return null;
-  const { encryptionKeyId } = entry.record;
-  if (encryptionKeyId !== null && !keys.some(({ id }) => id === encryptionKeyId)) return null;
-  const chain = await listChain(catalogue.store.objects, entry.record, { keys, signal });
-  const { segments, end, breaks, storedBytes } = chain;
+  if (!hasKeyFor(entry, backup.requester({ lineages: [], etcdVersion: anyEtcd }))) return null;
+  const { segments, end, last, storedBytes } = await backup.logOf(entry);
   if (storedBytes === 0) return null;
   const seenMs = segments.at(-1)?.seenMs ?? Date.parse(entry.takenAt);
   const reach = `any moment up to revision ${end.revision}, ${utcSeconds(seenMs)}`;
-  const further = breaks.length === 0 ? '' : `; NOT FURTHER: ${breaksInWords(breaks)}`;
-  return `${reach} (${sizeInWords(storedBytes)})${further}`;
+  const gap = last > end.revision ? `; then a GAP, with more changes up to revision ${last}` : '';
+  return `${reach} (${sizeInWords(storedBytes)})${gap}`;
 }
-
-/** The version to assume when there is no etcd here: the newest, which e2d would install. */
-const anyEtcd = '3.9999.0';
 
 /**
  * Returns the lineage and the version of etcd of the node on this machine: the question is asked
@@ -79,6 +71,20 @@ async function seekerHere(invocation: Invocation, { values, environment, signal 
 type Ranked = Pick<Candidates, 'ambiguous' | 'reasons' | 'passedOver'> & {
   readonly candidates: readonly { readonly id: string }[];
 };
+
+/** The planner can start from an older snapshot, whose changes lead further, or refuse. */
+function chancesWith(id: string, latest: RestorePlan | Refusal, ranked: Candidates) {
+  const { candidates } = ranked;
+  if (latest.kind === 'refusal' && candidates.some((entry) => entry.id === id)) {
+    return { chosen: false, sentence: `Only on request. ${errorOf(latest).message}` };
+  }
+  const isFirst = (entry: SnapshotEntry) =>
+    Number(latest.kind === 'plan' && entry.id === latest.entry.id);
+  return chancesOf(id, {
+    ...ranked,
+    candidates: candidates.toSorted((a, b) => isFirst(b) - isFirst(a)),
+  });
+}
 
 /** Tells whether a cluster that lost everything would be restored from this snapshot, and why. */
 export function chancesOf(id: string, { ambiguous, candidates, reasons, passedOver }: Ranked) {

@@ -8,6 +8,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import { proveEntry } from '../../node/restore/prove-entry.ts';
+import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { verifyStored } from '../../node/snapshots/fetch-stored.ts';
 import { proofTold } from '../../node/snapshots/proof-status.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
@@ -15,7 +16,8 @@ import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
-import { inStore, type StoreSession, tellProblems } from './session.ts';
+import { readBackup, seekerFor } from './past.ts';
+import { inStore, type StoreSession } from './session.ts';
 
 interface Verdict {
   readonly id: string;
@@ -36,10 +38,9 @@ export async function run(invocation: Invocation): Promise<number> {
     throw badConfig({ problems, warnings: [] }, helpOf(invocation.command));
   }
   return inStore(invocation, async (session) => {
-    const { signal, snapshots } = session;
-    const { entries, problems } = await snapshots.catalogue.list({ signal, withHeirs: true });
-    tellProblems(problems, invocation);
-    const wanted = all ? entries : [wantedOf(entries, invocation.argument ?? 'latest')];
+    const backup = await readBackup(session, invocation);
+    const { entries, problems } = backup.listing;
+    const wanted = all ? entries : await wantedOf(backup, invocation);
     const work = isOn('restore', invocation) ? withProofs : withComparison;
     const verdicts = await work(invocation, session, (check) =>
       checkEach(wanted, check, invocation),
@@ -52,11 +53,20 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /**
- * Returns the snapshot to check. `latest` is the newest of all, even if it failed its proof before.
+ * Returns the snapshots to check. `latest` is the newest, even if it failed a restore test before.
+ * A restore test adds the one that a restore would start from.
  */
-function wantedOf(entries: readonly SnapshotEntry[], text: string): SnapshotEntry {
-  const [latest] = entries;
-  return latest !== undefined && text === 'latest' ? latest : findEntry(entries, text);
+async function wantedOf(
+  backup: BackupReader,
+  invocation: Invocation,
+): Promise<readonly SnapshotEntry[]> {
+  const { entries } = backup.listing;
+  const { argument = 'latest' } = invocation;
+  const [newest] = entries;
+  if (newest === undefined || argument !== 'latest') return [findEntry(entries, argument)];
+  if (newest.kind !== 'e2d' || !isOn('restore', invocation)) return [newest];
+  const plan = await backup.plan({ kind: 'latest', from: newest.id }, seekerFor(null, backup));
+  return plan.kind === 'plan' && plan.entry.id !== newest.id ? [newest, plan.entry] : [newest];
 }
 
 const words: ReadonlyMap<boolean | null, string> = new Map([

@@ -59,8 +59,7 @@ export interface Fetched {
   readonly facts: SnapshotFacts;
   /** When the last change after the snapshot was made; null where there are none of these. */
   readonly changesUpTo: SeenSpan | null;
-  /** The revisions that keep from going further; null where nothing does. */
-  readonly obstacles: string | null;
+  readonly warnings: readonly string[];
   /** The content of the store; none for a file. */
   readonly entries: readonly SnapshotEntry[];
 }
@@ -158,12 +157,12 @@ export class HandRestore {
     const tool = snapshotTool(binaries);
     const status = await tool.status(to, { signal });
     const raised = (await tool.canBump({ signal })) ? {} : { jumps: 0 };
-    const id = source.kind === 'store' ? source.entry.id : basename(source.path);
+    const id = source.kind === 'store' ? source.plan.entry.id : basename(source.path);
     await this.#staging.keep(to, sha256);
     const pinned = { id, sha256, revision: status.revision, isByHand: true, ...raised } as const;
     const from =
       source.kind === 'store' ? source.snapshots.catalogue.store.objects.place : source.path;
-    const entries = source.kind === 'store' ? source.entries : [];
+    const entries = source.kind === 'store' ? source.backup.listing.entries : [];
     return { pinned, from, facts: factsOf(source, pinned, status), ...changes, entries };
   }
 
@@ -186,7 +185,7 @@ export class HandRestore {
    * written, "e2d run" finishes what a crash cut short; before that nothing has changed.
    */
   async carryOut(
-    { pinned, from, facts, entries }: Fetched,
+    { pinned, from, facts, entries, warnings }: Fetched,
     as: { readonly token: string; readonly name: string; readonly members: readonly NamedMember[] },
   ): Promise<{ readonly receipt: HandRestoreReceipt; readonly path: string }> {
     const { config, clock, signal, binaries } = this.#parts;
@@ -210,6 +209,7 @@ export class HandRestore {
       ...{ name, plan, from, snapshot: facts, dataDir, peerUrl },
       ...{ etcdVersion: binaries.version, e2dVersion: e2dVersion(), begunAt: now() },
       ...{ installedAt: null, movedTo: null, replacedIdentity: identity },
+      ...(warnings.length > 0 && { warnings: [...warnings] }),
     };
     await this.#staging.stage({ plan, name, peerUrl }, { signal });
     signal.throwIfAborted();

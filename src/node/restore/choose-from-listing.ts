@@ -1,166 +1,123 @@
 import type { RestoreOrder } from '../../../machines/facts.ts';
-import type { PassedOver } from '../../../machines/snapshots/candidates.ts';
+import { historyOf } from '../../../machines/snapshots/lived.ts';
 import { jumpsBeyond, leftBehindBy, revisionsOf } from '../../../machines/snapshots/past.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
+import { candidatesOf } from '../../../machines/snapshots/planner/latest.ts';
+import type { RestorePlan, RestoreRequest } from '../../../machines/snapshots/planner/types.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
-import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
+import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
 import type { ChosenSnapshot } from '../host.ts';
-import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import {
-  type Chosen,
-  candidatesIn,
-  doubtOf,
-  refuseUnconfirmed,
-  type Seeker,
-} from '../snapshots/read-store.ts';
+import { anyEtcd, type BackupReader, type Seeker } from '../snapshots/backup-reader.ts';
+import { followPlan, nameOfPlan, requestNamed, requirePlan } from '../snapshots/follow-plan.ts';
+import { type Chosen, refuseUnconfirmed } from '../snapshots/read-store.ts';
 import type { Mate } from './living-mates.ts';
+import type { RepeatedFailure } from './repeated-failure.ts';
 
 type Choice = ChosenSnapshot['choice'];
 
 export interface ListingParts {
-  readonly listing: Pick<Listing, 'entries' | 'unknown'>;
-  readonly keys: OpenSnapshots['keys'];
+  readonly backup: BackupReader;
   readonly seeker: Seeker;
   /** See `refuseUnconfirmed`. */
   readonly newestSeen: Chosen['newestSeen'];
-  /**
-   * Puts the snapshot first from which stored changes lead furthest; absent where none are stored.
-   */
-  readonly byReach?: (candidates: readonly SnapshotEntry[]) => Promise<readonly SnapshotEntry[]>;
-  /** Fetches a snapshot and opens it. */
-  readonly admit: (entry: SnapshotEntry) => Promise<Choice>;
+  /** Builds a plan's database and opens it. `passedOver` holds the warnings of the replay. */
+  readonly admit: (plan: RestorePlan) => Promise<ChosenSnapshot>;
 }
 
 export interface ChoosingParts extends ListingParts {
   /** See `refuseUnconfirmed`. */
   readonly foundFit: Chosen['foundFit'];
-  /** The latest revision in the data of this node; 0 where there is none, or it cannot be read. */
+  /** The latest revision in this node's data; 0 if there is none, or it cannot be read. */
   readonly ownRevision: number;
-  /** Reads the members in the content of a snapshot that has no record of them. */
+  /** Reads the members from the database of a snapshot that has no record. */
   readonly membersIn: (admitted: Choice) => Promise<readonly Mate[]>;
-  /** S2: rejects with `E2D_DATA_AT_STAKE` while one of these still answers. */
+  /** S2: rejects with `E2D_DATA_AT_STAKE` while one of these members still answers. */
   readonly refuseWhileAnswering: (members: readonly Mate[]) => Promise<void>;
+  readonly failure: RepeatedFailure;
 }
 
-/**
- * The errors that make a snapshot unfit, so that it is passed over. Trouble with the store ends the
- * search instead (S1).
- */
-const unfit = new Set([
-  'E2D_SNAPSHOT_CORRUPT',
-  'E2D_SNAPSHOT_EMPTY',
-  'E2D_SNAPSHOT_KEY',
-  'E2D_SNAPSHOT_NEWER',
-]);
-
-/**
- * S4: chooses the newest snapshot that is whole, sound and of this cluster; with an order, the one
- * that the operator named and no other.
- */
+/** S4: pins what an operator's request names or, without one, the cluster's latest revision. */
 export async function chooseFromListing(
   order: RestoreOrder | null,
   parts: ChoosingParts,
 ): Promise<ChosenSnapshot> {
-  const { listing, seeker, foundFit, newestSeen, admit, refuseWhileAnswering } = parts;
-  const wanted = order?.snapshotId ?? null;
-  const seen = [parts.ownRevision, seeker.lastSeen?.revision ?? 0];
-  const { candidates, passedOver, obstructed, inDoubt } =
-    wanted === null ? candidatesIn(listing, parts, seeker) : only(listing, wanted);
-  const unused = [...passedOver];
-  const insteadOf = [...obstructed];
-  const [newest] = candidates;
-  if (order === null && newest !== undefined && inDoubt.length > 0) {
-    throw unknownOf(`Nothing is restored yet, for ${doubtOf(inDoubt, newest)}.`);
-  }
-  const inOrder = wanted === null ? await byReach(candidates, parts) : candidates;
-  if (order === null && newest?.kind === 'e2d' && newest !== inOrder[0]) {
-    // It may name members that are not in the one to restore.
-    await refuseWhileAnswering(newest.record.members);
-  }
-  for (const entry of inOrder) {
-    if (order === null && entry.kind === 'e2d') await refuseWhileAnswering(entry.record.members);
-    try {
-      const admitted = await admit(entry);
-      if (order === null && entry.kind !== 'e2d') {
-        await refuseWhileAnswering(await parts.membersIn(admitted));
-      }
+  const { backup } = parts;
+  const name = order?.snapshotId ?? null;
+  const request = requestNamed(name ?? 'latest', backup.listing.entries);
+  const seeker = { ...parts.seeker, mayFallBack: name === null };
+  let tried: RestorePlan | undefined;
+  try {
+    return await followPlan(backup, { request, seeker }, async (plan) => {
+      tried = plan;
+      const admitted = await (order === null ? admitUnasked(plan, parts) : parts.admit(plan));
+      const { entries } = backup.listing;
+      const seen = [...revisionsOf(entries), parts.ownRevision, seeker.lastSeen?.revision ?? 0];
       const choice = {
-        ...admitted,
-        ...leftBehindBy(entry, listing.entries, { ...admitted, isNamed: wanted !== null }),
-        ...jumpsBeyond([...revisionsOf(listing.entries), ...seen], admitted),
+        ...admitted.choice,
+        ...leftBehindBy(plan.entry, entries, { ...admitted.choice, isNamed: name !== null }),
+        ...jumpsBeyond(seen, admitted.choice),
       };
-      if (order === null) refuseUnconfirmed({ id: entry.id, insteadOf, foundFit, newestSeen });
-      const before = new Set([
-        ...newerThan(entry, listing.entries),
-        ...inOrder.slice(0, inOrder.indexOf(entry)),
-      ]);
-      const preferred = listing.entries.filter((one) => before.has(one));
-      return { choice, passedOver: toldOf(unused, preferred) };
-    } catch (problem) {
-      // An older snapshot falls short because a newer one was passed over: report that cause.
-      if (order === null && problem instanceof E2dError && problem.code === 'E2D_CHAIN_BROKEN') {
-        refuseUnconfirmed({ id: entry.id, insteadOf, foundFit, newestSeen });
-      }
-      if (wanted !== null || !isUnfit(problem)) throw problem;
-      unused.push({ id: entry.id, sentence: problem.message });
-      insteadOf.push({ id: entry.id, sentence: problem.message });
-    }
+      return { choice, passedOver: [...plan.warnings, ...admitted.passedOver] };
+    });
+  } catch (problem) {
+    if (order !== null || tried === undefined || !(problem instanceof BrokenChain)) throw problem;
+    const { id } = tried.entry;
+    throw await parts.failure.explain(problem, tried, async (revision) => {
+      const earlier: RestoreRequest =
+        revision === null ? { kind: 'snapshot', id } : { kind: 'revision', revision, from: id };
+      const plan = await requirePlan(backup, { request: earlier, seeker });
+      await parts.admit({ ...plan, isPinned: false });
+      return nameOfPlan(plan);
+    });
   }
-  const why = toldOf(unused, listing.entries).slice(0, 3).join(' ');
-  throw unknownOf(`No snapshot in the store can be restored. ${why}`.trim());
+}
+
+/** Adds the checks that a restore needs when no operator has asked for it. */
+async function admitUnasked(plan: RestorePlan, parts: ChoosingParts): Promise<ChosenSnapshot> {
+  const { entry, skipped } = plan;
+  const { backup, foundFit, newestSeen, refuseWhileAnswering } = parts;
+  if (entry.kind === 'e2d') {
+    // The newest snapshot may name members that joined after the one to restore.
+    const [newest = entry] = historyOf(entry, backup.listing.entries).snapshots;
+    for (const { record } of new Set([newest, entry])) await refuseWhileAnswering(record.members);
+  }
+  const admitted = await parts.admit(plan);
+  if (entry.kind !== 'e2d') await refuseWhileAnswering(await parts.membersIn(admitted.choice));
+  refuseUnconfirmed({ id: entry.id, insteadOf: skipped, foundFit, newestSeen });
+  return admitted;
 }
 
 /**
- * Finds the snapshot that another node is likely to choose, and returns its id: that of the newest
- * that can be opened here, or was whole when it was last seen. Null when there is none.
+ * Fetches what the coordinator is likely to choose, and returns the snapshot's id. Returns the id
+ * of the newest snapshot instead if that is unusable now and was whole when this node last saw it.
  */
 export async function findFit(parts: ListingParts): Promise<string | null> {
-  const { listing, seeker, newestSeen, admit } = parts;
-  const { candidates, obstructed } = candidatesIn(listing, parts, seeker);
+  const { backup, newestSeen, admit } = parts;
+  const seeker = { ...parts.seeker, mayFallBack: true };
+  const { obstructed } = candidatesOf(backup.listing, backup.requester(seeker));
   if (obstructed.some(({ id }) => id === newestSeen)) return newestSeen;
-  for (const entry of await byReach(candidates, parts)) {
-    try {
-      return (await admit(entry)).id;
-    } catch (problem) {
-      if (!isUnfit(problem)) throw problem;
-      if (entry.id === newestSeen) return newestSeen;
-    }
+  let hasTriedNewest = false;
+  try {
+    return await followPlan(backup, { request: { kind: 'latest' }, seeker }, async (plan) => {
+      if (plan.skipped.some(({ id }) => id === newestSeen)) return newestSeen;
+      hasTriedNewest ||= plan.entry.id === newestSeen;
+      return (await admit(plan)).choice.id;
+    });
+  } catch (problem) {
+    if (!(problem instanceof E2dError) || !problem.code.startsWith('E2D_SNAPSHOT_')) throw problem;
+    return hasTriedNewest ? newestSeen : null;
   }
-  return null;
 }
 
-async function byReach(candidates: readonly SnapshotEntry[], parts: ListingParts) {
-  return parts.byReach === undefined ? candidates : parts.byReach(candidates);
-}
-
-function only({ entries }: Pick<Listing, 'entries'>, wanted: string) {
-  const candidates = [findEntry(entries, parseMomentName(wanted).id)];
-  return { candidates, passedOver: [], obstructed: [], inDoubt: [] };
-}
-
-function unknownOf(message: string): E2dError {
-  return new E2dError(message, {
-    code: 'E2D_SNAPSHOT_UNKNOWN',
-    remedy: 'Look at "e2d snapshot list"; nothing was changed.',
-  });
-}
-
-/** Returns the entries newer than this one; a listing has the latest first. */
-function newerThan(entry: SnapshotEntry, entries: readonly SnapshotEntry[]) {
-  return entries.slice(0, entries.indexOf(entry));
-}
-
-/** Returns a sentence for each of these snapshots that was passed over, in their order. */
-function toldOf(unused: readonly PassedOver[], of: readonly SnapshotEntry[]): readonly string[] {
-  return of.flatMap(({ id }) =>
-    unused
-      .filter((one) => one.id === id)
-      .map(({ sentence }) => `Snapshot ${id} is passed over: ${sentence}`),
-  );
-}
-
-function isUnfit(problem: unknown): problem is E2dError {
-  return problem instanceof E2dError && unfit.has(problem.code);
+/** S4: returns the plan for what the coordinator has pinned. The caller compares the hash. */
+export function planOfPinned(
+  { id, sha256, revision }: Choice,
+  backup: BackupReader,
+): Promise<RestorePlan> {
+  const entry = findEntry(backup.listing.entries, id);
+  const isAlone = entry.kind !== 'e2d' || entry.record.content.sha256 === sha256;
+  const request: RestoreRequest = isAlone
+    ? { kind: 'snapshot', id }
+    : { kind: 'revision', revision, from: id };
+  return requirePlan(backup, { request, seeker: { lineages: [], etcdVersion: anyEtcd } });
 }

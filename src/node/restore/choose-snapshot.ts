@@ -3,21 +3,20 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { BootstrapPlan, RestoreOrder } from '../../../machines/facts.ts';
 import { jumpsBeyond } from '../../../machines/snapshots/past.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
 import { ownDataId } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
-import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { PassingBytes } from '../../snapshots/formats/passing-bytes.ts';
 import type { ChosenSnapshot } from '../host.ts';
+import { BackupReader, type Seeker } from '../snapshots/backup-reader.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import type { Chosen, Seeker } from '../snapshots/read-store.ts';
-import { chooseFromListing, findFit } from './choose-from-listing.ts';
-import { type FetchingParts, fetchInto, type Target, targetOf } from './fetch-into-staging.ts';
-import { furthestFirst } from './furthest-first.ts';
+import type { Chosen } from '../snapshots/read-store.ts';
+import { chooseFromListing, findFit, planOfPinned } from './choose-from-listing.ts';
+import { type FetchingParts, fetchInto } from './fetch-into-staging.ts';
 import { refuseWhileMembersAnswer } from './living-mates.ts';
 import { collectSurvivingData } from './offline/surviving-data.ts';
 import type { RestoreStaging } from './staging.ts';
@@ -47,14 +46,13 @@ export async function chooseFromStore(
 ): Promise<ChosenSnapshot> {
   const { dataDir, staging, snapshots, signal } = parts;
   const end = await readDataEnd(join(dataDir, 'member')).catch(() => null);
-  const listing = await snapshots.catalogue.list({ signal, withHeirs: true });
+  const backup = await BackupReader.open(snapshots, { signal });
   return chooseFromListing(order, {
     ...parts,
+    backup,
     ownRevision: end?.revision ?? 0,
-    listing,
-    keys: snapshots.keys,
-    byReach: (candidates) => furthestFirst(candidates, { ...parts, listing }),
-    admit: (entry) => admit(entry, parts, targetOf(entry, order, { ...parts, listing })),
+    failure: staging.failure,
+    admit: (plan) => admit(plan, backup, parts),
     membersIn: (admitted) => staging.membersIn(admitted),
     refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, parts),
   });
@@ -64,26 +62,20 @@ export async function chooseFromStore(
 export async function fetchAhead(
   parts: FetchingParts & Pick<ChoosingParts, 'seeker' | 'newestSeen'>,
 ): Promise<string | null> {
-  const { snapshots, signal } = parts;
-  const listing = await snapshots.catalogue.list({ signal, withHeirs: true });
-  return findFit({
-    ...parts,
-    listing,
-    keys: snapshots.keys,
-    byReach: (candidates) => furthestFirst(candidates, { ...parts, listing }),
-    admit: (entry) => admit(entry, parts, targetOf(entry, null, { ...parts, listing })),
-  });
+  const backup = await BackupReader.open(parts.snapshots, parts);
+  return findFit({ ...parts, backup, admit: (plan) => admit(plan, backup, parts) });
 }
 
 function admit(
-  entry: SnapshotEntry,
+  plan: RestorePlan,
+  backup: BackupReader,
   parts: FetchingParts,
-  target: Target,
-): Promise<ChosenSnapshot['choice']> {
+): Promise<ChosenSnapshot> {
   const { staging, signal } = parts;
   const fetchAndOpen = async () => {
-    const sha256 = await fetchInto(parts, entry, target);
-    return staging.admit({ id: entry.id, sha256 }, { signal });
+    const { sha256, warnings } = await fetchInto(parts, backup, plan);
+    const choice = await staging.admit({ id: plan.entry.id, sha256 }, { signal });
+    return { choice, passedOver: warnings };
   };
   return blamingOnlySteadyFaults(fetchAndOpen, { signal });
 }
@@ -140,11 +132,8 @@ export async function fetchPlanned(
 ): Promise<void> {
   const { staging, snapshots, signal } = parts;
   if (snapshot === undefined || (await staging.hasContent(snapshot.sha256))) return;
-  const { entries } = await snapshots.catalogue.list({ signal });
-  const entry = findEntry(entries, snapshot.id);
-  const isAlone = entry.kind !== 'e2d' || entry.record.content.sha256 === snapshot.sha256;
-  const target = isAlone ? 'snapshot' : snapshot.revision;
-  const sha256 = await fetchInto(parts, entry, target);
+  const backup = await BackupReader.open(snapshots, { signal });
+  const { sha256 } = await fetchInto(parts, backup, await planOfPinned(snapshot, backup));
   if (sha256 !== snapshot.sha256) {
     throw new E2dError(`Snapshot ${snapshot.id} has another content than the plan names.`, {
       code: 'E2D_SNAPSHOT_CORRUPT',

@@ -2,83 +2,80 @@ import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import type { PinnedSnapshot } from '../../../machines/facts.ts';
 import type { SeenSpan } from '../../../machines/snapshots/chain.ts';
-import { basesOf, type History, type Moment } from '../../../machines/snapshots/moment.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { SnapshotKey } from '../../snapshots/formats/snapshot-key.ts';
 import { unpackSnapshot } from '../../snapshots/formats/unpack-snapshot.ts';
-import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
+import type { BackupReader } from '../snapshots/backup-reader.ts';
+import { followPlan, type Query } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { contentBytesOf, roomForChanges } from './disk-room.ts';
-import { fetchMoment, type MomentRequest } from './fetch-moment.ts';
+import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
 import type { Mate } from './living-mates.ts';
 import type { SnapshotStatus } from './offline/snapshot-tool.ts';
 import type { SnapshotFacts } from './receipt.ts';
 import { refuseNewer } from './refuse-newer.ts';
 
-interface OfStore {
-  /** All that the store holds. */
-  readonly entries: readonly SnapshotEntry[];
-  readonly snapshots: OpenSnapshots;
-}
-
-/** The source of the snapshot: a store, or a file. */
+/** Where the data comes from: the backup store, or a file. */
 export type HandSource =
-  | (OfStore & { readonly kind: 'store'; readonly entry: SnapshotEntry })
-  /** A full snapshot, and the changes after it. */
-  | (OfStore & { readonly kind: 'moment'; readonly moment: Moment; readonly history: History })
+  | {
+      readonly kind: 'store';
+      readonly snapshots: OpenSnapshots;
+      readonly backup: BackupReader;
+      readonly query: Query;
+      readonly plan: RestorePlan;
+    }
   /** A file in any form: plain, gzip, encrypted, or as the first e2d wrote it. */
   | { readonly kind: 'file'; readonly path: string; readonly keys: readonly SnapshotKey[] };
-/** The one snapshot or file that a source comes to. */
-type TakenSource = Exclude<HandSource, { readonly kind: 'moment' }>;
 
 export interface TakingProgress {
   readonly onProgress: (storedBytes: number) => void;
   readonly onReplay: (revision: number) => void;
 }
 
-interface Taking
-  extends TakingProgress,
-    Omit<MomentRequest, 'snapshots' | 'onProgress' | 'onReplay'> {}
+interface Taking extends TakingProgress, Pick<PlanFetch, 'to' | 'workDir' | 'signal'> {
+  readonly binaries: EtcdBinaries;
+}
 
 interface Taken {
-  readonly source: TakenSource;
+  /** The source, with the plan that was carried out. */
+  readonly source: HandSource;
   readonly sha256: string;
   readonly changesUpTo: SeenSpan | null;
-  /** The revisions that keep from going further; null where nothing does. */
-  readonly obstacles: string | null;
+  readonly warnings: readonly string[];
 }
 
-/** Returns the bytes that a restore from a source takes on the disk. */
+/** Returns the disk space that a restore from a source needs. */
 export async function roomFor(source: HandSource): Promise<number> {
   if (source.kind === 'file') return 2 * (await bytesOf(source.path));
-  if (source.kind === 'store') return 2 * contentBytesOf(source.entry);
-  const sizes = basesOf(source.moment, source.history).map(contentBytesOf);
-  return roomForChanges(sizes[0] ?? 0);
+  const bytes = contentBytesOf(source.plan.entry);
+  return source.plan.legs.length === 0 ? 2 * bytes : roomForChanges(bytes);
 }
 
-/** Writes the database of a source to a file, checked. */
+/** Writes the database of a source to a file, and checks it. */
 export async function takeIn(source: HandSource, request: Taking): Promise<Taken> {
-  if (source.kind === 'moment') {
-    const { snapshots, entries, moment, history } = source;
-    const made = await fetchMoment(moment, history, { ...request, snapshots, isScratch: true });
-    const { entry, sha256, seen: changesUpTo, obstacles } = made;
-    const taken = { kind: 'store', entry, entries, snapshots } as const;
-    return { source: taken, sha256, changesUpTo, obstacles };
+  const scratch = { ...request, isScratch: true };
+  if (source.kind === 'file') {
+    // The first e2d wrote shorter snapshots over longer ones.
+    const options = { ...scratch, keys: source.keys, trailing: 'ignore' as const };
+    const content = createReadStream(source.path, { highWaterMark: 2 ** 20 });
+    const { contentSha256: sha256 } = await unpackSnapshot(content, options);
+    return { source, sha256, changesUpTo: null, warnings: [] };
   }
-  const { contentSha256: sha256 } = await unpack(source, request);
-  return { source, sha256, changesUpTo: null, obstacles: null };
-}
-
-async function unpack(source: TakenSource, { to, signal, onProgress, binaries }: Taking) {
-  const scratch = { to, signal, onProgress, isScratch: true };
-  if (source.kind === 'store') {
-    refuseNewer(source.entry, binaries);
-    return fetchSnapshot(source.entry, source.snapshots, scratch);
-  }
-  // The first e2d wrote shorter snapshots over longer ones.
-  const options = { ...scratch, keys: source.keys, trailing: 'ignore' as const };
-  return unpackSnapshot(createReadStream(source.path, { highWaterMark: 2 ** 20 }), options);
+  const { snapshots, backup, query } = source;
+  return followPlan(backup, query, async (plan) => {
+    refuseNewer(plan.entry, request.binaries);
+    const binaries = async () => request.binaries;
+    const fetched = await fetchPlan(plan, { ...scratch, snapshots, backup, binaries });
+    const warnings = [...plan.warnings, ...fetched.warnings];
+    return {
+      source: { ...source, plan },
+      sha256: fetched.sha256,
+      changesUpTo: fetched.seen,
+      warnings,
+    };
+  });
 }
 
 async function bytesOf(path: string): Promise<number> {
@@ -94,13 +91,13 @@ function unreadable(path: string, cause: unknown): never {
 }
 
 /** Returns the members that the record of a snapshot names; null where it has none. */
-export function recordedMembers(source: TakenSource): readonly Mate[] | null {
-  const entry = source.kind === 'store' ? source.entry : null;
+export function recordedMembers(source: HandSource): readonly Mate[] | null {
+  const entry = source.kind === 'store' ? source.plan.entry : null;
   return entry?.kind === 'e2d' ? entry.record.members : null;
 }
 
 export function factsOf(
-  source: TakenSource,
+  source: HandSource,
   { id, sha256, revision }: PinnedSnapshot,
   { keys: rows, sizeBytes }: SnapshotStatus,
 ): SnapshotFacts {
@@ -108,7 +105,7 @@ export function factsOf(
   if (source.kind === 'file') {
     return { ...facts, takenAt: null, lineage: null, etcdVersion: null, members: [] };
   }
-  const { entry } = source;
+  const { entry } = source.plan;
   if (entry.kind !== 'e2d') {
     const etcdVersion = entry.kind === 'etcd-manager' ? entry.etcdVersion : null;
     return { ...facts, takenAt: entry.takenAt, lineage: null, etcdVersion, members: [] };

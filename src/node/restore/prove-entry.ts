@@ -11,13 +11,14 @@ import { isEnvironmentError } from '../../errors/environment-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { proofKey } from '../../snapshots/catalogue/layout.ts';
 import { storedProof } from '../../snapshots/catalogue/snapshot-record.ts';
-import { listChain } from '../../snapshots/chain/stored-chain.ts';
+import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
+import { BackupReader } from '../snapshots/backup-reader.ts';
 import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { unreachable } from '../snapshots/ways-to-moment.ts';
 import { contentBytesOf, requireRoom, roomForChanges } from './disk-room.ts';
-import { fetchAlong, type MomentRequest } from './fetch-moment.ts';
+import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
 import { proveSnapshot } from './offline/prove-snapshot.ts';
+import { planToTest } from './plan-to-test.ts';
 import { refuseNewer } from './refuse-newer.ts';
 import { blamingOnlySteadyFaults } from './steady-fault.ts';
 
@@ -140,7 +141,7 @@ async function attempt(
   }
 }
 
-async function fetchAlone(entry: SnapshotEntry, request: MomentRequest): Promise<ToProve> {
+async function fetchAlone(entry: SnapshotEntry, request: ProofFetch): Promise<ToProve> {
   const { hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
   return { hasTrailer, hashKv: recordedHashOf(entry), problem: null };
 }
@@ -150,6 +151,8 @@ function recordedHashOf(entry: SnapshotEntry): LiveHash | null {
   return record?.hashKv ? { ...record.hashKv, etcdVersion: record.etcdVersion } : null;
 }
 
+type ProofFetch = Omit<PlanFetch, 'backup' | 'binaries'> & Pick<ProofParts, 'binaries'>;
+
 interface ToProve {
   readonly hasTrailer: boolean;
   /** The latest hash of the live keys that was recorded. */
@@ -158,29 +161,28 @@ interface ToProve {
   readonly problem: string | null;
 }
 
-/** Fetches what a lost cluster would go on from: the snapshot, with all changes after it. */
-async function fetchToProve(entry: SnapshotEntry, request: MomentRequest): Promise<ToProve> {
-  const { snapshots, signal, to: file } = request;
-  const hashKv = recordedHashOf(entry);
-  let problem: string | null = null;
-  if (entry.kind === 'e2d') {
-    const { keys, catalogue } = snapshots;
-    const chain = await listChain(catalogue.store.objects, entry.record, { keys, signal });
-    const way = { entry, chain, to: chain.end.revision };
-    if (chain.breaks.length > 0) problem = unreachable({ kind: 'latest' }, way).message;
-    try {
-      const proving = { ...request, isToProve: true, reserveBytes: reserveFor(entry) };
-      const { hasTrailer, liveHash } = await fetchAlong(way, proving);
-      return { hasTrailer, hashKv: liveHash ?? hashKv, problem };
-    } catch (thrown) {
-      // It says nothing against the snapshot itself.
-      if (!(thrown instanceof E2dError) || thrown.code !== 'E2D_CHAIN_BROKEN') throw thrown;
-      problem = thrown.message;
-      await rm(file, { force: true });
-    }
+/** Builds what a restore would build from this snapshot, and reports any refusal of the planner. */
+async function fetchToProve(entry: SnapshotEntry, request: ProofFetch): Promise<ToProve> {
+  if (entry.kind !== 'e2d') return fetchAlone(entry, request);
+  const backup = await BackupReader.open(request.snapshots, request);
+  const { plan, problem } = await planToTest(entry, backup);
+  const binaries = async () => request.binaries;
+  const testing = {
+    ...request,
+    backup,
+    binaries,
+    isToProve: true,
+    reserveBytes: reserveFor(entry),
+  };
+  try {
+    const { hasTrailer, liveHash } = await fetchPlan(plan, testing);
+    return { hasTrailer, hashKv: liveHash ?? recordedHashOf(entry), problem };
+  } catch (thrown) {
+    // Broken changes say nothing against the snapshot itself.
+    if (!(thrown instanceof BrokenChain)) throw thrown;
+    await rm(request.to, { force: true });
+    return { ...(await fetchAlone(entry, request)), problem: thrown.message };
   }
-  const { hasTrailer } = await fetchSnapshot(entry, snapshots, request);
-  return { hasTrailer, hashKv, problem };
 }
 
 /** The errors that mean that the snapshot itself is bad. */

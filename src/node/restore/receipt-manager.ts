@@ -32,6 +32,7 @@ export interface Installed {
 export class ReceiptManager {
   readonly #parts: ReceiptManagerParts;
   #leftBehind: RestoreReceipt['leftBehind'] = null;
+  #warnings: readonly string[] = [];
 
   constructor(parts: ReceiptManagerParts) {
     this.#parts = parts;
@@ -40,6 +41,11 @@ export class ReceiptManager {
   /** Notes the revisions that the order just taken is known to leave behind. */
   expect(leftBehind: RestoreReceipt['leftBehind']): void {
     this.#leftBehind = leftBehind;
+  }
+
+  /** Keeps the warnings about the restore that this node has chosen, for its receipt. */
+  warn(warnings: readonly string[]): void {
+    this.#warnings = warnings;
   }
 
   /** Writes the receipt, as soon as restored data is in its place. */
@@ -69,8 +75,10 @@ export class ReceiptManager {
       ...(copy && { copy }),
       freshSnapshot: fresh?.id ?? null,
       movedAside,
+      ...(coordinator === nodeId && this.#warnings.length > 0 && { warnings: [...this.#warnings] }),
     });
     this.#leftBehind = null;
+    this.#warnings = [];
   }
 
   /** Completes the receipt, once the new cluster runs and says itself what it was restored from. */

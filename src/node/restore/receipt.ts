@@ -30,6 +30,8 @@ const receiptSchema = z.object({
   freshSnapshot: text,
   /** Folders of this node with the data from before. */
   movedAside: z.array(z.string()),
+  /** What could not be restored exactly, such as the TTL of a lease. */
+  warnings: z.array(z.string()).exactOptional(),
 });
 
 /**

@@ -13,6 +13,13 @@ import { contentBytesOf, requireRoom, roomForChanges } from './disk-room.ts';
 import { type Mate, membersOf } from './living-mates.ts';
 import { readRestored } from './offline/read-restored.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
+import { RepeatedFailure } from './repeated-failure.ts';
+
+export interface StagedContent {
+  readonly sha256: string;
+  /** What the replay of its changes could not restore exactly. */
+  readonly warnings: readonly string[];
+}
 
 export interface StagingParts {
   readonly dataDir: string;
@@ -32,8 +39,9 @@ export class RestoreStaging {
   /** The SHA-256 of each content that this process took in. */
   readonly #contents = new Set<string>();
   /** The same by what they were made of. */
-  readonly #made = new Map<string, string>();
+  readonly #made = new Map<string, StagedContent>();
   readonly folder: string;
+  readonly failure = new RepeatedFailure();
 
   constructor(parts: StagingParts) {
     this.#parts = parts;
@@ -75,16 +83,20 @@ export class RestoreStaging {
   }
 
   /** Takes in a content whose hash was checked. `madeOf` names what it was made of. */
-  async keep(file: string, sha256: string, madeOf?: string): Promise<void> {
+  async keep(
+    file: string,
+    sha256: string,
+    madeOf?: { readonly name: string; readonly warnings: readonly string[] },
+  ): Promise<void> {
     await rename(file, this.#contentPath(sha256));
     this.#contents.add(sha256);
-    if (madeOf !== undefined) this.#made.set(madeOf, sha256);
+    if (madeOf !== undefined) this.#made.set(madeOf.name, { sha256, warnings: madeOf.warnings });
   }
 
-  /** Returns the hash of what was made of this, while it is here; else null. */
-  async contentMadeOf(name: string): Promise<string | null> {
-    const sha256 = this.#made.get(name);
-    return sha256 !== undefined && (await this.hasContent(sha256)) ? sha256 : null;
+  /** Returns what was made of this, while it is here; else null. */
+  async contentMadeOf(name: string): Promise<StagedContent | null> {
+    const made = this.#made.get(name);
+    return made !== undefined && (await this.hasContent(made.sha256)) ? made : null;
   }
 
   /** Returns the programs of etcd as they are now. */

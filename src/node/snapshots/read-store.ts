@@ -1,35 +1,15 @@
 import { digestOf } from '../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import {
-  type Candidates,
-  candidatesFor,
-  type PassedOver,
-} from '../../../machines/snapshots/candidates.ts';
+import type { Candidates, PassedOver } from '../../../machines/snapshots/candidates.ts';
 import { revisionJump } from '../../../machines/snapshots/past.ts';
+import { candidatesOf } from '../../../machines/snapshots/planner/latest.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StoreReading } from '../../../machines/snapshots/snapshot-facts.ts';
 import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
-import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
-import type { SeenSnapshot } from '../disk/machine-mark.ts';
+import type { Seeker } from './backup-reader.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
-
-/** The node, or its cluster, that the store is read for. */
-export interface Seeker {
-  /**
-   * The lineage of the cluster, as this node remembers it, and those that it was restored from; may
-   * be empty.
-   */
-  readonly lineages: readonly string[];
-  /**
-   * The last snapshot that this machine has seen of its cluster: it may know that when all disks of
-   * the node are lost.
-   */
-  readonly lastSeen?: SeenSnapshot | undefined;
-  /** The version of the etcd that is installed here. */
-  readonly etcdVersion: string;
-}
 
 /** Returns what a machine remembers of a restore by this plan; null where it used no store. */
 export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
@@ -40,23 +20,11 @@ export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
 }
 
 export function candidatesIn(
-  { entries, unknown }: Pick<Listing, 'entries' | 'unknown'>,
+  listing: Pick<Listing, 'entries' | 'unknown'>,
   { keys }: Pick<OpenSnapshots, 'keys'>,
-  { lineages, lastSeen, etcdVersion }: Seeker,
+  seeker: Seeker,
 ): Candidates {
-  const inStore = (lineage: string) =>
-    entries.some((entry) => entry.kind === 'e2d' && entry.record.lineage === lineage);
-  const keyIds = keys.map(({ id }) => id);
-  const listed = { entries, unknown, etcdVersion, keyIds };
-  const own = lineages[0] ?? lastSeen?.lineage ?? null;
-  if (own !== null && !inStore(own) && lastSeen?.isChosen && lastSeen.lineage === own) {
-    const restoredFrom = entries.filter(isE2dEntry).find(({ id }) => id === lastSeen.id);
-    if (restoredFrom !== undefined) return candidatesFor({ ...listed, lineage: own, restoredFrom });
-  }
-  // A lineage that was lost before it had a snapshot of its own goes back to its parent's.
-  const remembered = lineages.find(inStore) ?? lineages[0];
-  const seen = lastSeen !== undefined && inStore(lastSeen.lineage) ? lastSeen.lineage : null;
-  return candidatesFor({ ...listed, lineage: remembered ?? seen });
+  return candidatesOf(listing, { ...seeker, keyIds: keys.map(({ id }) => id) });
 }
 
 /**
@@ -109,7 +77,7 @@ function conclusionOf(
 }
 
 /** Returns the reason why the newest readable snapshot is not restored automatically. */
-export function doubtOf(inDoubt: readonly UnknownSnapshot[], { id }: SnapshotEntry): string {
+function doubtOf(inDoubt: readonly UnknownSnapshot[], { id }: SnapshotEntry): string {
   const [one, ...others] = inDoubt;
   const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
   return (

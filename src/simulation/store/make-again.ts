@@ -1,6 +1,7 @@
 import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { Way } from '../../node/snapshots/ways-to-moment.ts';
+import type { Leg } from '../../../machines/snapshots/planner/types.ts';
+import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
+import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
 import { eventLine } from '../../snapshots/chain/event-lines.ts';
 import { RunningHash } from '../../snapshots/chain/running-hash.ts';
 import { type Keyspace, sealed } from '../etcd/keyspace.ts';
@@ -9,19 +10,23 @@ import type { StoredBody } from './stored-snapshot.ts';
 
 const unknownSeconds = 60;
 
-/** Reads the changes along a way. Throws `E2D_CHAIN_BROKEN` where the real reader does. */
+/** Reads the changes of a leg. Throws `E2D_CHAIN_BROKEN` where the real reader does. */
 export async function changesAlong(
-  { chain, to }: Way,
+  { snapshotId, chain, first, last }: Leg,
+  backup: BackupReader,
   read: (key: string) => Promise<StoredBody>,
 ): Promise<readonly StoredRevision[]> {
-  const hash = RunningHash.from(chain.start, null);
+  const start = backup.contents.logs.get(snapshotId)?.start;
   const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
-  const wanted = chain.segments.filter(({ first }) => first <= to);
+  const wanted = chain.segments.filter((segment) => segment.last >= first && segment.first <= last);
+  let hash =
+    start && wanted[0]?.first === start.revision + 1 ? RunningHash.from(start, null) : null;
   const bodies = await Promise.all(wanted.map(({ key }) => read(key)));
   const changes = wanted.flatMap((segment, at) => {
     const body = bodies[at];
-    if (body?.kind !== 'segment' || body.isCut || body.before !== hash.digest)
-      throw broken(segment);
+    if (body?.kind !== 'segment' || body.isCut) throw broken(segment);
+    hash ??= new RunningHash({ revision: segment.first - 1, digest: body.before });
+    if (body.before !== hash.digest) throw broken(segment);
     for (const { revision, events } of body.changes) {
       for (const event of events) hash.add(revision, eventLine(event));
       hash.seal();
@@ -29,11 +34,11 @@ export async function changesAlong(
     }
     return body.changes;
   });
-  return changes.filter(({ revision }) => revision <= to);
+  return changes.filter(({ revision }) => revision >= first && revision <= last);
 }
 
-function broken({ key }: Segment): E2dError {
-  return new E2dError(`${key} cannot be used.`, { code: 'E2D_CHAIN_BROKEN' });
+function broken({ key, first }: Segment): BrokenChain {
+  return new BrokenChain(`${key} cannot be used.`, { lastGoodRevision: first - 1, remedy: '' });
 }
 
 /** Makes those of the changes again that a keyspace lacks: it may be newer than its record says. */

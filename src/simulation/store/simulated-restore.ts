@@ -1,5 +1,5 @@
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
 import { ownDataId } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChoiceRequest, ChosenSnapshot } from '../../node/host.ts';
@@ -7,11 +7,11 @@ import {
   chooseFromListing,
   findFit,
   type ListingParts,
+  planOfPinned,
 } from '../../node/restore/choose-from-listing.ts';
-import { type Target, targetOf, wayFrom } from '../../node/restore/fetch-into-staging.ts';
-import { furthestFirst } from '../../node/restore/furthest-first.ts';
 import type { Mate } from '../../node/restore/living-mates.ts';
-import { findEntry } from '../../snapshots/catalogue/find.ts';
+import { RepeatedFailure } from '../../node/restore/repeated-failure.ts';
+import { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { dataKey } from '../../snapshots/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOn } from '../etcd/keyspace-stream.ts';
@@ -46,12 +46,13 @@ export async function choose(
     const choice = { id: ownDataId(data.memberId), sha256, revision };
     return { choice: { choice, passedOver: [] }, keyspace };
   }
-  const { listing, contents } = await listed({ lineages, order }, parts);
+  const { listing, contents } = await listed(lineages, parts);
   const { data: own, state } = parts.life.machine.disk;
   const choice = await chooseFromListing(order, {
     ...listing,
     foundFit,
     ownRevision: own !== null && state === 'readable' ? keyspaceOn(own).revision : 0,
+    failure: new RepeatedFailure(),
     membersIn: async () => [],
     refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, parts),
   });
@@ -63,37 +64,40 @@ export async function fetchAhead(
   lineages: readonly string[],
   parts: RestoreParts,
 ): Promise<{ readonly id: string; readonly keyspace: Keyspace } | null> {
-  const { listing, contents } = await listed({ lineages, order: null }, parts);
+  const { listing, contents } = await listed(lineages, parts);
   const id = await findFit(listing);
   return id === null ? null : { id, keyspace: contentOf(id, contents) };
 }
 
 /** Lists the store; `contents` has what was opened, by the ids of the snapshots. */
-async function listed(
-  { lineages, order }: Pick<ChoiceRequest, 'lineages' | 'order'>,
-  parts: RestoreParts,
-) {
-  const { signal } = parts;
-  const access = accessOf(parts);
+async function listed(lineages: readonly string[], parts: RestoreParts) {
   const contents = new Map<string, Keyspace>();
-  const known = {
-    listing: await access.list({ signal, withHeirs: true }),
-    seeker: access.seeker(lineages),
-  };
-  const searching = { ...known, snapshots: access.view, signal };
+  const backup = await openBackup(parts);
   const listing: ListingParts = {
-    ...known,
-    keys: [],
+    backup,
+    seeker: accessOf(parts).seeker(lineages),
     newestSeen: null,
-    byReach: async (all) => (access.hasChanges ? furthestFirst(all, searching) : all),
-    admit: async (entry) => {
-      const { id } = entry;
-      const keyspace = await fetchContent(entry, targetOf(entry, order, known), parts);
+    admit: async (plan) => {
+      const { id } = plan.entry;
+      const keyspace = await fetchContent(plan, backup, parts);
       contents.set(id, keyspace);
-      return { id, sha256: keyspace.sha256, revision: keyspace.revision };
+      return {
+        choice: { id, sha256: keyspace.sha256, revision: keyspace.revision },
+        passedOver: [],
+      };
     },
   };
   return { listing, contents };
+}
+
+function openBackup(parts: RestoreParts): Promise<BackupReader> {
+  const { view, hasChanges } = accessOf(parts);
+  if (hasChanges) return BackupReader.open(view, parts);
+  const objects = { ...view.catalogue.store.objects, list: async () => [] };
+  return BackupReader.open(
+    { ...view, catalogue: { ...view.catalogue, store: { objects } } },
+    parts,
+  );
 }
 
 function contentOf(id: string, contents: ReadonlyMap<string, Keyspace>): Keyspace {
@@ -107,32 +111,28 @@ export async function fetchPlanned(
   { snapshot }: BootstrapPlan,
   parts: RestoreParts,
 ): Promise<Keyspace> {
-  const { entries } = await accessOf(parts).list(parts);
-  const entry = findEntry(entries, snapshot?.id ?? '');
-  const isAlone = entry.kind !== 'e2d' || entry.record.content.sha256 === snapshot?.sha256;
-  const target = isAlone ? 'snapshot' : (snapshot?.revision ?? 0);
-  const keyspace = await fetchContent(entry, target, parts);
-  if (keyspace.sha256 === snapshot?.sha256) return keyspace;
-  throw new E2dError(`${entry.id} has another content than the plan names.`, {
+  if (snapshot === undefined) throw new Error('The plan pins no snapshot.');
+  const backup = await openBackup(parts);
+  const keyspace = await fetchContent(await planOfPinned(snapshot, backup), backup, parts);
+  if (keyspace.sha256 === snapshot.sha256) return keyspace;
+  throw new E2dError(`${snapshot.id} has another content than the plan names.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',
   });
 }
 
 async function fetchContent(
-  entry: SnapshotEntry,
-  target: Target,
+  { entry, legs }: RestorePlan,
+  backup: BackupReader,
   parts: RestoreParts,
 ): Promise<Keyspace> {
-  const { signal } = parts;
-  const access = accessOf(parts);
-  const read = (key: string) => access.read(key, { signal });
-  const searching = { snapshots: access.view, signal };
-  const way = access.hasChanges ? await wayFrom(entry, target, searching) : null;
+  const read = (key: string) => accessOf(parts).read(key, parts);
   const body = await read(dataKey(entry.id));
   if (body.kind !== 'data' || body.damage !== null) {
     throw new E2dError(`${entry.id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
   }
-  return way === null ? body.keyspace : withChanges(body.keyspace, await changesAlong(way, read));
+  if (legs.length === 0) return body.keyspace;
+  const changes = await Promise.all(legs.map((leg) => changesAlong(leg, backup, read)));
+  return withChanges(body.keyspace, changes.flat());
 }
 
 async function refuseWhileMembersAnswer(

@@ -1,5 +1,5 @@
+import type { Seeker } from '../../node/snapshots/backup-reader.ts';
 import type { StoreView } from '../../node/snapshots/open-snapshots.ts';
-import type { Seeker } from '../../node/snapshots/read-store.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import { withLaterChanges } from '../../snapshots/chain/chain-folders.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';

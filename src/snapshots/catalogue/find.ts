@@ -1,16 +1,14 @@
 import { largest } from '../../../machines/largest.ts';
 import { defectOf } from '../../../machines/snapshots/defects.ts';
 import { type CurrentLineage, currentLineage } from '../../../machines/snapshots/lineages.ts';
-import { livedBy, placeOf, rivalsAt } from '../../../machines/snapshots/lived.ts';
-import { type History, type Moment, momentInWords } from '../../../machines/snapshots/moment.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 /**
  * Finds the snapshot that an operator names: by `latest`, an ID, or the beginning of an ID when
- * only one begins so. `latest` is the snapshot from which a lost cluster would be restored, of
- * `lineage` if one is given.
+ * only one begins so. Here `latest` is the newest snapshot, of `lineage` if one is given. What a
+ * restore means by it is the planner's decision.
  *
  * @throws E2dError `E2D_SNAPSHOT_UNKNOWN`, with those that may have been meant.
  */
@@ -38,57 +36,16 @@ export function findEntry(
  * Returns the history that "latest" is of: that of `lineage` if the store has it. Throws
  * `E2D_SNAPSHOT_UNKNOWN` when it could be of any.
  */
-export function historyIn(
+function historyIn(
   entries: readonly SnapshotEntry[],
-  lineage: string | null = null,
-  remedy = 'Name a snapshot by its ID, as "e2d snapshot list" shows it.',
+  lineage: string | null,
 ): Extract<CurrentLineage, { kind: 'one' }> {
   const isThere = entries.some((entry) => isE2dEntry(entry) && entry.record.lineage === lineage);
   const current = currentLineage(entries, isThere ? lineage : null);
   if (current.kind === 'one') return current;
   throw unknown(
     `The store holds lineages ${current.leaves.join(', ')}, and "latest" could be of any.`,
-    remedy,
-  );
-}
-
-/** Returns the histories that the cluster has lived, the latest first. Throws as `historyIn`. */
-export function historiesIn(
-  entries: readonly SnapshotEntry[],
-  lineage: string | null = null,
-  remedy?: string,
-): readonly History[] {
-  const current = historyIn(entries, lineage, remedy);
-  return current.lineage === null ? [current] : livedBy(entries, current.lineage);
-}
-
-/**
- * Returns the history that the cluster lived at a moment, though it went back since. Throws
- * `E2D_SNAPSHOT_UNKNOWN` when it could be one of several.
- */
-export function historyAt(
-  moment: Moment,
-  entries: readonly SnapshotEntry[],
-  lineage: string | null = null,
-): History {
-  if (moment.kind === 'latest') return historyIn(entries, lineage);
-  const lived = historiesIn(entries, lineage);
-  return lived[placeAt(moment, lived, entries)] ?? { lineage, order: [] };
-}
-
-/** Returns the place of that history among all that were lived; -1 where they began later. */
-export function placeAt(
-  moment: Moment,
-  lived: readonly History[],
-  entries: readonly SnapshotEntry[],
-): number {
-  const place = placeOf(moment, lived);
-  const history = lived[place];
-  const rivals = history === undefined ? [] : rivalsAt(moment, history, { entries, lived });
-  if (rivals.length === 0) return place;
-  throw unknown(
-    `At ${momentInWords(moment)} the cluster may have been of lineage ${history?.lineage}, or of ${rivals.join(', ')}.`,
-    'Name a snapshot of the one that is meant by its ID: "e2d snapshot list" shows them.',
+    'Name a snapshot by its ID, as "e2d snapshot list" shows it.',
   );
 }
 

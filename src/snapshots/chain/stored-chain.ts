@@ -1,6 +1,5 @@
 import {
   chainFolder,
-  type JoinedChain,
   joinChain,
   nameOfSegment,
   parseSegmentName,
@@ -12,6 +11,7 @@ import {
   nameOfCoverageRecord,
   parseCoverageRecordName,
 } from '../../../machines/snapshots/coverage-records.ts';
+import type { ChangeLog } from '../../../machines/snapshots/planner/types.ts';
 import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import { noKeyFits } from '../formats/format-errors.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
@@ -32,13 +32,12 @@ export const coverageRecordKey = (start: ChainStart, record: CoverageRecord): st
   `${folderOf(start)}${nameOfCoverageRecord(record)}`;
 
 /** A full snapshot, and the changes since that are in the store. */
-export interface StoredChain extends JoinedChain {
+export interface StoredChain extends ChangeLog {
   readonly start: ChainStart;
   /** The key that its segments are encrypted with, as is its full snapshot; null for none. */
   readonly key: SnapshotKey | null;
   /** The size of all segments that are there, also of those that others stand in for. */
   readonly storedBytes: number;
-  readonly coverage: readonly CoverageRecord[];
 }
 
 /**
@@ -59,7 +58,12 @@ export async function listChain(
  * snapshot is encrypted and its key is not among `keys`.
  */
 export function chainOf(
-  { id, lineage, revision, encryptionKeyId }: SnapshotRecord,
+  {
+    id,
+    lineage,
+    revision,
+    encryptionKeyId,
+  }: Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>,
   found: readonly StoredObject[],
   keys: readonly SnapshotKey[],
 ): StoredChain {
@@ -79,5 +83,5 @@ export function chainOf(
   }
   const storedBytes = listed.reduce((sum, segment) => sum + segment.storedBytes, 0);
   const { point } = RunningHash.from(start, key);
-  return { ...joinChain(point, listed), start, key, storedBytes, coverage };
+  return { ...joinChain(point, listed), start, key, storedBytes, listed, coverage };
 }

@@ -62,7 +62,7 @@ const cases: [string, EntryGiven, string][] = [
   [
     'encrypted, with no key at hand',
     { encryptionKeyId: 'k1' },
-    'It is encrypted with the key k1; no key is at hand.',
+    'It needs the encryption key k1 (none was given): pass that key with --snapshot-decryption-key-file.',
   ],
 ];
 
@@ -117,7 +117,11 @@ test('an encrypted one is a candidate with its key, and not with another', () =>
   const entry = buildEntry({ encryptionKeyId: 'k1' });
   expect(ask([entry], { keyIds: ['k0', 'k1'] }).candidates).toEqual([entry]);
   expect(ask([entry], { keyIds: ['k0', 'k2'] }).passedOver).toEqual([
-    { id: entry.id, sentence: 'It is encrypted with the key k1; at hand: k0, k2.' },
+    {
+      id: entry.id,
+      sentence:
+        'It needs the encryption key k1 (given: k0, k2): pass that key with --snapshot-decryption-key-file.',
+    },
   ]);
 });
 

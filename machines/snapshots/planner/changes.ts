@@ -1,0 +1,31 @@
+import { largest } from '../../largest.ts';
+import type { History } from '../lived.ts';
+import { legsAfter, newestIn } from './runs.ts';
+import type { Leg, Requester, StoreContents } from './types.ts';
+import { viewOf } from './view.ts';
+
+/** Revisions whose changes are not stored, or cannot be read. */
+export interface Gap {
+  readonly kind: 'gap';
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Splits everything that a history wrote after a revision into stored runs and gaps, in order. */
+export function changesAfter(
+  revision: number,
+  history: History,
+  contents: StoreContents,
+  requester: Requester,
+): readonly (Leg | Gap)[] {
+  const { runs, logs } = viewOf(history, contents, requester);
+  const end = largest(logs.map(newestIn), history.snapshots[0]?.record.revision ?? 0);
+  let steps: readonly (Leg | Gap)[] = [];
+  for (let at = revision; at < end; ) {
+    const legs = legsAfter({ id: '', revision: at }, runs, end);
+    const reached = legs.at(-1)?.last ?? at;
+    at = runs.reduce((to, { first }) => (first > reached ? Math.min(to, first - 1) : to), end);
+    steps = steps.concat(legs, at > reached ? [{ kind: 'gap', from: reached + 1, to: at }] : []);
+  }
+  return steps;
+}

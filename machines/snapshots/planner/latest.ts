@@ -1,0 +1,249 @@
+import { largest } from '../../largest.ts';
+import { type Candidates, candidatesFor, type PassedOver } from '../candidates.ts';
+import { type History, historyOf, livedBy } from '../lived.ts';
+import { leftAt } from '../moment.ts';
+import type { SnapshotEntry } from '../snapshot-entry.ts';
+import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
+import { ambiguous, gapBefore, reasonAgainst, refusal, revisions } from './refusals.ts';
+import { newestIn } from './runs.ts';
+import type { Outcome, Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
+import {
+  fewestLogs,
+  haveSameUsers,
+  lowestId,
+  planFor,
+  type View,
+  viewOf,
+  windowSizes,
+} from './view.ts';
+
+type Snapshots = Pick<StoreContents, 'entries' | 'unknown'>;
+
+/** Ranks the snapshots from which the requester's cluster could be restored. */
+export function candidatesOf({ entries, unknown }: Snapshots, requester: Requester): Candidates {
+  const { lineages, lastSeen } = requester;
+  const inStore = (lineage: string) =>
+    entries.some((entry) => isE2dEntry(entry) && entry.record.lineage === lineage);
+  const listed = { ...requester, entries, unknown };
+  const own = lineages[0] ?? lastSeen?.lineage ?? null;
+  if (own !== null && !inStore(own) && lastSeen?.isChosen && lastSeen.lineage === own) {
+    const restoredFrom = entries.filter(isE2dEntry).find(({ id }) => id === lastSeen.id);
+    if (restoredFrom !== undefined) return candidatesFor({ ...listed, lineage: own, restoredFrom });
+  }
+  // A lineage that was lost before its first snapshot falls back to its parent's.
+  const remembered = lineages.find(inStore) ?? lineages[0];
+  const seen = lastSeen !== undefined && inStore(lastSeen.lineage) ? lastSeen.lineage : null;
+  return candidatesFor({ ...listed, lineage: remembered ?? seen });
+}
+
+/** Plans the newest stored revision of the requester's cluster. */
+export function planLatest(all: StoreContents, requester: Requester): Outcome {
+  const contents = withoutRivals(all, requester);
+  const found = candidatesOf(contents, requester);
+  if (found.ambiguous !== null) return ambiguous(found.ambiguous);
+  const failed = (entry: SnapshotEntry) => requester.unusable?.has(entry.id) === true;
+  const place = found.candidates.findIndex((entry) => !failed(entry));
+  const first = found.candidates[place];
+  const newer: readonly PassedOver[] = [
+    ...found.obstructed,
+    ...found.candidates
+      .slice(0, first === undefined ? undefined : place)
+      .map(({ id }) => ({ id, sentence: requester.unusable?.get(id) ?? '' })),
+  ];
+  const entryOf = ({ id }: { readonly id: string }) => all.entries.find((one) => one.id === id);
+  const blockedBy = (blocker: PassedOver, nearest: Refusal['nearest']) =>
+    refusal(
+      reasonAgainst(entryOf(blocker), requester),
+      `Cannot restore the latest revision: the newer snapshot ${blocker.id} cannot be used. ${blocker.sentence}`,
+      nearest,
+    );
+  if (first === undefined)
+    return nothingUsable(newer[0] ?? found.passedOver[0], newer[0] && entryOf(newer[0]), requester);
+  const unusable = newer.flatMap((one) => entryOf(one) ?? []).filter(isE2dEntry);
+  const plan = isE2dEntry(first)
+    ? planEndOf(first, contents, { requester, unusable })
+    : snapshotAlone(first);
+  if (plan.kind === 'unread') return plan;
+  if (plan.kind === 'refusal') return newer[0] ? blockedBy(newer[0], plan.nearest) : plan;
+  const skipped = newer.filter((one) => !isContainedIn(plan, entryOf(one), all));
+  const doubts = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
+  const blocker = doubts[0] ?? (requester.mayFallBack ? undefined : skipped[0]);
+  const { entry, revision } = plan;
+  if (blocker !== undefined) {
+    return blockedBy(blocker, isE2dEntry(entry) && revision !== null ? [{ entry, revision }] : []);
+  }
+  const notes = newer.map(({ id, sentence }) => `Snapshot ${id} is passed over: ${sentence}`);
+  return { ...plan, skipped, warnings: [...notes, ...plan.warnings] };
+}
+
+export function snapshotAlone(entry: SnapshotEntry): RestorePlan {
+  return {
+    kind: 'plan',
+    entry,
+    legs: [],
+    revision: null,
+    isPinned: false,
+    skipped: [],
+    warnings: [],
+  };
+}
+
+function withoutRivals(contents: StoreContents, requester: Requester): StoreContents {
+  const [lineage] = requester.lineages;
+  if (lineage === undefined || !requester.isLineageCertain) return contents;
+  const own = new Set(livedBy(contents.entries, lineage).map((history) => history.lineage));
+  const entries = contents.entries.filter((one) => !isE2dEntry(one) || own.has(one.record.lineage));
+  return { ...contents, entries };
+}
+
+function nothingUsable(
+  newest: PassedOver | undefined,
+  entry: SnapshotEntry | undefined,
+  requester: Requester,
+): Refusal {
+  if (newest === undefined) return refusal('noSnapshot', 'The backup store holds no snapshot.');
+  return refusal(
+    entry === undefined ? 'noSnapshot' : reasonAgainst(entry, requester),
+    `No snapshot in the backup store can be restored. Snapshot ${newest.id}: ${newest.sentence}`,
+  );
+}
+
+/** Tells whether replaying the plan's changes passes through an unusable snapshot's state. */
+function isContainedIn(
+  { entry, revision }: RestorePlan,
+  other: SnapshotEntry | undefined,
+  { entries }: Snapshots,
+): boolean {
+  if (other?.kind !== 'e2d' || entry.kind !== 'e2d' || revision === null) return false;
+  const isInHistory = historyOf(entry, entries).snapshots.includes(other);
+  return isInHistory && other.record.revision < revision && haveSameUsers(entry, other);
+}
+
+interface EndOptions {
+  readonly requester: Requester;
+  /** The newer snapshots that cannot be restored. Their change logs still count as stored. */
+  readonly unusable: readonly E2dEntry[];
+}
+
+/** Plans the newest stored revision of the history in which `newest` is the last usable snapshot. */
+export function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOptions): Outcome {
+  const { requester, unusable } = options;
+  const whole = historyOf(newest, contents.entries);
+  const later = unusable.filter((entry) => !whole.snapshots.includes(entry));
+  const unlisted = later.filter(({ id }) => !contents.logs.has(id));
+  if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
+  const end = abandonedAt(newest, contents, options) ?? Infinity;
+  const snapshots = whole.snapshots.filter(({ record }) => record.revision <= end);
+  const history = { lineage: whole.lineage, snapshots };
+  const { lineage } = history;
+  for (const size of windowSizes(snapshots.length)) {
+    const isLast = size >= snapshots.length;
+    const logsFrom = isLast ? '' : lowestId(snapshots.slice(0, size));
+    const listedFrom = contents.listedFrom.get(lineage);
+    if (listedFrom === undefined || listedFrom > logsFrom)
+      return { kind: 'unread', lineage, logsFrom };
+    const view = viewOf(history, contents, requester);
+    if (!isLast && view.logs.filter((log) => newestIn(log) > 0).length < fewestLogs) continue;
+    const revision = Math.min(end, newestStored(newest, view, contents, requester));
+    const previous = snapshots[0] ?? newest;
+    const plan = planFor({ revision, previous, preferred: undefined, isPinned: false }, view);
+    if (plan !== null)
+      return (
+        conflictIn(plan, contents) ??
+        changesBeyond(plan, later, contents) ??
+        withGapWarning(plan, view)
+      );
+    if (isLast) return gapBefore(revision, `the latest revision (${revision})`, view);
+  }
+  throw new Error('The last window always includes every snapshot.');
+}
+
+/** Returns the revision after which a restore discarded this history; null if none did. */
+function abandonedAt(
+  newest: E2dEntry,
+  { entries }: Snapshots,
+  { requester: { lastSeen }, unusable }: EndOptions,
+): number | null {
+  const restored =
+    lastSeen?.revision === undefined ? null : { ...lastSeen, revision: lastSeen.revision };
+  const { lineage, revision } = newest.record;
+  const source = historyOf(newest, entries).snapshots.find(({ id }) => id === restored?.id);
+  const ends = [
+    leftAt(source ?? newest, { entries, restored }),
+    leftAt(newest, { entries, restored }),
+    ...unusable.map(({ record: { parent } }) =>
+      parent?.lineage === lineage ? parent.revision : null,
+    ),
+  ];
+  return ends.find((end) => end !== null && end >= revision) ?? null;
+}
+
+function newestStored(
+  newest: E2dEntry,
+  { history, logs }: View,
+  contents: StoreContents,
+  { lastSeen }: Requester,
+): number {
+  // What a machine saw before a rollback was discarded, so only this history counts.
+  const isSeenHere =
+    lastSeen?.lineage === history.lineage && history.snapshots.some(({ id }) => id === lastSeen.id);
+  const stored = [...logs, ...orphanLogs(history, contents)].map(newestIn);
+  return largest([...stored, isSeenHere ? (lastSeen.revision ?? 0) : 0], newest.record.revision);
+}
+
+/** Finds logs whose snapshot is gone. They cannot be replayed, but they show how far writes went. */
+function orphanLogs({ lineage, snapshots }: History, { entries, logs }: StoreContents) {
+  const ids = new Set(entries.map(({ id }) => id));
+  const oldest = snapshots.at(-1);
+  const isOnlyHistory =
+    livedBy(entries, lineage).filter((one) => one.lineage === lineage).length === 1;
+  return [...logs.values()].filter(
+    ({ start }) =>
+      start.lineage === lineage &&
+      !ids.has(start.snapshotId) &&
+      (isOnlyHistory || start.snapshotId > (oldest?.id ?? '')),
+  );
+}
+
+/** S1: a segment that joins nothing may belong to the history that the cluster really had. */
+function conflictIn(
+  { entry, legs, revision }: RestorePlan,
+  { logs }: StoreContents,
+): Refusal | null {
+  if (entry.kind !== 'e2d' || revision === null) return null;
+  const conflict = legs
+    .flatMap(({ snapshotId }) => logs.get(snapshotId)?.breaks ?? [])
+    .find(
+      ({ kind, from, to }) => kind !== 'missing' && to > entry.record.revision && from <= revision,
+    );
+  if (conflict === undefined) return null;
+  return refusal(
+    'gap',
+    `Cannot restore the latest revision (${revision}): the backup store holds conflicting changes for ${revisions(conflict.from, conflict.to)}.`,
+    [{ entry, revision: Math.max(entry.record.revision, conflict.from - 1) }],
+  );
+}
+
+function changesBeyond(
+  { entry, revision }: RestorePlan,
+  later: readonly E2dEntry[],
+  { logs }: StoreContents,
+): Refusal | null {
+  const lost = later.find(({ id }) => logs.get(id)?.listed.length);
+  if (lost === undefined || entry.kind !== 'e2d' || revision === null) return null;
+  return refusal(
+    'gap',
+    `Cannot restore the latest revision: its changes follow snapshot ${lost.id}, which cannot be used.`,
+    [{ entry, revision }],
+  );
+}
+
+function withGapWarning(plan: RestorePlan, { logs }: View): RestorePlan {
+  const gaps = logs.flatMap(({ coverage }) =>
+    coverage.flatMap((one) => (one.kind === 'gap' ? one.upTo : [])),
+  );
+  const [revision, upTo] = [plan.revision ?? 0, largest(gaps, 0)];
+  if (upTo <= revision) return plan;
+  const warning = `The restore lacks ${revisions(revision + 1, upTo)} and any later writes: etcd compacted them before they were backed up.`;
+  return { ...plan, warnings: [...plan.warnings, warning] };
+}

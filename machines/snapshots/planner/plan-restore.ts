@@ -1,0 +1,85 @@
+import { currentLineage } from '../lineages.ts';
+import { type History, historyOf, livedBy, placeOf, rivalsAt } from '../lived.ts';
+import { momentInWords } from '../moment.ts';
+import type { SnapshotEntry } from '../snapshot-entry.ts';
+import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
+import { planEndOf, planLatest, snapshotAlone } from './latest.ts';
+import { type Point, planPoint } from './point.ts';
+import { ambiguous, refusal } from './refusals.ts';
+import type { Outcome, Refusal, Requester, RestoreRequest, StoreContents } from './types.ts';
+import { whyUnusable } from './view.ts';
+
+/**
+ * S26: decides what to restore for a request. The answer is an exact plan, a refusal that names the
+ * nearest restorable points, or the part of the store to read before asking again.
+ */
+export function planRestore(
+  contents: StoreContents,
+  request: RestoreRequest,
+  requester: Requester,
+): Outcome {
+  const id = request.kind === 'snapshot' ? request.id : request.from;
+  if (id === undefined) {
+    if (request.kind === 'snapshot' || request.kind === 'latest')
+      return planLatest(contents, requester);
+    const history = historyAt(request, contents, requester);
+    return 'kind' in history ? history : planPoint(request, history, contents, requester);
+  }
+  const entry = contents.entries.find((one) => one.id === id);
+  if (entry === undefined) return refusal('noSnapshot', `There is no snapshot "${id}".`);
+  if (request.kind === 'snapshot') return snapshotAlone(entry);
+  if (!isE2dEntry(entry)) {
+    return refusal(
+      'noSnapshot',
+      `Snapshot ${id} was taken by another tool, and has no changes after it.`,
+    );
+  }
+  if (request.kind === 'latest') return planEndOfHistory(entry, contents, requester);
+  return planPoint(request, historyOf(entry, contents.entries), contents, requester);
+}
+
+function planEndOfHistory(from: E2dEntry, contents: StoreContents, requester: Requester): Outcome {
+  const { snapshots } = historyOf(from, contents.entries);
+  const newest = snapshots.find((entry) => whyUnusable(entry, requester) === null) ?? from;
+  // Without its successors, the history is followed to its end, past any point it was restored to.
+  const { lineage } = from.record;
+  const entries = contents.entries.filter(
+    (one) => isE2dEntry(one) && one.record.lineage === lineage,
+  );
+  return planEndOf(newest, { ...contents, entries }, { requester, unusable: [] });
+}
+
+/** Returns the histories that the requester's cluster went through, the latest first. */
+export function historiesOf(
+  entries: readonly SnapshotEntry[],
+  { lineages: [known], isLineageCertain }: Pick<Requester, 'lineages' | 'isLineageCertain'>,
+): readonly History[] | Refusal {
+  if (known !== undefined && isLineageCertain) return livedBy(entries, known);
+  const current = currentLineage(entries, known ?? null);
+  if (current.kind === 'ambiguous') return ambiguous(current.leaves);
+  return current.lineage === null ? [] : livedBy(entries, current.lineage);
+}
+
+/** Finds the history that the cluster was in at a point, even if it was rolled back later. */
+function historyAt(
+  point: Point,
+  { entries }: StoreContents,
+  requester: Requester,
+): History | Refusal {
+  const lived = historiesOf(entries, requester);
+  if ('kind' in lived) return lived;
+  const history = lived[placeOf(point, lived)] ?? lived.at(-1);
+  const what = momentInWords(point);
+  if (history === undefined) {
+    return refusal(
+      'noSnapshot',
+      `Cannot restore ${what}: the backup store holds no snapshot taken by e2d.`,
+    );
+  }
+  const rivals = rivalsAt(point, history, { entries, lived });
+  if (rivals.length === 0) return history;
+  return refusal(
+    'ambiguous',
+    `Cannot restore ${what}: the cluster may have been lineage ${history.lineage} or ${rivals.join(' or ')} then.`,
+  );
+}

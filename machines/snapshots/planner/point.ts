@@ -1,0 +1,103 @@
+import { largest } from '../../largest.ts';
+import type { History } from '../lived.ts';
+import { isBefore, type Moment, momentInWords } from '../moment.ts';
+import type { E2dEntry } from '../snapshot-order.ts';
+import { gapBefore, nearestPoints, reasonAgainst, refusal } from './refusals.ts';
+import { type Bounds, boundsAt, lastRecorded } from './time.ts';
+import type { Outcome, Refusal, Requester, StoreContents } from './types.ts';
+import {
+  fewestLogs,
+  lowestId,
+  planFor,
+  type View,
+  viewOf,
+  whyUnusable,
+  windowSizes,
+} from './view.ts';
+
+export type Point = Exclude<Moment, { kind: 'latest' }> & { readonly from?: string };
+
+/** Plans a revision or a time within one history. */
+export function planPoint(
+  point: Point,
+  history: History,
+  contents: StoreContents,
+  requester: Requester,
+): Outcome {
+  const earlier = history.snapshots.filter((entry) => isBefore(entry, point));
+  const [previous] = earlier;
+  if (previous === undefined) return beforeAll(point, viewOf(history, contents, requester));
+  const named = earlier.filter(({ id }) => id === point.from);
+  let outcome: Outcome | undefined;
+  for (const size of windowSizes(earlier.length)) {
+    const unlisted = [...named, ...earlier.slice(0, size)].filter(
+      ({ id }) => !contents.logs.has(id),
+    );
+    if (unlisted.length > fewestLogs + named.length) {
+      return { kind: 'unread', lineage: history.lineage, logsFrom: lowestId(unlisted) };
+    }
+    if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
+    outcome = planInView(point, previous, viewOf(history, contents, requester), contents);
+    if (outcome.kind !== 'refusal') return outcome;
+  }
+  if (outcome?.kind !== 'refusal') throw new Error('There is always at least one window.');
+  const obstacle = whyUnusable(previous, requester);
+  if (obstacle === null) return outcome;
+  const message = `Cannot restore ${momentInWords(point)}: snapshot ${previous.id} cannot be used. ${obstacle}`;
+  return refusal(reasonAgainst(previous, requester), message, outcome.nearest);
+}
+
+function planInView(
+  point: Point,
+  previous: E2dEntry,
+  view: View,
+  contents: StoreContents,
+): Outcome {
+  const bounds =
+    point.kind === 'time'
+      ? boundsAt(point.timeMs, view, contents)
+      : ({ kind: 'bounds', lowest: point.revision, highest: point.revision } as const);
+  if (bounds.kind === 'unread') return bounds;
+  if (bounds.lowest !== bounds.highest) return notCovered(point, bounds, view);
+  const revision = bounds.lowest;
+  const { snapshots } = view.history;
+  // A snapshot dated within the same second may have been taken after the point.
+  const last = snapshots
+    .slice(snapshots.indexOf(previous))
+    .find(({ record }) => record.revision <= revision);
+  const target = { revision, previous: last ?? previous, preferred: point.from, isPinned: true };
+  const what =
+    point.kind === 'time' ? `${momentInWords(point)} (revision ${revision})` : momentInWords(point);
+  return planFor(target, view) ?? gapBefore(revision, what, view);
+}
+
+function beforeAll(point: Point, view: View): Refusal {
+  return refusal(
+    'noSnapshot',
+    `Cannot restore ${momentInWords(point)}: the backup store has no snapshot from before it.`,
+    nearestPoints(view, { atMost: 0, atLeast: 1 }),
+  );
+}
+
+function notCovered(point: Point, { lowest, highest }: Bounds, view: View): Refusal {
+  const [atMost, atLeast] = [Math.min(lowest, highest), Math.max(lowest, highest)];
+  return refusal(
+    'notCovered',
+    `Cannot restore ${momentInWords(point)}: ${whyUnknown(lowest, highest, view)}.`,
+    nearestPoints(view, { atMost, atLeast }),
+  );
+}
+
+function whyUnknown(lowest: number, highest: number, view: View): string {
+  if (lowest === 0) return 'it falls in the second in which the first snapshot was taken';
+  if (lowest > highest) return 'the recorded times contradict each other, so a clock was wrong';
+  if (highest !== Infinity) {
+    return `the cluster was somewhere between revisions ${lowest} and ${highest}, and the exact times of those writes were not recorded`;
+  }
+  const endMs = largest([...lastRecorded(view).values()]);
+  const end = `the backup store covers this cluster only up to ${new Date(endMs).toISOString()}`;
+  const { heir } = view.history;
+  return heir === undefined
+    ? end
+    : `${end}, and again from ${heir.takenAt}. The cluster was restored or rolled back in between`;
+}

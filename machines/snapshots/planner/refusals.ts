@@ -1,0 +1,79 @@
+import { defectOf, versionObstacle } from '../defects.ts';
+import type { SnapshotEntry } from '../snapshot-entry.ts';
+import { wayFrom } from './runs.ts';
+import type { Refusal, Requester, RestorePoint } from './types.ts';
+import type { View } from './view.ts';
+
+export function refusal(
+  reason: Refusal['reason'],
+  message: string,
+  nearest: readonly RestorePoint[] = [],
+): Refusal {
+  return { kind: 'refusal', reason, message, nearest };
+}
+
+export function ambiguous(lineages: readonly string[]): Refusal {
+  const names = lineages.join(', ');
+  return refusal(
+    'ambiguous',
+    `The backup store holds several lineages that could be meant: ${names}.`,
+  );
+}
+
+/** Says why a snapshot that is known to be unusable cannot be restored by this requester. */
+export function reasonAgainst(
+  entry: SnapshotEntry | undefined,
+  { unusable, etcdVersion }: Requester,
+): Refusal['reason'] {
+  if (entry === undefined || unusable?.has(entry.id) || defectOf(entry) !== null) return 'damaged';
+  return versionObstacle(entry, etcdVersion) === null ? 'key' : 'newer';
+}
+
+/** Finds the last restorable revision up to `atMost`, and the first one from `atLeast` on. */
+export function nearestPoints(
+  { bases, runs, history }: View,
+  { atMost, atLeast }: { readonly atMost: number; readonly atLeast: number },
+): readonly RestorePoint[] {
+  const [before] = bases
+    .map((entry) => wayFrom(entry, runs, atMost))
+    .filter(({ revision }) => revision <= atMost)
+    .sort((a, b) => b.revision - a.revision);
+  const [after = history.heir && { entry: history.heir, revision: history.heir.record.revision }] =
+    bases
+      .map((entry) => wayFrom(entry, runs, atLeast))
+      .filter(({ revision }) => revision >= atLeast)
+      .sort((a, b) => a.revision - b.revision);
+  return [before, after].flatMap((point) =>
+    point === undefined ? [] : [{ entry: point.entry, revision: point.revision }],
+  );
+}
+
+/** Refuses a revision that the stored changes do not lead to. */
+export function gapBefore(revision: number, what: string, view: View): Refusal {
+  const nearest = nearestPoints(view, { atMost: revision - 1, atLeast: revision + 1 });
+  const reached = nearest.find((point) => point.revision < revision)?.revision;
+  const cause =
+    reached === undefined ? 'no usable snapshot precedes it' : gapAfter(reached, revision, view);
+  return refusal('gap', `Cannot restore ${what}: ${cause}.`, nearest);
+}
+
+function gapAfter(reached: number, wanted: number, { logs, history }: View): string {
+  const conflict = logs
+    .flatMap(({ breaks }) => breaks)
+    .find(({ kind, from, to }) => kind !== 'missing' && to > reached && from <= reached + 1);
+  if (conflict !== undefined) {
+    return `the backup store holds conflicting changes for ${revisions(conflict.from, conflict.to)}`;
+  }
+  const lastMissing = [
+    ...logs.flatMap(({ listed }) => listed.map(({ first }) => first - 1)),
+    ...history.snapshots.map(({ record }) => record.revision),
+  ]
+    .filter((last) => last > reached)
+    .reduce((a, b) => Math.min(a, b), Infinity);
+  const missing = revisions(reached + 1, lastMissing === Infinity ? wanted : lastMissing);
+  return `the backup store is missing ${missing}`;
+}
+
+export function revisions(from: number, to: number): string {
+  return from === to ? `revision ${from}` : `revisions ${from} to ${to}`;
+}

@@ -1,0 +1,61 @@
+import { type JoinedChain, joinChain } from '../chain.ts';
+import type { E2dEntry } from '../snapshot-order.ts';
+import type { ChangeLog, Leg } from './types.ts';
+
+/** Splits a change log at its gaps into runs of consecutive revisions. */
+export function runsOf(log: ChangeLog, brokenSegments?: ReadonlySet<string>): readonly Leg[] {
+  const { snapshotId } = log.start;
+  const runs: Leg[] = [];
+  const listed = log.listed.filter(({ key }) => !brokenSegments?.has(key));
+  const [start = log.end] = log.points;
+  let chain: JoinedChain = listed.length === log.listed.length ? log : joinChain(start, listed);
+  let first = log.start.revision + 1;
+  for (;;) {
+    const last = chain.end.revision;
+    if (last >= first) runs.push({ snapshotId, chain, first, last });
+    // Once two histories share a log, nothing shows which of them a later run belongs to.
+    if (chain.breaks.some(({ kind }) => kind !== 'missing')) return runs;
+    const rest = listed.filter((segment) => segment.first > last + 1);
+    const [next] = rest.toSorted((a, b) => a.first - b.first);
+    if (next === undefined) return runs;
+    first = next.first;
+    chain = joinChain({ revision: first - 1, mark: next.before }, rest);
+  }
+}
+
+/** A snapshot, and how far the stored changes lead from it. */
+export interface Way {
+  readonly entry: E2dEntry;
+  readonly legs: readonly Leg[];
+  readonly revision: number;
+}
+
+export function wayFrom(entry: E2dEntry, runs: readonly Leg[], upTo = Infinity): Way {
+  const legs = legsAfter(entry.record, runs, upTo);
+  return { entry, legs, revision: legs.at(-1)?.last ?? entry.record.revision };
+}
+
+/** Follows a snapshot's own log, and then any other run of the same history that continues it. */
+export function legsAfter(
+  snapshot: { readonly id: string; readonly revision: number },
+  runs: readonly Leg[],
+  upTo: number,
+): readonly Leg[] {
+  const legs: Leg[] = [];
+  for (let { revision } = snapshot; revision < upTo; ) {
+    const first = revision + 1;
+    const usable = runs.filter((run) => run.first <= first && run.last >= first);
+    const own = usable.find(({ snapshotId }) => snapshotId === snapshot.id);
+    const run = own ?? usable.toSorted((a, b) => b.last - a.last)[0];
+    if (run === undefined) break;
+    revision = Math.min(run.last, upTo);
+    legs.push({ ...run, first, last: revision });
+  }
+  return legs;
+}
+
+/** Returns the newest revision that a log shows to have been stored; 0 if it is empty. */
+export function newestIn({ listed, coverage }: ChangeLog): number {
+  const stored = listed.reduce((newest, { last }) => Math.max(newest, last), 0);
+  return coverage.reduce((newest, { revision }) => Math.max(newest, revision), stored);
+}

@@ -1,0 +1,112 @@
+import type { PassedOver } from '../candidates.ts';
+import type { JoinedChain, SeenSpan, Segment } from '../chain.ts';
+import type { CoverageRecord } from '../coverage-records.ts';
+import type { Moment } from '../moment.ts';
+import type { SnapshotEntry, UnknownSnapshot } from '../snapshot-entry.ts';
+import type { E2dEntry } from '../snapshot-order.ts';
+
+/** The changes stored after one snapshot, as a listing shows them. */
+export interface ChangeLog extends JoinedChain {
+  readonly start: {
+    readonly lineage: string;
+    readonly snapshotId: string;
+    readonly revision: number;
+  };
+  /** Every segment, including those that `segments` does not reach. */
+  readonly listed: readonly Segment[];
+  readonly coverage: readonly CoverageRecord[];
+}
+
+/**
+ * What has been read from the backup store. A week of change logs is slow to list, so the planner
+ * asks for the parts it needs. It never takes an unread part for an empty one.
+ */
+export interface StoreContents {
+  readonly entries: readonly SnapshotEntry[];
+  readonly unknown: readonly UnknownSnapshot[];
+  /** By snapshot id. It includes logs whose snapshot is missing. */
+  readonly logs: ReadonlyMap<string, ChangeLog>;
+  /** For each lineage, the snapshot id from which all its logs have been listed. */
+  readonly listedFrom: ReadonlyMap<string, string>;
+  /** When each revision of a segment was written, by the segment's key. Empty if it is damaged. */
+  readonly times: ReadonlyMap<string, readonly SeenSpan[]>;
+}
+
+export type RestoreRequest =
+  | { readonly kind: 'snapshot'; readonly id: string }
+  /** With `from`, the point is in the history of the snapshot with that id. */
+  | (Moment & { readonly from?: string });
+
+/** The newest backup that a machine has seen in the store, or the one it was restored from. */
+interface LastSeen {
+  readonly id: string;
+  readonly lineage: string;
+  readonly revision?: number;
+  readonly isChosen?: true;
+}
+
+/** What the node or command that asks for a restore knows and can open. */
+export interface Requester {
+  /** The cluster's lineage and its ancestors, as far as they are remembered. */
+  readonly lineages: readonly string[];
+  /** True if the first lineage is running now or was named, so no other can have replaced it. */
+  readonly isLineageCertain?: boolean;
+  readonly lastSeen?: LastSeen | undefined;
+  readonly etcdVersion: string;
+  readonly keyIds: readonly string[];
+  /** Snapshots that failed in this restore, with the reason. */
+  readonly unusable?: ReadonlyMap<string, string>;
+  /** The keys of segments that failed in this restore. */
+  readonly brokenSegments?: ReadonlySet<string>;
+  /** True if `latest` may skip a damaged snapshot that has no changes after it (S4). */
+  readonly mayFallBack?: boolean;
+}
+
+/** Consecutive revisions to read from one change log. */
+export interface Leg {
+  readonly snapshotId: string;
+  readonly chain: JoinedChain;
+  readonly first: number;
+  readonly last: number;
+}
+
+/** One whole segment. */
+export interface SegmentLeg {
+  readonly key: string;
+  readonly leg: Leg;
+}
+
+/** A snapshot and the changes to replay on it. */
+export interface RestorePlan {
+  readonly kind: 'plan';
+  readonly entry: SnapshotEntry;
+  readonly legs: readonly Leg[];
+  /** The revision to restore; null if the request was for the snapshot as it is. */
+  readonly revision: number | null;
+  /** True if the snapshot must be rejected when its database turns out to be past `revision`. */
+  readonly isPinned: boolean;
+  /** Newer snapshots that cannot be used, and whose writes the plan may lack. */
+  readonly skipped: readonly PassedOver[];
+  readonly warnings: readonly string[];
+}
+
+export interface RestorePoint {
+  readonly entry: E2dEntry;
+  readonly revision: number;
+}
+
+export interface Refusal {
+  readonly kind: 'refusal';
+  readonly reason: 'gap' | 'notCovered' | 'noSnapshot' | 'ambiguous' | 'key' | 'newer' | 'damaged';
+  readonly message: string;
+  /** The closest points before and after the request that can be restored. */
+  readonly nearest: readonly RestorePoint[];
+}
+
+/** A part of the store that the planner needs to see before it can answer. */
+export type Unread =
+  | { readonly kind: 'unread'; readonly logsOf: readonly E2dEntry[] }
+  | { readonly kind: 'unread'; readonly lineage: string; readonly logsFrom: string }
+  | { readonly kind: 'unread'; readonly timesOf: readonly SegmentLeg[] };
+
+export type Outcome = RestorePlan | Refusal | Unread;

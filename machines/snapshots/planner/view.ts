@@ -1,0 +1,100 @@
+import { obstacleTo } from '../candidates.ts';
+import type { History } from '../lived.ts';
+import type { E2dEntry } from '../snapshot-order.ts';
+import { runsOf, type Way, wayFrom } from './runs.ts';
+import type { ChangeLog, Leg, Requester, RestorePlan, StoreContents } from './types.ts';
+
+/** The part of one history that has been listed, and what the requester can use of it. */
+export interface View {
+  readonly history: History;
+  /** The snapshots that can be restored here, newest first. */
+  readonly bases: readonly E2dEntry[];
+  readonly logs: readonly ChangeLog[];
+  /** The runs of the logs that can be decrypted here. */
+  readonly runs: readonly Leg[];
+}
+
+export function viewOf(history: History, contents: StoreContents, requester: Requester): View {
+  const logsOf = (entries: readonly E2dEntry[]) =>
+    entries.flatMap(({ id }) => contents.logs.get(id) ?? []);
+  const readable = history.snapshots.filter((entry) => hasKeyFor(entry, requester));
+  return {
+    history,
+    bases: history.snapshots.filter((entry) => whyUnusable(entry, requester) === null),
+    logs: logsOf(history.snapshots),
+    runs: logsOf(readable).flatMap((log) => runsOf(log, requester.brokenSegments)),
+  };
+}
+
+export function hasKeyFor({ record }: E2dEntry, { keyIds }: Requester): boolean {
+  return record.encryptionKeyId === null || keyIds.includes(record.encryptionKeyId);
+}
+
+export function whyUnusable(entry: E2dEntry, requester: Requester): string | null {
+  return requester.unusable?.get(entry.id) ?? obstacleTo(entry, requester);
+}
+
+export interface Target {
+  readonly revision: number;
+  /** The last snapshot before the target. It shows which users and roles the cluster had. */
+  readonly previous: E2dEntry;
+  /** The id of the snapshot to start from, if it leads there. */
+  readonly preferred: string | undefined;
+  readonly isPinned: boolean;
+}
+
+/** Picks the best of the ways to a revision; null if there is none. They all give the same keys. */
+export function planFor(target: Target, view: View): RestorePlan | null {
+  const { revision, previous, preferred, isPinned } = target;
+  const { snapshots } = view.history;
+  const candidates = new Set(snapshots.slice(snapshots.indexOf(previous)));
+  const rank = ({ entry, legs }: Way) =>
+    (entry.id === preferred ? 4 : 0) +
+    (haveSameUsers(entry, previous) ? 2 : 0) +
+    // A snapshot's own log is tied to it by a running hash.
+    (legs.every(({ snapshotId }) => snapshotId === entry.id) ? 1 : 0);
+  const [best] = view.bases
+    .filter((entry) => candidates.has(entry))
+    .map((entry) => wayFrom(entry, view.runs, revision))
+    .filter((way) => way.revision === revision)
+    .sort((a, b) => rank(b) - rank(a));
+  if (best === undefined) return null;
+  const warnings = mayLackUsers(best, previous, view)
+    ? [
+        `Users or roles changed after snapshot ${best.entry.id}, and the change log holds only keys. The restore has that snapshot's users and roles.`,
+      ]
+    : [];
+  return { kind: 'plan', ...best, isPinned, skipped: [], warnings };
+}
+
+export function haveSameUsers({ record: a }: E2dEntry, { record: b }: E2dEntry): boolean {
+  return a.usersMark === undefined || b.usersMark === undefined || a.usersMark === b.usersMark;
+}
+
+function mayLackUsers({ entry, revision }: Way, previous: E2dEntry, view: View): boolean {
+  const alike = view.history.snapshots.filter((other) => haveSameUsers(entry, other));
+  const ids = new Set(alike.map(({ id }) => id));
+  const hasChanged = view.logs
+    .filter(({ start }) => ids.has(start.snapshotId))
+    .flatMap(({ coverage }) => coverage)
+    .filter(({ kind, atMs }) => kind === 'users' && atMs >= Date.parse(entry.takenAt))
+    .some((record) => record.revision <= revision);
+  return hasChanged || !haveSameUsers(entry, previous);
+}
+
+/** A log can continue for a day while other snapshots are taken, so one log is never enough. */
+export const fewestLogs = 2;
+/** The search widens quickly, because snapshots without a log cost nothing to list. */
+const widenBy = 8;
+
+/** Returns how many of the newest snapshots to look at in each round, until all are included. */
+export function windowSizes(total: number): readonly number[] {
+  const sizes = [fewestLogs];
+  for (let size = fewestLogs; size < total; size *= widenBy) sizes.push(size * widenBy);
+  return sizes;
+}
+
+/** Ids sort by the clock that dated them, which can differ from the order of history. */
+export function lowestId(entries: readonly E2dEntry[]): string {
+  return entries.map(({ id }) => id).sort()[0] ?? '';
+}

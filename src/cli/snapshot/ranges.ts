@@ -1,0 +1,46 @@
+import { livedBy } from '../../../machines/snapshots/lived.ts';
+import { rangesOf } from '../../../machines/snapshots/planner/ranges.ts';
+import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
+import { histories } from '../../../machines/snapshots/snapshot-order.ts';
+import { harmlessLines } from '../../errors/shown.ts';
+import type { Invocation } from '../command.ts';
+import { table } from '../output/table.ts';
+import { isOn } from '../own-flags.ts';
+import { readBackup, seekerFor } from './past.ts';
+import type { StoreSession } from './session.ts';
+
+/** Prints the ranges that can be restored with the given keys, the latest first. */
+export async function listRanges(session: StoreSession, invocation: Invocation): Promise<number> {
+  const backup = await readBackup(session, invocation);
+  const { entries, problems } = backup.listing;
+  const lineages = [...histories(entries).keys()];
+  for (const lineage of lineages) await backup.listLogs(lineage);
+  const requester = backup.requester(seekerFor(null, backup));
+  const ranges = lineages
+    .flatMap((lineage) => livedBy(entries, lineage).filter((one) => one.lineage === lineage))
+    .flatMap((history) => rangesOf(history, backup.contents, requester))
+    .sort((a, b) => b.fromMs - a.fromMs)
+    .map(({ fromMs, toMs, ...range }) => ({
+      ...range,
+      from: utcSeconds(fromMs),
+      to: utcSeconds(toMs),
+    }));
+  const { terminal } = invocation;
+  if (isOn('json', invocation)) {
+    const { place } = session.snapshots.catalogue.store.objects;
+    terminal.out(`${JSON.stringify({ place, ranges, problems }, null, 2)}\n`);
+    return 0;
+  }
+  const rows = ranges.map(({ from, to, fromRevision, toRevision, lineage }) => [
+    from,
+    to,
+    `${fromRevision} to ${toRevision}`,
+    lineage,
+  ]);
+  const lines =
+    rows.length === 0
+      ? ['No range can be restored. If the backups are encrypted, pass their key.']
+      : table(['FROM', 'TO', 'REVISIONS', 'LINEAGE'], rows, []);
+  terminal.out(harmlessLines(`${lines.join('\n')}\n`));
+  return 0;
+}

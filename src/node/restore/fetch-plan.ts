@@ -1,0 +1,92 @@
+import { createHash } from 'node:crypto';
+import { rm } from 'node:fs/promises';
+import type { LiveHash, SeenSpan, StoredRevision } from '../../../machines/snapshots/chain.ts';
+import type { Leg, RestorePlan } from '../../../machines/snapshots/planner/types.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
+import type { BackupReader } from '../snapshots/backup-reader.ts';
+import { type FetchRequest, fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
+import { SnapshotTooNew } from '../snapshots/follow-plan.ts';
+import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import { replayChanges } from './offline/replay-changes.ts';
+import { refuseNewer } from './refuse-newer.ts';
+
+export interface PlanFetch extends FetchRequest {
+  readonly snapshots: OpenSnapshots;
+  readonly backup: BackupReader;
+  /** Called only if there are changes to replay. */
+  readonly binaries: () => Promise<EtcdBinaries>;
+  /** An existing directory with space for twice the database. */
+  readonly workDir: string;
+  readonly onReplay?: (revision: number) => void;
+  /** True to keep the key history that the last hash of the live cluster covers. */
+  readonly isToProve?: boolean;
+  /** The bytes to leave free for others who write to the same disk. */
+  readonly reserveBytes?: number;
+}
+
+export interface FetchedPlan {
+  /** When the last replayed change was written; null if none was replayed. */
+  readonly seen: SeenSpan | null;
+  /** The last hash of all keys that the live cluster reported in the replayed changes. */
+  readonly liveHash: LiveHash | null;
+  /** The snapshot's hash, combined with that of the changes. Every node gets the same. */
+  readonly sha256: string;
+  /** True if the file ends with etcd's own SHA-256. */
+  readonly hasTrailer: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** Writes the database that a plan describes to a file. Only that and the work directory change. */
+export async function fetchPlan(plan: RestorePlan, request: PlanFetch): Promise<FetchedPlan> {
+  const { entry, revision, legs, isPinned } = plan;
+  const binaries = legs.length === 0 ? null : await request.binaries();
+  if (binaries !== null) refuseNewer(entry, binaries);
+  await rm(request.to, { force: true });
+  const { contentSha256, hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
+  const alone = { seen: null, liveHash: null, sha256: contentSha256, hasTrailer, warnings: [] };
+  if (revision === null || (binaries === null && !isPinned)) return alone;
+  const { revision: inFile } = await readDatabaseEnd(request.to);
+  if (isPinned && inFile > revision) throw new SnapshotTooNew(inFile);
+  if (binaries === null || inFile >= revision) return alone;
+  const { digest, ...replayed } = await replay(legs, { ...request, hasTrailer }, binaries);
+  const sha256 = createHash('sha256')
+    .update(`${contentSha256} ${revision} ${digest}`)
+    .digest('hex');
+  return { ...replayed, sha256, hasTrailer: false };
+}
+
+async function replay(
+  legs: readonly Leg[],
+  request: PlanFetch & { readonly hasTrailer: boolean },
+  binaries: EtcdBinaries,
+) {
+  const { to: file, backup, workDir, signal, onReplay, isToProve = false } = request;
+  const digests = new Map<Leg, string>();
+  const warnings: string[] = [];
+  const last: { seen: SeenSpan | null; liveHash: LiveHash | null } = { seen: null, liveHash: null };
+  const firstRevision = legs[0]?.first ?? 0;
+  async function* changes(): AsyncGenerator<StoredRevision> {
+    for await (const change of backup.changes(legs, (leg, digest) => digests.set(leg, digest))) {
+      last.seen = change.seen;
+      if (change.liveHash && change.liveHash.revision >= firstRevision)
+        last.liveHash = change.liveHash;
+      yield change;
+    }
+  }
+  await replayChanges({
+    file,
+    changes: changes(),
+    workDir,
+    binaries,
+    signal,
+    reserveBytes: request.reserveBytes ?? 0,
+    // Otherwise the database would grow by a day of changes, and might exceed etcd's quota.
+    forgetBefore: () => (isToProve ? (last.liveHash?.compactRevision ?? 0) : Infinity),
+    // The download has already checked the SHA-256 at the end of the database.
+    integrity: request.hasTrailer ? 'known' : 'pages',
+    onWarning: (message) => warnings.push(message),
+    ...(onReplay === undefined ? {} : { onProgress: onReplay }),
+  });
+  return { ...last, warnings, digest: [...digests.values()].join(' ') };
+}

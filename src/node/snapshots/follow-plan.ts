@@ -1,0 +1,142 @@
+import type {
+  Refusal,
+  RestorePlan,
+  RestorePoint,
+  RestoreRequest,
+} from '../../../machines/snapshots/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import { nameOfMoment, parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { findEntry } from '../../snapshots/catalogue/find.ts';
+import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
+import type { BackupReader, Seeker } from './backup-reader.ts';
+
+/** A request to the restore planner. */
+export interface Query {
+  readonly request: RestoreRequest;
+  readonly seeker: Seeker;
+  /** Tells the user how to ask for a nearby point; by default with the flags of a restore. */
+  readonly optionFor?: (point: RestorePoint) => string;
+}
+
+/** Reads `latest`, `ID` or `ID@REVISION`. Throws `E2D_SNAPSHOT_UNKNOWN` for an unknown ID. */
+export function requestNamed(name: string, entries: readonly SnapshotEntry[]): RestoreRequest {
+  const { id, revision } = parseMomentName(name);
+  if (id === 'latest')
+    return revision === null ? { kind: 'latest' } : { kind: 'revision', revision };
+  const from = findEntry(entries, id).id;
+  return revision === null ? { kind: 'snapshot', id: from } : { kind: 'revision', revision, from };
+}
+
+/** Returns the name that `requestNamed` reads as this point. */
+export function nameOfPoint({ entry, revision }: RestorePoint): string {
+  return revision === entry.record.revision ? entry.id : nameOfMoment(entry.id, revision);
+}
+
+/** Returns a name that means this plan's state, whatever is stored later. */
+export function nameOfPlan({ entry, revision, legs, isPinned }: RestorePlan): string {
+  const isAlone = revision === null || (legs.length === 0 && !isPinned);
+  return isAlone ? entry.id : nameOfMoment(entry.id, revision);
+}
+
+/** Returns the plan for a query, or throws the planner's refusal. */
+export async function requirePlan(backup: BackupReader, query: Query): Promise<RestorePlan> {
+  const outcome = await backup.plan(query.request, query.seeker);
+  if (outcome.kind === 'refusal') throw errorOf(outcome, query);
+  return outcome;
+}
+
+/** These errors rule out one snapshot. An error of the backup store ends the restore instead (S1). */
+const unusableCodes = new Set([
+  'E2D_SNAPSHOT_CORRUPT',
+  'E2D_SNAPSHOT_EMPTY',
+  'E2D_SNAPSHOT_KEY',
+  'E2D_SNAPSHOT_NEWER',
+]);
+
+/** A snapshot's database can hold a few more revisions than its record says. */
+export class SnapshotTooNew extends E2dError {
+  constructor(revision: number) {
+    super(`Its database is already at revision ${revision}.`, { code: 'E2D_CHAIN_BROKEN' });
+  }
+}
+
+export function rulesOutSnapshot(problem: unknown): problem is E2dError {
+  if (problem instanceof SnapshotTooNew) return true;
+  return problem instanceof E2dError && unusableCodes.has(problem.code);
+}
+
+/**
+ * Runs `work` with the plan for a query. If a snapshot or a segment turns out to be damaged, asks
+ * the planner for another way.
+ */
+export async function followPlan<T>(
+  backup: BackupReader,
+  query: Query,
+  work: (plan: RestorePlan) => Promise<T>,
+): Promise<T> {
+  const unusable = new Map<string, string>();
+  const brokenSegments = new Set<string>();
+  let failure: E2dError | undefined;
+  for (;;) {
+    const plan = await backup.plan(query.request, { ...query.seeker, unusable, brokenSegments });
+    if (plan.kind === 'refusal') {
+      throw failure instanceof BrokenChain ? failure : errorOf(plan, query, failure);
+    }
+    try {
+      return await work(plan);
+    } catch (problem) {
+      if (query.request.kind === 'snapshot') throw problem;
+      if (problem instanceof BrokenChain) {
+        const key = segmentAfter(problem.lastGoodRevision, plan);
+        if (key === undefined) throw problem;
+        brokenSegments.add(key);
+      } else if (rulesOutSnapshot(problem)) unusable.set(plan.entry.id, problem.message);
+      else throw problem;
+      failure = problem;
+    }
+  }
+}
+
+function segmentAfter(revision: number, { legs }: RestorePlan): string | undefined {
+  const leg = legs.find(({ last }) => last > revision);
+  return leg?.chain.segments.find(({ last }) => last > revision && last >= leg.first)?.key;
+}
+
+const listThem = 'Run "e2d snapshot list --ranges" to see what can be restored.';
+const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string }>> = {
+  gap: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
+  notCovered: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
+  noSnapshot: { code: 'E2D_SNAPSHOT_UNKNOWN', remedy: listThem },
+  damaged: { code: 'E2D_SNAPSHOT_CORRUPT', remedy: listThem },
+  ambiguous: {
+    code: 'E2D_SNAPSHOT_UNKNOWN',
+    remedy: 'Name a snapshot of the right lineage by its ID. "e2d snapshot list" shows the IDs.',
+  },
+  key: {
+    code: 'E2D_SNAPSHOT_KEY',
+    remedy: 'Pass that key with --snapshot-decryption-key-file.',
+  },
+  newer: { code: 'E2D_SNAPSHOT_NEWER', remedy: 'Use an etcd that is as new as the snapshot.' },
+};
+
+export function errorOf(
+  { reason, message, nearest }: Refusal,
+  { optionFor = restoreOption }: Pick<Query, 'optionFor'> = {},
+  cause?: E2dError,
+): E2dError {
+  const { code, remedy } = answers[reason];
+  const options = { code: cause?.code ?? code, cause };
+  if (nearest.length === 0) return new E2dError(message, { ...options, remedy });
+  const points = nearest.map(({ revision }) => `revision ${revision}`).join(' and ');
+  const subject = nearest.length === 1 ? 'point is' : 'points are';
+  const instead = `Ask for ${nearest.map(optionFor).join(' or ')} instead.`;
+  return new E2dError(`${message} The nearest restorable ${subject} ${points}.`, {
+    ...options,
+    remedy: remedy === listThem ? instead : `${remedy} Or a${instead.slice(1)}`,
+  });
+}
+
+function restoreOption({ entry, revision }: RestorePoint): string {
+  return revision === entry.record.revision ? `snapshot ${entry.id}` : `--to-revision ${revision}`;
+}
