@@ -30,13 +30,14 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/playground.md: Playground': 'it takes a terminal, and a person',
   'docs/playground.md: Stories': 'test/integration/playground tells the stories',
   'docs/playground.md: Cutting cables': 'it takes a terminal, and a person',
+  'docs/point-in-time-restore.md: Point-in-time restore':
+    'test/integration/restore/moment.test.ts does the same',
   'docs/runbooks.md: A clock is off': 'it takes systemd, and sets the clock of the whole machine',
   'docs/runbooks.md: Somebody deleted the wrong thing ten minutes ago':
     'test/integration/restore/moment.test.ts does the same',
   'docs/runbooks.md: Somebody deleted the wrong thing ten minutes ago, 2': 'the same',
   'docs/runbooks.md: Somebody deleted the wrong thing ten minutes ago, 3': 'the same',
   'docs/simulation.md: Simulation': 'it takes minutes; npm run test:long simulates as many',
-  'docs/snapshots.md: Any moment': 'test/integration/restore/moment.test.ts does the same',
   'docs/snapshots.md: Without e2d, 2': 'test/integration/cli/snapshot-stock-tools.test.ts runs it',
   'docs/snapshots.md: Restoring by hand':
     'it names a snapshot; test/integration/cli/snapshot-restore.test.ts restores others so',
