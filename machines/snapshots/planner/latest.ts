@@ -14,6 +14,7 @@ import {
   planFor,
   type View,
   viewOf,
+  whyUnusable,
   windowSizes,
 } from './view.ts';
 
@@ -50,23 +51,58 @@ export function planLatest(all: StoreContents, requester: Requester): Outcome {
       .slice(0, first === undefined ? undefined : place)
       .map(({ id }) => ({ id, sentence: requester.unusable?.get(id) ?? '' })),
   ];
-  const entryOf = ({ id }: { readonly id: string }) => all.entries.find((one) => one.id === id);
+  if (first === undefined) {
+    const entry = all.entries.find(({ id }) => id === newer[0]?.id);
+    return nothingUsable(newer[0] ?? found.passedOver[0], entry, requester);
+  }
+  const doubts = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
+  return planSkipping({ first, newer, doubts }, contents, requester);
+}
+
+/** Plans the newest stored revision of a snapshot's history, even if a restore discarded it. */
+export function planEndOfHistory(
+  from: E2dEntry,
+  all: StoreContents,
+  requester: Requester,
+): Outcome {
+  const { snapshots, lineage } = historyOf(from, all.entries);
+  const first = snapshots.find((entry) => whyUnusable(entry, requester) === null);
+  const newer = snapshots
+    .slice(0, first && snapshots.indexOf(first))
+    .map((entry) => ({ id: entry.id, sentence: whyUnusable(entry, requester) ?? '' }));
+  if (first === undefined) return nothingUsable(newer[0], snapshots[0], requester);
+  const entries = all.entries.filter((one) => isE2dEntry(one) && one.record.lineage === lineage);
+  return planSkipping({ first, newer, doubts: [] }, { ...all, entries }, requester);
+}
+
+interface Skipping {
+  /** The newest usable snapshot. */
+  readonly first: SnapshotEntry;
+  readonly newer: readonly PassedOver[];
+  /** The newer snapshots that may be sound, and that only an operator may skip (S1). */
+  readonly doubts: readonly PassedOver[];
+}
+
+function planSkipping(
+  { first, newer, doubts }: Skipping,
+  contents: StoreContents,
+  requester: Requester,
+): Outcome {
+  const entryOf = ({ id }: PassedOver) => contents.entries.find((one) => one.id === id);
   const blockedBy = (blocker: PassedOver, nearest: Refusal['nearest']) =>
     refusal(
       reasonAgainst(entryOf(blocker), requester),
       `Cannot restore the latest revision: the newer snapshot ${blocker.id} cannot be used. ${blocker.sentence}`,
       nearest,
     );
-  if (first === undefined)
-    return nothingUsable(newer[0] ?? found.passedOver[0], newer[0] && entryOf(newer[0]), requester);
   const unusable = newer.flatMap((one) => entryOf(one) ?? []).filter(isE2dEntry);
   const plan = isE2dEntry(first)
     ? planEndOf(first, contents, { requester, unusable })
     : snapshotAlone(first);
   if (plan.kind === 'unread') return plan;
-  if (plan.kind === 'refusal') return newer[0] ? blockedBy(newer[0], plan.nearest) : plan;
-  const skipped = newer.filter((one) => !isContainedIn(plan, entryOf(one), all));
-  const doubts = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
+  if (plan.kind === 'refusal')
+    return { ...plan, ...(newer[0] && blockedBy(newer[0], plan.nearest)) };
+  const skipped = newer.filter((one) => !isContainedIn(plan, entryOf(one), contents));
   const blocker = doubts[0] ?? (requester.mayFallBack ? undefined : skipped[0]);
   const { entry, revision } = plan;
   if (blocker !== undefined) {
@@ -125,8 +161,8 @@ interface EndOptions {
   readonly unusable: readonly E2dEntry[];
 }
 
-/** Plans the newest stored revision of the history in which `newest` is the last usable snapshot. */
-export function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOptions): Outcome {
+/** Plans the newest stored revision of the history whose last usable snapshot is `newest`. */
+function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOptions): Outcome {
   const { requester, unusable } = options;
   const whole = historyOf(newest, contents.entries);
   const later = unusable.filter((entry) => !whole.snapshots.includes(entry));
@@ -147,13 +183,12 @@ export function planEndOf(newest: E2dEntry, contents: StoreContents, options: En
     const revision = Math.min(end, newestStored(newest, view, contents, requester));
     const previous = snapshots[0] ?? newest;
     const plan = planFor({ revision, previous, preferred: undefined, isPinned: false }, view);
-    if (plan !== null)
-      return (
-        conflictIn(plan, contents) ??
-        changesBeyond(plan, later, contents) ??
-        withGapWarning(plan, view)
-      );
-    if (isLast) return gapBefore(revision, `the latest revision (${revision})`, view);
+    if (plan !== null) {
+      const refused = conflictIn(plan, contents) ?? changesBeyond(plan, later, contents);
+      return refused === null ? withGapWarning(plan, view) : { ...refused, revision };
+    }
+    if (isLast)
+      return { ...gapBefore(revision, `the latest revision (${revision})`, view), revision };
   }
   throw new Error('The last window always includes every snapshot.');
 }
@@ -191,7 +226,7 @@ function newestStored(
   return largest([...stored, isSeenHere ? (lastSeen.revision ?? 0) : 0], newest.record.revision);
 }
 
-/** Finds logs whose snapshot is gone. They cannot be replayed, but they show how far writes went. */
+/** Finds logs whose snapshot is gone. They cannot be replayed, but show how far writes went. */
 function orphanLogs({ lineage, snapshots }: History, { entries, logs }: StoreContents) {
   const ids = new Set(entries.map(({ id }) => id));
   const oldest = snapshots.at(-1);

@@ -2,12 +2,11 @@ import { currentLineage } from '../lineages.ts';
 import { type History, historyOf, livedBy, placeOf, rivalsAt } from '../lived.ts';
 import { momentInWords } from '../moment.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
-import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
-import { planEndOf, planLatest, snapshotAlone } from './latest.ts';
+import { isE2dEntry } from '../snapshot-order.ts';
+import { planEndOfHistory, planLatest, snapshotAlone } from './latest.ts';
 import { type Point, planPoint } from './point.ts';
 import { ambiguous, refusal } from './refusals.ts';
 import type { Outcome, Refusal, Requester, RestoreRequest, StoreContents } from './types.ts';
-import { whyUnusable } from './view.ts';
 
 /**
  * S26: decides what to restore for a request. The answer is an exact plan, a refusal that names the
@@ -36,17 +35,6 @@ export function planRestore(
   }
   if (request.kind === 'latest') return planEndOfHistory(entry, contents, requester);
   return planPoint(request, historyOf(entry, contents.entries), contents, requester);
-}
-
-function planEndOfHistory(from: E2dEntry, contents: StoreContents, requester: Requester): Outcome {
-  const { snapshots } = historyOf(from, contents.entries);
-  const newest = snapshots.find((entry) => whyUnusable(entry, requester) === null) ?? from;
-  // Without its successors, the history is followed to its end, past any point it was restored to.
-  const { lineage } = from.record;
-  const entries = contents.entries.filter(
-    (one) => isE2dEntry(one) && one.record.lineage === lineage,
-  );
-  return planEndOf(newest, { ...contents, entries }, { requester, unusable: [] });
 }
 
 /** Returns the histories that the requester's cluster went through, the latest first. */

@@ -57,5 +57,7 @@ export function legsAfter(
 /** Returns the newest revision that a log shows to have been stored; 0 if it is empty. */
 export function newestIn({ listed, coverage }: ChangeLog): number {
   const stored = listed.reduce((newest, { last }) => Math.max(newest, last), 0);
-  return coverage.reduce((newest, { revision }) => Math.max(newest, revision), stored);
+  // Only an idle record waits until the segments before it are stored.
+  const idle = coverage.filter(({ kind }) => kind === 'idle');
+  return idle.reduce((newest, { revision }) => Math.max(newest, revision), stored);
 }

@@ -101,6 +101,8 @@ export interface Refusal {
   readonly message: string;
   /** The closest points before and after the request that can be restored. */
   readonly nearest: readonly RestorePoint[];
+  /** For `latest`, the newest revision in the store, if it is known. */
+  readonly revision?: number;
 }
 
 /** A part of the store that the planner needs to see before it can answer. */

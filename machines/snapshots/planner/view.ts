@@ -47,21 +47,21 @@ export interface Target {
 export function planFor(target: Target, view: View): RestorePlan | null {
   const { revision, previous, preferred, isPinned } = target;
   const { snapshots } = view.history;
-  const candidates = new Set(snapshots.slice(snapshots.indexOf(previous)));
+  const earlier = new Set(snapshots.slice(snapshots.indexOf(previous)));
   const rank = ({ entry, legs }: Way) =>
-    (entry.id === preferred ? 4 : 0) +
-    (haveSameUsers(entry, previous) ? 2 : 0) +
+    (entry.id === preferred ? 8 : 0) +
+    (haveSameUsers(entry, previous) ? 4 : 0) +
+    (earlier.has(entry) ? 2 : 0) +
     // A snapshot's own log is tied to it by a running hash.
     (legs.every(({ snapshotId }) => snapshotId === entry.id) ? 1 : 0);
   const [best] = view.bases
-    .filter((entry) => candidates.has(entry))
     .map((entry) => wayFrom(entry, view.runs, revision))
     .filter((way) => way.revision === revision)
     .sort((a, b) => rank(b) - rank(a));
   if (best === undefined) return null;
   const warnings = mayLackUsers(best, previous, view)
     ? [
-        `Users or roles changed after snapshot ${best.entry.id}, and the change log holds only keys. The restore has that snapshot's users and roles.`,
+        `Users or roles changed between snapshot ${best.entry.id} and this point, and the change log holds only keys. The restore has that snapshot's users and roles.`,
       ]
     : [];
   return { kind: 'plan', ...best, isPinned, skipped: [], warnings };

@@ -80,7 +80,7 @@ export async function storedSources(
   }
 }
 
-/** Shows the snapshot that `latest` starts from with its changes, and plans what `--source` names. */
+/** Shows the snapshot of `latest` with its changes, and plans what `--source` names. */
 async function plannedSources(
   backup: BackupReader,
   sought: SoughtFor,

@@ -3,6 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { History } from '../../../machines/snapshots/lived.ts';
 import type { Moment } from '../../../machines/snapshots/moment.ts';
+import type { Gap } from '../../../machines/snapshots/planner/changes.ts';
+import { revisions } from '../../../machines/snapshots/planner/refusals.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
@@ -16,6 +18,7 @@ import { isOn, ownFlag } from '../own-flags.ts';
 import type { GivenTime } from './moment-flags.ts';
 import { momentGiven } from './moment-of.ts';
 import { inPast, type Past, queryFor } from './past.ts';
+import { tellProblems } from './session.ts';
 
 /** Brings back one key from the store: the cluster is asked only to write it, with `--put`. */
 export async function run(invocation: Invocation): Promise<number> {
@@ -60,6 +63,7 @@ function valueAt(key: Buffer, at: Moment & { from?: string }, past: Past): Promi
 
 /** Returns the last value that the key had, also before the cluster was last restored. */
 async function lastValue(key: Buffer, past: Asking): Promise<Buffer | null> {
+  let gap: Gap | undefined;
   for (const [place, history] of past.lived.entries()) {
     const from = history.snapshots[0]?.id ?? '';
     let value = await valueAt(
@@ -67,25 +71,36 @@ async function lastValue(key: Buffer, past: Asking): Promise<Buffer | null> {
       place === 0 ? { kind: 'latest' } : { kind: 'latest', from },
       past,
     );
-    const deletion = value === null ? await lastDeletionOf(key, history, past) : null;
-    if (deletion !== null)
+    if (value === null) {
+      const { deletion, laterGap } = await lastDeletionOf(key, history, past);
+      gap ??= laterGap;
+      if (deletion === null) continue;
       value = await valueAt(key, { kind: 'revision', revision: deletion - 1, from }, past);
-    if (value === null) continue;
+    }
+    const { invocation } = past;
+    if (gap !== undefined) {
+      const doubt = `The key may have had a later value: the changes of ${revisions(gap.from, gap.to)} are not stored.`;
+      const remedy = 'Choose the point yourself with --at.';
+      if (isOn('put', invocation)) throw new E2dError(doubt, { code: 'E2D_CHAIN_BROKEN', remedy });
+      tellProblems([doubt], invocation);
+    }
     const note = `This value is from lineage ${history.lineage}, before the cluster was restored or rolled back.\n`;
-    if (place > 0) past.invocation.terminal.err(note);
+    if (place > 0) invocation.terminal.err(note);
     return value;
   }
   return null;
 }
 
-async function lastDeletionOf(key: Buffer, history: History, past: Past): Promise<number | null> {
-  let last: number | null = null;
+async function lastDeletionOf(key: Buffer, history: History, past: Past) {
+  let deletion: number | null = null;
+  let laterGap: Gap | undefined;
   for await (const step of changesSince({ kind: 'revision', revision: 0 }, history, past)) {
-    if (step.kind === 'gap') continue;
-    const { revision, events } = step.change;
-    if (events.some((one) => one.kind === 'delete' && key.equals(one.key))) last = revision;
+    if (step.kind === 'gap') laterGap = step;
+    else if (step.change.events.some((one) => one.kind === 'delete' && key.equals(one.key))) {
+      [deletion, laterGap] = [step.change.revision, undefined];
+    }
   }
-  return last;
+  return { deletion, laterGap };
 }
 
 /** Never over a file that is there. */

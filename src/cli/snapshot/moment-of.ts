@@ -18,7 +18,7 @@ function wallTimeOf(given: GivenTime): number {
   return 'atMs' in given ? given.atMs : systemClock.wallTime().getTime() - given.agoMs;
 }
 
-/** Returns the point that one word names. The store never covers the present, so `now` is `latest`. */
+/** Returns the point that a word names. No backup covers the present, so `now` is `latest`. */
 export function momentGiven(given: GivenTime | { readonly revision: number }): Moment {
   if ('revision' in given) return { kind: 'revision', revision: given.revision };
   if ('agoMs' in given && given.agoMs === 0) return { kind: 'latest' };

@@ -2,13 +2,24 @@ import type { RestoreOrder } from '../../../machines/facts.ts';
 import { historyOf } from '../../../machines/snapshots/lived.ts';
 import { jumpsBeyond, leftBehindBy, revisionsOf } from '../../../machines/snapshots/past.ts';
 import { candidatesOf } from '../../../machines/snapshots/planner/latest.ts';
-import type { RestorePlan, RestoreRequest } from '../../../machines/snapshots/planner/types.ts';
+import type {
+  RestorePlan,
+  RestorePoint,
+  RestoreRequest,
+} from '../../../machines/snapshots/planner/types.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
 import type { ChosenSnapshot } from '../host.ts';
 import { anyEtcd, type BackupReader, type Seeker } from '../snapshots/backup-reader.ts';
-import { followPlan, nameOfPlan, requestNamed, requirePlan } from '../snapshots/follow-plan.ts';
+import {
+  followPlan,
+  nameOfPlan,
+  nameOfPoint,
+  type Query,
+  requestNamed,
+  requirePlan,
+} from '../snapshots/follow-plan.ts';
 import { type Chosen, refuseUnconfirmed } from '../snapshots/read-store.ts';
 import type { Mate } from './living-mates.ts';
 import type { RepeatedFailure } from './repeated-failure.ts';
@@ -47,7 +58,7 @@ export async function chooseFromListing(
   const seeker = { ...parts.seeker, mayFallBack: name === null };
   let tried: RestorePlan | undefined;
   try {
-    return await followPlan(backup, { request, seeker }, async (plan) => {
+    return await followPlan(backup, { request, seeker, optionFor: commandFor }, async (plan) => {
       tried = plan;
       const admitted = await (order === null ? admitUnasked(plan, parts) : parts.admit(plan));
       const { entries } = backup.listing;
@@ -71,6 +82,8 @@ export async function chooseFromListing(
     });
   }
 }
+
+const commandFor = (point: RestorePoint) => `"e2d restore ${nameOfPoint(point)}"`;
 
 /** Adds the checks that a restore needs when no operator has asked for it. */
 async function admitUnasked(plan: RestorePlan, parts: ChoosingParts): Promise<ChosenSnapshot> {
@@ -109,15 +122,12 @@ export async function findFit(parts: ListingParts): Promise<string | null> {
   }
 }
 
-/** S4: returns the plan for what the coordinator has pinned. The caller compares the hash. */
-export function planOfPinned(
-  { id, sha256, revision }: Choice,
-  backup: BackupReader,
-): Promise<RestorePlan> {
+/** S4: returns the query for what the coordinator has pinned. The caller compares the hash. */
+export function queryForPinned({ id, sha256, revision }: Choice, backup: BackupReader): Query {
   const entry = findEntry(backup.listing.entries, id);
   const isAlone = entry.kind !== 'e2d' || entry.record.content.sha256 === sha256;
   const request: RestoreRequest = isAlone
     ? { kind: 'snapshot', id }
     : { kind: 'revision', revision, from: id };
-  return requirePlan(backup, { request, seeker: { lineages: [], etcdVersion: anyEtcd } });
+  return { request, seeker: { lineages: [], etcdVersion: anyEtcd } };
 }

@@ -13,9 +13,10 @@ import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 import { PassingBytes } from '../../snapshots/formats/passing-bytes.ts';
 import type { ChosenSnapshot } from '../host.ts';
 import { BackupReader, type Seeker } from '../snapshots/backup-reader.ts';
+import { followPlan } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import type { Chosen } from '../snapshots/read-store.ts';
-import { chooseFromListing, findFit, planOfPinned } from './choose-from-listing.ts';
+import { chooseFromListing, findFit, queryForPinned } from './choose-from-listing.ts';
 import { type FetchingParts, fetchInto } from './fetch-into-staging.ts';
 import { refuseWhileMembersAnswer } from './living-mates.ts';
 import { collectSurvivingData } from './offline/surviving-data.ts';
@@ -133,7 +134,9 @@ export async function fetchPlanned(
   const { staging, snapshots, signal } = parts;
   if (snapshot === undefined || (await staging.hasContent(snapshot.sha256))) return;
   const backup = await BackupReader.open(snapshots, { signal });
-  const { sha256 } = await fetchInto(parts, backup, await planOfPinned(snapshot, backup));
+  const { sha256 } = await followPlan(backup, queryForPinned(snapshot, backup), (plan) =>
+    fetchInto(parts, backup, plan),
+  );
   if (sha256 !== snapshot.sha256) {
     throw new E2dError(`Snapshot ${snapshot.id} has another content than the plan names.`, {
       code: 'E2D_SNAPSHOT_CORRUPT',

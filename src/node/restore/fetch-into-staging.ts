@@ -18,7 +18,7 @@ export async function fetchInto(
   backup: BackupReader,
   plan: RestorePlan,
 ): Promise<StagedContent> {
-  const name = nameOfPlan(plan);
+  const name = `${nameOfPlan(plan)}${plan.isPinned ? ' exactly' : ''}`;
   const made = await staging.contentMadeOf(name);
   if (made !== null) return made;
   await staging.requireRoomFor(plan.entry, { withChanges: plan.legs.length > 0 });

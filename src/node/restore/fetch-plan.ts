@@ -74,7 +74,7 @@ async function replay(
       yield change;
     }
   }
-  await replayChanges({
+  const reached = await replayChanges({
     file,
     changes: changes(),
     workDir,
@@ -88,5 +88,8 @@ async function replay(
     onWarning: (message) => warnings.push(message),
     ...(onReplay === undefined ? {} : { onProgress: onReplay }),
   });
+  const wanted = legs.at(-1)?.last;
+  if (reached !== wanted)
+    throw new Error(`S26: the replay ended at revision ${reached}, not at ${wanted}.`);
   return { ...last, warnings, digest: [...digests.values()].join(' ') };
 }

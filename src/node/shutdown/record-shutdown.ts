@@ -73,6 +73,7 @@ export const recordShutdown: Effect<'recordShutdown'> = async (resources, { line
   const hasOtherChanges = data.revision === end.revision && data.appliedIndex > raftIndex;
   if (
     data.revision > end.revision ||
+    (data.revision === end.revision && !end.isRestorable) ||
     (hasOtherChanges && (await host.needsSnapshotAfter(raftIndex)))
   ) {
     await host.saveStoppedData(end.newest, signal);
@@ -82,7 +83,7 @@ export const recordShutdown: Effect<'recordShutdown'> = async (resources, { line
   const record = latest.claim === null ? shutdownRecordOf(await log.reportsOf(latest)) : null;
   if (record === null) return { revision: null };
   const stored = await readBackupEnd(store, lineage, { signal });
-  if (stored?.revision !== record.revision) return { revision: null };
+  if (stored?.revision !== record.revision || !stored.isRestorable) return { revision: null };
   await log.addRecord(latest.number, record);
   return { revision: record.revision };
 };

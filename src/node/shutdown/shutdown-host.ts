@@ -1,11 +1,7 @@
 import type { StopReport } from '../../../machines/shutdown-facts.ts';
-import {
-  type E2dEntry,
-  histories,
-  latestHistory,
-} from '../../../machines/snapshots/snapshot-order.ts';
-import { lastRevisionIn, listLatestChains } from '../../snapshots/chain/chain-folders.ts';
+import { type E2dEntry, histories } from '../../../machines/snapshots/snapshot-order.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
+import { anyEtcd, BackupReader } from '../snapshots/backup-reader.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
 
 /** The data directory of a member whose etcd has exited. */
@@ -31,20 +27,24 @@ export interface BackupEnd {
   readonly newest: E2dEntry;
   /** The highest revision in a snapshot or in the change log. */
   readonly revision: number;
+  /** False if a restore of that revision would be refused, or has failed its restore test. */
+  readonly isRestorable: boolean;
 }
 
 /** Returns null if the lineage has no snapshot. */
 export async function readBackupEnd(
-  { catalogue }: StoreView,
+  store: StoreView,
   lineage: string,
   bounds: Bounds,
 ): Promise<BackupEnd | null> {
-  const { entries } = await catalogue.list(bounds);
-  const history = latestHistory(histories(entries).get(lineage) ?? []);
-  const [newest] = history;
+  const backup = await BackupReader.open(store, bounds);
+  const [newest] = histories(backup.listing.entries).get(lineage) ?? [];
   if (newest === undefined) return null;
-  const records = history.map(({ record }) => record);
-  const chains = await listLatestChains(catalogue.store.objects, records, bounds);
-  const logged = lastRevisionIn([...chains.values()].flat());
-  return { newest, revision: Math.max(newest.record.revision, logged) };
+  const seeker = { lineages: [], etcdVersion: anyEtcd };
+  const plan = await backup.plan({ kind: 'latest', from: newest.id }, seeker);
+  const revision = Math.max(newest.record.revision, plan.revision ?? 0);
+  if (plan.kind === 'refusal') return { newest, revision, isRestorable: false };
+  const { entry, legs } = plan;
+  const hasFailed = entry.kind === 'e2d' && entry.proof?.withoutChanges !== undefined;
+  return { newest, revision, isRestorable: !hasFailed || legs.length === 0 };
 }

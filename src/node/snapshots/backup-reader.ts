@@ -35,6 +35,8 @@ export class BackupReader {
   readonly #signal: AbortSignal;
   #listing: Listing;
   readonly #logs = new Map<string, StoredChain>();
+  /** Every log that was ever listed, so that a plan stays readable after a new listing. */
+  readonly #planned = new Map<string, StoredChain>();
   readonly #listedFrom = new Map<string, string>();
   readonly #times = new Map<string, readonly SeenSpan[]>();
 
@@ -120,6 +122,7 @@ export class BackupReader {
     const hasKey = keys.some(({ id }) => id === owner.encryptionKeyId);
     const log = chainOf(hasKey ? owner : { ...owner, encryptionKeyId: null }, found, keys);
     this.#logs.set(owner.id, log);
+    this.#planned.set(owner.id, log);
     return log;
   }
 
@@ -140,7 +143,7 @@ export class BackupReader {
     onDigest?: (leg: Leg, digest: string) => void,
   ): AsyncGenerator<StoredRevision> {
     for (const leg of legs) {
-      const log = this.#logs.get(leg.snapshotId);
+      const log = this.#planned.get(leg.snapshotId);
       const from = leg.chain.segments.find(({ last }) => last >= leg.first);
       if (log === undefined || from === undefined) throw new Error('The leg was never listed.');
       // A log is checked from its snapshot on. A later part can only be checked against its names.

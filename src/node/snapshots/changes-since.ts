@@ -2,7 +2,13 @@ import type { StoredRevision } from '../../../machines/snapshots/chain.ts';
 import type { History } from '../../../machines/snapshots/lived.ts';
 import { isBefore, type Moment } from '../../../machines/snapshots/moment.ts';
 import { changesAfter, type Gap } from '../../../machines/snapshots/planner/changes.ts';
-import { hasKeyFor, lowestId } from '../../../machines/snapshots/planner/view.ts';
+import { newestIn } from '../../../machines/snapshots/planner/runs.ts';
+import {
+  fewestLogs,
+  hasKeyFor,
+  lowestId,
+  windowSizes,
+} from '../../../machines/snapshots/planner/view.ts';
 import { takenAtMs } from '../../../machines/snapshots/snapshot-order.ts';
 import { noKeyFits } from '../../snapshots/formats/format-errors.ts';
 import type { BackupReader, Seeker } from './backup-reader.ts';
@@ -21,9 +27,13 @@ export async function* changesSince(
   const { snapshots, lineage, heir } = history;
   const start = snapshots.find((entry) => isBefore(entry, since)) ?? snapshots.at(-1);
   if (start === undefined) return;
-  // An older snapshot's log can continue past `start`, but not for longer than about a day.
-  const recent = snapshots.filter((entry) => takenAtMs(entry) >= takenAtMs(start) - twoDaysMs);
-  await backup.listLogs(lineage, lowestId(recent));
+  // An older snapshot's log can continue past `start`.
+  const place = snapshots.indexOf(start);
+  for (const size of windowSizes(snapshots.length - place)) {
+    await backup.listLogs(lineage, lowestId(snapshots.slice(0, place + size)));
+    const logs = snapshots.slice(place).flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
+    if (logs.filter((log) => newestIn(log) > 0).length >= fewestLogs) break;
+  }
   const requester = backup.requester(seeker);
   const { contents } = backup;
   const after = Math.max(start.record.revision, since.kind === 'revision' ? since.revision : 0);
@@ -55,5 +65,3 @@ export async function* changesSince(
     }
   }
 }
-
-const twoDaysMs = 2 * 86_400_000;

@@ -46,7 +46,7 @@ export async function requirePlan(backup: BackupReader, query: Query): Promise<R
   return outcome;
 }
 
-/** These errors rule out one snapshot. An error of the backup store ends the restore instead (S1). */
+/** These errors rule out one snapshot. An error of the backup store ends the restore (S1). */
 const unusableCodes = new Set([
   'E2D_SNAPSHOT_CORRUPT',
   'E2D_SNAPSHOT_EMPTY',
@@ -61,7 +61,7 @@ export class SnapshotTooNew extends E2dError {
   }
 }
 
-export function rulesOutSnapshot(problem: unknown): problem is E2dError {
+function rulesOutSnapshot(problem: unknown): problem is E2dError {
   if (problem instanceof SnapshotTooNew) return true;
   return problem instanceof E2dError && unusableCodes.has(problem.code);
 }
@@ -122,7 +122,7 @@ const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string
 
 export function errorOf(
   { reason, message, nearest }: Refusal,
-  { optionFor = restoreOption }: Pick<Query, 'optionFor'> = {},
+  { request, optionFor }: Partial<Query> = {},
   cause?: E2dError,
 ): E2dError {
   const { code, remedy } = answers[reason];
@@ -130,10 +130,12 @@ export function errorOf(
   if (nearest.length === 0) return new E2dError(message, { ...options, remedy });
   const points = nearest.map(({ revision }) => `revision ${revision}`).join(' and ');
   const subject = nearest.length === 1 ? 'point is' : 'points are';
-  const instead = `Ask for ${nearest.map(optionFor).join(' or ')} instead.`;
+  // A bare revision could mean another history than the one that the request named.
+  const isNamed = request !== undefined && 'from' in request;
+  const choices = nearest.map(optionFor ?? (isNamed ? nameOfPoint : restoreOption)).join(' or ');
   return new E2dError(`${message} The nearest restorable ${subject} ${points}.`, {
     ...options,
-    remedy: remedy === listThem ? instead : `${remedy} Or a${instead.slice(1)}`,
+    remedy: remedy === listThem ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
   });
 }
 

@@ -14,7 +14,7 @@ interface Reading extends Bounds {
   readonly backup: BackupReader;
 }
 
-/** Downloads a plan's snapshot, and runs `read` with the file and the revision before the changes. */
+/** Downloads a plan's snapshot, and runs `read` with the file and its recorded revision. */
 export async function inSnapshot<T>(
   { entry }: RestorePlan,
   { snapshots, signal }: Reading,

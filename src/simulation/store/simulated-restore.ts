@@ -7,11 +7,12 @@ import {
   chooseFromListing,
   findFit,
   type ListingParts,
-  planOfPinned,
+  queryForPinned,
 } from '../../node/restore/choose-from-listing.ts';
 import type { Mate } from '../../node/restore/living-mates.ts';
 import { RepeatedFailure } from '../../node/restore/repeated-failure.ts';
 import { BackupReader } from '../../node/snapshots/backup-reader.ts';
+import { followPlan } from '../../node/snapshots/follow-plan.ts';
 import { dataKey } from '../../snapshots/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOn } from '../etcd/keyspace-stream.ts';
@@ -113,7 +114,9 @@ export async function fetchPlanned(
 ): Promise<Keyspace> {
   if (snapshot === undefined) throw new Error('The plan pins no snapshot.');
   const backup = await openBackup(parts);
-  const keyspace = await fetchContent(await planOfPinned(snapshot, backup), backup, parts);
+  const keyspace = await followPlan(backup, queryForPinned(snapshot, backup), (plan) =>
+    fetchContent(plan, backup, parts),
+  );
   if (keyspace.sha256 === snapshot.sha256) return keyspace;
   throw new E2dError(`${snapshot.id} has another content than the plan names.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',

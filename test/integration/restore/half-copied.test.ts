@@ -67,7 +67,9 @@ test('S1: a newest snapshot that has its length, but not yet its content, is wai
   writeFileSync(file, Buffer.alloc(whole.length));
 
   cluster.start();
-  await cluster.node(0).hasLogged(/was whole when a node last saw it/, 30_000);
+  await cluster
+    .node(0)
+    .hasLogged(new RegExp(`the newer snapshot ${newest.snapshot.id} cannot be used`), 30_000);
   expect(cluster.node(0).etcdPids).toEqual([]);
   writeFileSync(file, whole);
   await cluster.isHealthy();

@@ -49,21 +49,28 @@ test('what a cluster was is found again after it went back, lost all, and undid 
   const deleted = Number(await remove('/app/a'));
   const first = await goBack('--to-revision', String(deleted - 1));
   await remove('/app/b');
-  const then = new Date().toISOString();
+  const then = new Date(Date.now() + 1_000).toISOString();
+  const valueThen = () => call('snapshot', 'get-key', '/app/a', '--at', then);
+  await waitUntil(async () => (await valueThen()).exit === 0, {
+    what: 'an idle record covers that time',
+    withinMs: 30_000,
+    explain: async () => (await valueThen()).err,
+  });
   expect(await ask('diff', String(deleted - 1), '0s')).toMatch(/^- \/app\/b$/m);
   const second = (await identityOf(node)).lineage ?? '';
   await node.killBoth();
   await node.loseDisk();
-  const idle = new Date().toISOString();
+  const lost = new Date().toISOString();
   node.start();
   const third = await hasLeft(cluster, second);
   await node.hasLogged(/and the changes after it, up to revision \d+: what was written/, 5_000);
   await kept.shelf.hasSnapshot(1, { lineage: third, cluster });
   const secured = (await kept.shelf.snapshots()).find(({ lineage }) => lineage === first);
   await goBack(secured?.id ?? '');
-  for (const time of [then, idle]) {
-    expect(await ask('get-key', '/app/a', '--at', time)).toBe('value of /app/a\n');
-  }
+  expect(await ask('get-key', '/app/a', '--at', then)).toBe('value of /app/a\n');
+  // Nothing was stored while the cluster was down, so nothing shows what it held (S26).
+  const unknown = await call('snapshot', 'get-key', '/app/a', '--at', lost);
+  expect(unknown).toMatchObject({ exit: 1, out: '', err: expect.stringContaining('rolled back') });
   const { out: log } = await call('snapshot', 'log', '--since', '10m');
   const told = log.match(/delete {2}\/app\/\w|went back here/g);
   expect(told).toEqual(['delete  /app/a', back, 'delete  /app/b', back, back]);

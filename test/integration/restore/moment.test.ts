@@ -132,16 +132,19 @@ test('missing, cut and foreign changes are told before anything is changed', asy
   };
   await damaged(third, rm, refused);
   await damaged(third, rm, async () => {
-    const { exit, err } = await look('latest');
-    expect(exit).toBe(2);
-    expect(err).toMatch(new RegExp(`^contains +revision ${firstOf(third) - 1},`, 'm'));
-    expect(err).toMatch(
-      new RegExp(`^NOT FURTHER +revisions ${firstOf(third)} to \\d+ missing`, 'm'),
-    );
-    for (const command of [['log'], ['get-key', 'gone']]) {
-      const told = await callE2d('snapshot', ...command, ...shelf());
-      expect(told.err).toMatch(new RegExp(`revisions ${firstOf(third)} to \\d+ .*missing`));
+    const output = ['--output', join(cluster.folder, 'refused.db')];
+    for (const answer of [
+      await restore('latest', '--json'),
+      await callE2d('snapshot', 'get', 'latest', ...output, ...shelf()),
+      await callE2d('snapshot', 'get-key', 'gone', ...shelf()),
+    ]) {
+      expect(answer.exit).toBe(1);
+      const said = `${answer.err}${answer.out}`.replace(/\s+/g, ' ');
+      expect(said).toContain(`missing revisions ${firstOf(third)} to ${firstOf(fourth) - 1}`);
+      expect(said).toContain(`point is revision ${firstOf(third) - 1}.`);
     }
+    const { err } = await callE2d('snapshot', 'log', ...shelf());
+    expect(err).toContain(`revisions ${firstOf(third)} to ${firstOf(fourth) - 1}`);
   });
   await damaged(third, (path) => truncate(path, 100), refused);
   await damaged(third, async (path) => writeFile(path, await readFile(fourth)), refused);
@@ -173,7 +176,7 @@ test('a lost cluster goes on from the last change, and back to any moment by a w
     // S1: not even a person gives up what lies behind a gap without saying so.
     const refusal = async () =>
       (await callE2d('restore', 'latest', '--dry-run', '--data-dir', dataDir, ...shelf())).err;
-    await waitUntil(async () => /does not lead to the latest moment/.test(await refusal()), {
+    await waitUntil(async () => /Cannot restore the latest revision/.test(await refusal()), {
       ...{ what: '"latest" is refused', withinMs: 30_000 },
       explain: refusal,
     });

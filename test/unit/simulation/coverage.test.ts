@@ -5,6 +5,7 @@ import type { CertificateReading } from '../../../machines/certificate-facts.ts'
 import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import { nodeMachine } from '../../../machines/node/machine.ts';
 import { transition } from '../../../machines/node/step.ts';
+import { electorateOf } from '../../../machines/quorum.ts';
 import { rules } from '../../../machines/rules.ts';
 import {
   Coverage,
@@ -102,6 +103,16 @@ const walks: Readonly<Record<string, () => ChartRun>> = {
       })
       .elapse('orderDeadline');
   },
+  'a change log that has ended is replaced': () => replacing().elapse('replacementPause'),
+  'another node leads before it is replaced': () =>
+    replacing().send(probed({ status: status('a', { leaderId: 'mb' }) })),
+  'the members change before it is replaced': () =>
+    replacing().send(
+      observed(1, {
+        members: [member('a'), member('b')],
+        statuses: { ma: status('a'), mb: status('b') },
+      }),
+    ),
   'a store is full': () =>
     settledVoter(settings('a', { snapshots }))
       .elapse('snapshotPause')
@@ -161,6 +172,22 @@ const walks: Readonly<Record<string, () => ChartRun>> = {
 };
 
 const lastTaken = { kind: 'taken', id: 's1', revision: 9, storedBytes: 1, atMs: 0 } as const;
+
+function replacing(): ChartRun {
+  const continuous = { ...snapshots, backupDelayMs: 5_000, fullIntervalMs: 86_400_000 };
+  const run = settledVoter(settings('a', { snapshots: continuous })).elapse('snapshotPause');
+  const electorate = electorateOf(run.context.observation?.members ?? []);
+  const changes = {
+    snapshotId: 's1',
+    revision: 9,
+    waits: false,
+    ended: 'etcd compacted revisions',
+  };
+  return run
+    .done('takeSnapshot', { ...lastTaken, electorate })
+    .done('thinStore', { atMs: 0, kept: 1, removed: 0, refusal: null })
+    .send({ type: 'changes.followed', atMs: 0, changes });
+}
 
 function stoppingAlone(): ChartRun {
   return settledVoter(settings('a', { snapshots })).send({ type: 'operator.stop.requested' });

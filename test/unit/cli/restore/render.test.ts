@@ -264,7 +264,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
       record: { ...record, encryptionKeyId: 'k9' },
     } as SnapshotEntry;
     const [source] = sourcesOf(listing(locked), sought, ['k1']).snapshots;
-    expect(source?.obstacle).toContain('encrypted with the key k9');
+    expect(source?.obstacle).toContain('needs the encryption key k9');
   });
 });
 

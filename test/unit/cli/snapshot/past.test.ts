@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import type { StoredEvent } from '../../../../machines/snapshots/chain.ts';
 import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
-import { chosenMoment } from '../../../../src/cli/restore/chosen-moment.ts';
-import { restoreCommands } from '../../../../src/cli/restore/commands.ts';
-import type { OpenSnapshots } from '../../../../src/node/snapshots/open-snapshots.ts';
+import { shownPlan } from '../../../../src/cli/restore/chosen-moment.ts';
+import { BackupReader } from '../../../../src/node/snapshots/backup-reader.ts';
+import { requirePlan } from '../../../../src/node/snapshots/follow-plan.ts';
 import { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
 import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
@@ -80,23 +80,23 @@ describe('a time means what the cluster was then, though it went back since', ()
   test('and is refused while it went back, with both states', async () => {
     const { exit, err } = await ask('get-key', 'a', '--at', at(45));
     expect(exit).toBe(1);
-    expect(err).toContain(`at revision ${jump + 16}`);
-    expect(err).toContain(`at revision ${2 * jump + 15}`);
+    expect(err).toContain(`revision ${jump + 16} and revision ${2 * jump + 15}`);
   });
 
-  test('which a lost cluster did not, that went on from its last change', async () => {
+  test('R4: and after a total loss, until the first snapshot of the new lineage', async () => {
     const parent = { lineage: 'oak', snapshotId: first.id, revision: 11 };
     const heir = taken(90, 'elm', jump + 12, { parent, trigger: 'after-restore' });
     const lost = await storeOf([first, { 11: putOf('a', 'of oak') }], [heir, {}]);
     onTestFinished(() => rm(lost, { recursive: true }));
     const url = `file://${lost}`;
     const call = ['get-key', 'a', '--at', at(60), '--snapshot-backup-url', url];
-    expect(await callE2d('snapshot', ...call)).toEqual({ exit: 0, out: 'of oak\n', err: '' });
+    const refusal = { exit: 1, out: '', err: expect.stringContaining('--at 11 or') };
+    expect(await callE2d('snapshot', ...call)).toEqual(refusal);
   });
 
   test('and what cannot be reached is told in the words of the command', async () => {
     const { err } = await ask('get-key', 'a', '--at', '5000');
-    expect(err).toContain('with --at 13.');
+    expect(err).toContain('Use --at 13 or');
   });
 });
 
@@ -141,17 +141,22 @@ test('of several clusters in a store, one is named by its lineage or a snapshot'
 test('a moment tells when its own last change was seen', async () => {
   const { objects } = openFileStore(folder);
   const catalogue = new Catalogue({ objects, single: async () => null });
-  const { entries } = await catalogue.list({ signal, withHeirs: true });
-  const config = undefined as never;
-  const snapshots: OpenSnapshots = {
-    ...{ catalogue, config, keys: [], encryptionKey: null, close: () => undefined },
-  };
-  const given = [{ option: 'to-revision', origin: '--to-revision', text: '11' }];
-  const [command] = restoreCommands;
-  const invocation = { command, flags: { given }, argument: undefined, args: [] } as never;
-  const content = { entries, lineage: 'fir', snapshots, signal };
-  expect(await chosenMoment(invocation, content)).toMatchObject({
+  const backup = await BackupReader.open({ catalogue, keys: [] }, { signal });
+  const seeker = { lineages: ['fir'], etcdVersion: '3.6.14' };
+  const plan = await requirePlan(backup, { request: { kind: 'revision', revision: 11 }, seeker });
+  expect(await shownPlan(plan, backup)).toMatchObject({
     shown: { id: `${first.id}@11` },
     changedAtMs: second(11),
   });
+});
+
+test('the ranges show every lineage, the latest first', async () => {
+  const { ranges } = JSON.parse((await ask('list', '--ranges', '--json')).out);
+  const iso = (count: number) => at(count).replace('.000', '');
+  expect(ranges.map(({ lineage, from, to }) => [lineage, from, to])).toEqual([
+    ['fir', iso(50), iso(55)],
+    ['elm', iso(30), iso(40)],
+    ['oak', iso(0), iso(20)],
+  ]);
+  expect((await ask('list', '--ranges')).out).toMatch(/ 10 to 13 +oak$/m);
 });

@@ -33,7 +33,7 @@ test('a cluster has lived in each lineage until the next took its place', () => 
 test('a roll-back ends a history, too', () => {
   const since = buildEntry({ takenAtMs: NOW_MS + 9_000, revision: 50, ordinal: 1 });
   const lived = livedBy([entry(0, 'oak'), since], 'oak');
-  expect(lived.map(({ order }) => order[0]?.entry.id)).toEqual([since.id, entry(0, 'oak').id]);
+  expect(lived.map(({ snapshots }) => snapshots[0]?.id)).toEqual([since.id, entry(0, 'oak').id]);
 });
 
 test('another lineage may have been lived where one had ended, and was restored by hand', () => {

@@ -1,21 +1,28 @@
 import { expect, test } from 'vitest';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { chooseFromListing, findFit } from '../../../../src/node/restore/choose-from-listing.ts';
-import { buildEntry, HOUR_MS, NOW_MS } from '../../snapshots/catalogue/build-entries.ts';
+import { RepeatedFailure } from '../../../../src/node/restore/repeated-failure.ts';
+import { BrokenChain } from '../../../../src/snapshots/chain/broken-chain.ts';
+import { BuiltBackup } from '../../../support/built-backup.ts';
 
-const older = buildEntry({ takenAtMs: NOW_MS - HOUR_MS, revision: 100, raftIndex: 200 });
-const newer = buildEntry({ takenAtMs: NOW_MS, revision: 150, raftIndex: 250 });
+const built = new BuiltBackup();
+const older = built.snapshot(100, { raftIndex: 200 });
+const newer = built.snapshot(150, { raftIndex: 250 });
+const backup = await built.reader();
 
 /** A store with both snapshots, of which these are damaged. */
 function store(damaged: readonly string[], foundFit: readonly string[] | null = null) {
   return {
-    listing: { entries: [newer, older], unknown: [] },
-    keys: [],
+    backup,
     seeker: { lineages: ['oak'], etcdVersion: '3.6.14' },
-    ...{ newestSeen: null, foundFit, ownRevision: 0 },
-    admit: async ({ id }: { readonly id: string }) => {
-      if (!damaged.includes(id)) return { id, sha256: 'b'.repeat(64), revision: 1 };
-      throw new E2dError('It is damaged.', { code: 'E2D_SNAPSHOT_CORRUPT' });
+    newestSeen: null,
+    foundFit,
+    ownRevision: 0,
+    failure: new RepeatedFailure(),
+    admit: async ({ entry: { id } }) => {
+      if (damaged.includes(id))
+        throw new E2dError('It is damaged.', { code: 'E2D_SNAPSHOT_CORRUPT' });
+      return { choice: { id, sha256: 'b'.repeat(64), revision: 1 }, passedOver: [] };
     },
     membersIn: async () => [],
     refuseWhileAnswering: async () => undefined,
@@ -58,4 +65,25 @@ test('S5: revisions seen here count, though the store knows nothing of them', as
   const lastSeen = { id: newer.id, lineage: 'elm', revision: 2_000_000_150 };
   const seeker = { lineages: ['oak'], etcdVersion: '3.6.14', lastSeen };
   expect(await jumpsOf({ seeker })).toBe(3);
+});
+
+test('R2: a restore that keeps failing says so, and names a point that it has tried', async () => {
+  const withLog = new BuiltBackup();
+  const only = withLog.snapshot(10);
+  await withLog.log(only, 30);
+  const sound = store([]);
+  const admit = async (plan) => {
+    if (plan.revision <= 17) return sound.admit(plan);
+    // The first guess at the last good revision is too high.
+    throw new BrokenChain('The replay failed.', {
+      lastGoodRevision: plan.revision === 30 ? 22 : 17,
+      remedy: '',
+    });
+  };
+  const parts = { ...sound, backup: await withLog.reader(), admit };
+  await expect(chooseFromListing(null, parts)).rejects.toThrow(/^The replay failed\.$/);
+  await expect(chooseFromListing(null, parts)).rejects.toMatchObject({
+    message: expect.stringContaining('failed 2 times in the same way'),
+    remedy: expect.stringContaining(`"e2d restore ${only.id}@17"`),
+  });
 });

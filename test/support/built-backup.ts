@@ -1,0 +1,96 @@
+import type { SeenSpan } from '../../machines/snapshots/chain.ts';
+import type { CoverageRecord } from '../../machines/snapshots/coverage-records.ts';
+import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
+import { BackupReader } from '../../src/node/snapshots/backup-reader.ts';
+import { Catalogue } from '../../src/snapshots/catalogue/read-catalogue.ts';
+import { RunningHash } from '../../src/snapshots/chain/running-hash.ts';
+import { coverageRecordKey } from '../../src/snapshots/chain/stored-chain.ts';
+import {
+  buildRecord,
+  NOW_MS,
+  objectsOf,
+  type RecordGiven,
+} from '../unit/snapshots/catalogue/build-entries.ts';
+import { putOf, stored } from '../unit/snapshots/chain/samples.ts';
+import { MemoryStore } from './memory-store.ts';
+
+export const second = (count: number) => NOW_MS + count * 1_000;
+
+export interface Write {
+  readonly value: string;
+  readonly seen: SeenSpan;
+}
+
+/** A backup store in memory, with real segments and snapshots that have only a record. */
+export class BuiltBackup {
+  readonly objects = new MemoryStore();
+  readonly #hashes = new Map<string, RunningHash>();
+
+  /** By default, revision N is written in second N. */
+  snapshot(revision: number, more: RecordGiven = {}): SnapshotRecord {
+    const record = buildRecord({ revision, takenAtMs: second(revision), ...more });
+    for (const [key, body] of Object.entries(objectsOf(record))) this.objects.put(key, body);
+    this.#hashes.set(record.id, RunningHash.from(startOf(record), null));
+    return record;
+  }
+
+  /** Appends one segment to a snapshot's log, and returns its key. */
+  async segment(record: SnapshotRecord, writes: readonly Write[]): Promise<string> {
+    const hash = this.#hashOf(record);
+    const first = hash.revision + 1;
+    const changes = writes.map(({ value, seen }, index) => {
+      return { revision: first + index, seen, leases: [], events: [putOf('key', value)] };
+    });
+    await stored(this.objects, changes, { from: startOf(record), key: null, hash });
+    return this.segmentKey(record, first);
+  }
+
+  /** Continues a log up to a revision, five revisions in each segment. */
+  async log(record: SnapshotRecord, last: number): Promise<void> {
+    for (let at = this.#hashOf(record).revision; at < last; at += 5) {
+      const revisions = [1, 2, 3, 4, 5].map((after) => at + after).filter((one) => one <= last);
+      const seenAt = (revision: number) => ({ fromMs: second(revision), toMs: second(revision) });
+      await this.segment(
+        record,
+        revisions.map((one) => ({ value: `${one}`, seen: seenAt(one) })),
+      );
+    }
+  }
+
+  record(record: SnapshotRecord, fact: Pick<CoverageRecord, 'kind' | 'atMs'> & { upTo?: number }) {
+    const coverage = { ...this.#hashOf(record).point, ...fact } as CoverageRecord;
+    this.objects.put(coverageRecordKey(startOf(record), coverage), '{}');
+  }
+
+  segmentKey({ id }: SnapshotRecord, first: number): string {
+    const start = `${id}/${String(first).padStart(12, '0')}-0`;
+    const key = this.objects.keys.find((one) => one.includes(start));
+    if (key === undefined) throw new Error(`No segment starts with ${start}.`);
+    return key;
+  }
+
+  async lose(prefix: string): Promise<void> {
+    const { signal } = new AbortController();
+    const keys = this.objects.keys.filter((key) => key.startsWith(prefix));
+    for (const key of keys) await this.objects.remove(key, { signal });
+  }
+
+  get view() {
+    const catalogue = new Catalogue({ objects: this.objects, single: async () => null });
+    return { catalogue, keys: [] };
+  }
+
+  reader(): Promise<BackupReader> {
+    return BackupReader.open(this.view, new AbortController());
+  }
+
+  #hashOf({ id }: SnapshotRecord): RunningHash {
+    const hash = this.#hashes.get(id);
+    if (hash === undefined) throw new Error(`There is no snapshot ${id}.`);
+    return hash;
+  }
+}
+
+function startOf({ id: snapshotId, lineage, revision }: SnapshotRecord) {
+  return { snapshotId, lineage, revision };
+}

@@ -1,0 +1,224 @@
+import { expect, test } from 'vitest';
+import type { RestorePlan, RestoreRequest } from '../../../../machines/snapshots/planner/types.ts';
+import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
+import { BuiltBackup, second, type Write } from '../../../support/built-backup.ts';
+import { randomRuns } from '../../../support/samples.ts';
+
+/** A revision that the cluster reached, and every write that it held then. */
+interface State {
+  readonly lineage: string;
+  readonly revision: number;
+  readonly sinceMs: number;
+  readonly writes: string;
+}
+
+/** A cluster and its backup, which random events act on. It shares no logic with the planner. */
+class World {
+  readonly store = new BuiltBackup();
+  readonly states: State[] = [{ lineage: 'l0', revision: 1, sinceMs: second(0), writes: '' }];
+  readonly snapshots: SnapshotRecord[] = [];
+  readonly segments: { key: string; first: number; last: number }[] = [];
+  /** Times at which the store noted the cluster's revision. */
+  readonly noted: { revision: number; atMs: number }[] = [];
+  /** Revisions that some log recorded late, so that their times are only spans. */
+  readonly late = new Set<number>();
+  seconds = 0;
+  #seed: number;
+  #parent: SnapshotRecord['parent'] = null;
+  #users = 0;
+  #followed: SnapshotRecord | null = null;
+  #spool: Write[] = [];
+
+  constructor(seed: number) {
+    this.#seed = seed * 7_919;
+  }
+
+  below(limit: number): number {
+    this.#seed = (this.#seed * 48_271) % 2_147_483_647;
+    return this.#seed % limit;
+  }
+
+  get now(): State {
+    return this.states[this.states.length - 1];
+  }
+
+  stateOf(revision: number): State | undefined {
+    return this.states.find((state) => state.revision === revision);
+  }
+
+  write({ isSeenLate = false } = {}): void {
+    const { lineage, revision, writes } = this.now;
+    const [value, sinceMs] = [`w${this.states.length} `, second(this.seconds)];
+    this.states.push({ lineage, revision: revision + 1, sinceMs, writes: writes + value });
+    const slackMs = isSeenLate ? 1_500 : 0;
+    if (isSeenLate) this.late.add(revision + 1);
+    this.#spool.push({ value, seen: { fromMs: sinceMs - slackMs, toMs: sinceMs + slackMs } });
+  }
+
+  /** Uploads the spool, or an idle record. Long spells without this are store outages. */
+  async upload(): Promise<void> {
+    const [followed, writes, { revision }] = [this.#followed, this.#spool, this.now];
+    if (followed === null) return;
+    this.#spool = [];
+    if (writes.length > 0) {
+      const key = await this.store.segment(followed, writes);
+      this.segments.push({ key, first: revision - writes.length + 1, last: revision });
+      return;
+    }
+    this.store.record(followed, { kind: 'idle', atMs: second(this.seconds) });
+    this.noted.push({ revision, atMs: second(this.seconds) });
+  }
+
+  snapshot({ startsLog = true, usersChanged = false } = {}): void {
+    const { lineage, revision } = this.now;
+    if (usersChanged) this.#users += 1;
+    const takenAtMs = second(this.seconds);
+    const facts = { lineage, parent: this.#parent, takenAtMs, raftIndex: this.seconds };
+    const record = this.store.snapshot(revision, { ...facts, usersMark: `${this.#users}` });
+    this.snapshots.push(record);
+    this.noted.push({ revision, atMs: takenAtMs });
+    if (startsLog) [this.#followed, this.#spool] = [record, []];
+  }
+
+  crash(): void {
+    this.#followed = null;
+  }
+
+  async loseSegment(): Promise<void> {
+    const [lost] = this.segments.splice(this.below(this.segments.length + 1), 1);
+    if (lost !== undefined) await this.store.lose(lost.key);
+  }
+
+  /** Restores any stored point of any lineage, so it can also undo a restore. */
+  restore({ isTotalLoss = false } = {}): void {
+    const { lineage, revision } = this.now;
+    const stored = this.states.filter((state) => this.covers(state.revision));
+    const source = isTotalLoss
+      ? stored.findLast((state) => state.lineage === lineage)
+      : stored[this.below(stored.length)];
+    if (source === undefined || (isTotalLoss && source.revision !== this.newestStored)) return;
+    const base = this.snapshots.findLast(
+      (one) => one.lineage === source.lineage && one.revision <= source.revision,
+    );
+    const origin = {
+      lineage: source.lineage,
+      snapshotId: base?.id ?? '',
+      revision: source.revision,
+    };
+    this.#parent = isTotalLoss ? origin : { ...origin, replaces: lineage };
+    const next = (Math.floor(revision / 1e9) + 1) * 1e9;
+    this.states.push({
+      ...source,
+      lineage: `l${next / 1e9}`,
+      revision: next,
+      sinceMs: second(this.seconds),
+    });
+    this.crash();
+    // Clients write before the first snapshot of the new lineage.
+    for (const step of [() => this.write(), () => this.snapshot()]) {
+      this.seconds += 4;
+      step();
+    }
+  }
+
+  has(revision: number): boolean {
+    return this.segments.some(({ first, last }) => first <= revision && revision <= last);
+  }
+
+  covers(revision: number): boolean {
+    if (this.snapshots.some((snapshot) => snapshot.revision === revision)) return true;
+    return this.has(revision) && this.covers(revision - 1);
+  }
+
+  coversTime(timeMs: number, { revision }: State): boolean {
+    const notes = this.noted.filter((note) => note.revision === revision);
+    const isTimed = (one: number) => this.has(one) && !this.late.has(one);
+    const hasBegun = isTimed(revision) || notes.some(({ atMs }) => atMs + 1_000 <= timeMs);
+    const hasLasted = isTimed(revision + 1) || notes.some(({ atMs }) => atMs >= timeMs);
+    return this.covers(revision) && hasBegun && hasLasted;
+  }
+
+  get newestStored(): number {
+    const revisions = [
+      ...this.segments.map(({ last }) => last),
+      ...this.noted.map(({ revision }) => revision),
+    ];
+    return Math.max(...revisions);
+  }
+}
+
+async function randomWorld(seed: number): Promise<World> {
+  const world = new World(seed);
+  const events: readonly (readonly [number, () => unknown])[] = [
+    [40, () => world.write()],
+    [4, () => world.write({ isSeenLate: true })],
+    [30, () => world.upload()],
+    [4, () => world.snapshot()],
+    [4, () => world.snapshot({ startsLog: false })],
+    [3, () => world.snapshot({ startsLog: world.below(2) === 0, usersChanged: true })],
+    [2, () => world.crash()],
+    [3, () => world.loseSegment()],
+    [2, () => world.restore()],
+    [2, () => world.restore({ isTotalLoss: true })],
+  ];
+  const deck = events.flatMap(([weight, event]) => Array(weight).fill(event));
+  world.snapshot();
+  for (let step = 0; step < 70; step += 1) {
+    world.seconds += 4;
+    await deck[world.below(deck.length)]();
+  }
+  return world;
+}
+
+const seeds = Array.from({ length: randomRuns(120) }, (_, index) => index + 1);
+
+test.each(seeds)(
+  'S26: seed %i: every answer is exact, and only uncovered points are refused',
+  async (seed) => {
+    const world = await randomWorld(seed);
+    let backup = await world.store.reader();
+    const seeker = {
+      lineages: [world.now.lineage],
+      isLineageCertain: seed % 2 === 0,
+      etcdVersion: '3.6.14',
+    };
+    const writesOf = async ({ entry, legs }: RestorePlan) => {
+      let writes = entry.kind === 'e2d' ? world.stateOf(entry.record.revision)?.writes : undefined;
+      for await (const { events } of backup.changes(legs)) {
+        for (const event of events)
+          if (event.kind === 'put') writes += Buffer.from(event.value).toString();
+      }
+      return writes;
+    };
+    const check = async (request: RestoreRequest, state: State | undefined, isCovered: boolean) => {
+      // A fresh reader has listed nothing yet, and one that is kept has listed too much.
+      if (world.below(4) === 0) backup = await world.store.reader();
+      const outcome = await backup.plan(request, seeker);
+      const asked = JSON.stringify(request);
+      if (outcome.kind === 'plan') {
+        expect([outcome.revision, await writesOf(outcome)], asked).toEqual([
+          state?.revision,
+          state?.writes,
+        ]);
+        return;
+      }
+      expect(isCovered, `${asked}: ${outcome.message}`).toBe(false);
+      expect(outcome.nearest.length, asked).toBeGreaterThan(0);
+      for (const { revision } of outcome.nearest) expect(world.covers(revision), asked).toBe(true);
+    };
+    const { newestStored } = world;
+    await check({ kind: 'latest' }, world.stateOf(newestStored), world.covers(newestStored));
+    for (const { revision } of [...world.states, { revision: world.now.revision + 1 }]) {
+      await check({ kind: 'revision', revision }, world.stateOf(revision), world.covers(revision));
+    }
+    for (let query = 0; query < 50; query += 1) {
+      const timeMs = second(-2) + world.below((world.seconds + 10) * 1_000);
+      const state = world.states.findLast(({ sinceMs }) => sinceMs <= timeMs);
+      await check(
+        { kind: 'time', timeMs },
+        state,
+        state !== undefined && world.coversTime(timeMs, state),
+      );
+    }
+  },
+);
