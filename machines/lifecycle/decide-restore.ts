@@ -224,7 +224,8 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
       kind: 'ask',
       rule: 'S6',
       reason: `${everyone}, none has data, and the store holds snapshots of several lineages, of which none continues the other`,
-      command: 'look at "e2d snapshot list", and run "e2d restore ID" with the one you want',
+      command:
+        'look at "e2d snapshot list", and run "e2d restore ID@latest" with a snapshot of the right lineage',
       facts: cited,
     };
   }

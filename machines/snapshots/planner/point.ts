@@ -68,7 +68,7 @@ function planInView(
   const target = { revision, previous: last ?? previous, preferred: point.from, isPinned: true };
   const what =
     point.kind === 'time' ? `${momentInWords(point)} (revision ${revision})` : momentInWords(point);
-  return planFor(target, view) ?? gapBefore(revision, what, view);
+  return planFor(target, view) ?? gapBefore(revision, what, view, point.kind === 'time');
 }
 
 function beforeAll(point: Point, view: View): Refusal {
@@ -92,7 +92,7 @@ function whyUnknown(lowest: number, highest: number, view: View): string {
   if (lowest === 0) return 'it falls in the second in which the first snapshot was taken';
   if (lowest > highest) return 'the recorded times contradict each other, so a clock was wrong';
   if (highest !== Infinity) {
-    return `the cluster was somewhere between revisions ${lowest} and ${highest}, and the exact times of those writes were not recorded`;
+    return `the cluster was somewhere between revisions ${lowest} and ${highest}, and the backup store has no exact times for those writes`;
   }
   const endMs = largest([...lastRecorded(view).values()]);
   const end = `the backup store covers this cluster only up to ${new Date(endMs).toISOString()}`;

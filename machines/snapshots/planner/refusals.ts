@@ -49,15 +49,27 @@ export function nearestPoints(
 }
 
 /** Refuses a revision that the stored changes do not lead to. */
-export function gapBefore(revision: number, what: string, view: View): Refusal {
+export function gapBefore(
+  revision: number,
+  what: string,
+  view: View,
+  isKnownToExist = true,
+): Refusal {
   const nearest = nearestPoints(view, { atMost: revision - 1, atLeast: revision + 1 });
   const reached = nearest.find((point) => point.revision < revision)?.revision;
   const cause =
-    reached === undefined ? 'no usable snapshot precedes it' : gapAfter(reached, revision, view);
+    reached === undefined
+      ? 'no usable snapshot precedes it'
+      : gapAfter(reached, revision, view, isKnownToExist);
   return refusal('gap', `Cannot restore ${what}: ${cause}.`, nearest);
 }
 
-function gapAfter(reached: number, wanted: number, { logs, history }: View): string {
+function gapAfter(
+  reached: number,
+  wanted: number,
+  { logs, history }: View,
+  isKnownToExist: boolean,
+): string {
   const conflict = logs
     .flatMap(({ breaks }) => breaks)
     .find(({ kind, from, to }) => kind !== 'missing' && to > reached && from <= reached + 1);
@@ -70,6 +82,8 @@ function gapAfter(reached: number, wanted: number, { logs, history }: View): str
   ]
     .filter((last) => last > reached)
     .reduce((a, b) => Math.min(a, b), Infinity);
+  if (lastMissing === Infinity && !isKnownToExist)
+    return `the newest stored revision of this history is ${reached}`;
   const missing = revisions(reached + 1, lastMissing === Infinity ? wanted : lastMissing);
   return `the backup store is missing ${missing}`;
 }

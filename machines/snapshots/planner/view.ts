@@ -64,6 +64,9 @@ export function planFor(target: Target, view: View): RestorePlan | null {
         `Users or roles changed between snapshot ${best.entry.id} and this point, and the change log holds only keys. The restore has that snapshot's users and roles.`,
       ]
     : [];
+  const failure = best.legs.length > 0 ? best.entry.proof?.withoutChanges : undefined;
+  if (failure !== undefined)
+    warnings.push(`The last restore test of these changes failed: ${failure}`);
   return { kind: 'plan', ...best, isPinned, skipped: [], warnings };
 }
 

@@ -6,6 +6,7 @@ import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { nameOfPlan, requestNamed } from '../../node/snapshots/follow-plan.ts';
 import type { Invocation } from '../command.ts';
 import { momentOf } from '../snapshot/moment-of.ts';
+import { tellProblems } from '../snapshot/session.ts';
 import { refused } from './refusals.ts';
 
 /** Reads what a command's argument and its `--to-time` or `--to-revision` ask for. */
@@ -23,6 +24,19 @@ export function requestOf(invocation: Invocation, { listing }: BackupReader): Re
   if (flagged === null) return named;
   const from = named.kind === 'snapshot' ? named.id : named.from;
   return from === undefined ? flagged : { ...flagged, from };
+}
+
+/** An ID alone means only that snapshot, which an operator may not expect. */
+export async function warnOfLaterChanges(
+  { entry, revision }: RestorePlan,
+  backup: BackupReader,
+  invocation: Invocation,
+): Promise<void> {
+  if (revision !== null || entry.kind !== 'e2d') return;
+  const newest = newestIn(await backup.logOf(entry));
+  if (newest <= entry.record.revision) return;
+  const warning = `Changes up to revision ${newest} are stored after this snapshot, and are left out. To include them, give ${entry.id}@latest.`;
+  tellProblems([warning], invocation);
 }
 
 export interface ShownPlan {

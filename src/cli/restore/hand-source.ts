@@ -12,7 +12,7 @@ import type { Session } from '../session.ts';
 import { momentOf } from '../snapshot/moment-of.ts';
 import { readBackup, seekerFor } from '../snapshot/past.ts';
 import { withStore } from '../snapshot/session.ts';
-import { requestOf } from './chosen-moment.ts';
+import { requestOf, warnOfLaterChanges } from './chosen-moment.ts';
 
 /**
  * Runs `work` with the source that the argument names: the file at that path, if there is one, or
@@ -41,6 +41,7 @@ export async function withSource<T>(
     const backup = await readBackup(opened, invocation);
     const query = { request: requestOf(invocation, backup), seeker: seekerFor(null, backup) };
     const plan = await requirePlan(backup, query);
+    await warnOfLaterChanges(plan, backup, invocation);
     return work({ kind: 'store', snapshots: opened.snapshots, backup, query, plan });
   });
 }

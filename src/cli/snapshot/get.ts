@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
 import { badConfig } from '../../config/bad-config.ts';
-import type { E2dError } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import { fetchPlan } from '../../node/restore/fetch-plan.ts';
@@ -19,7 +19,7 @@ import { etcdSearch } from '../etcd/search.ts';
 import { sizeInWords } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
-import { requestOf } from '../restore/chosen-moment.ts';
+import { requestOf, warnOfLaterChanges } from '../restore/chosen-moment.ts';
 import { momentOf } from './moment-of.ts';
 import { lineageHere, readBackup, seekerFor } from './past.ts';
 import { inStore, type StoreSession, tellProblems } from './session.ts';
@@ -126,6 +126,7 @@ async function getPlanned({
     const request = requestFor(plan.entry);
     const id = nameOfPlan(plan);
     tellProblems(plan.warnings, invocation);
+    await warnOfLaterChanges(plan, backup, invocation);
     if (id === plan.entry.id) {
       const fetched = await fetchSnapshot(plan.entry, snapshots, request);
       const { contentBytes: sizeBytes, contentSha256: sha256, hasTrailer } = fetched;
@@ -137,7 +138,13 @@ async function getPlanned({
         onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
       });
     // The file appears only when all of it is right.
-    const workDir = await mkdtemp(join(dirname(request.to), '.e2d-moment-'));
+    const workDir = await mkdtemp(join(dirname(request.to), '.e2d-moment-')).catch((cause) => {
+      throw new E2dError(`Cannot write ${request.to}: ${textOf(cause)}.`, {
+        code: 'E2D_OUTPUT_FILE',
+        remedy: 'Name a file in a directory that exists and is writable.',
+        cause,
+      });
+    });
     try {
       const to = join(workDir, 'content');
       const made = await fetchPlan(plan, { ...request, to, snapshots, backup, binaries, workDir });

@@ -70,7 +70,7 @@ function changesInWords(changes: ChangesReport | undefined): readonly string[] {
   if (ended !== null) return [`the change log restarts from a new snapshot: ${ended}`];
   const cost = `${monthly.requests.toLocaleString('en')} requests and ${sizeInWords(monthly.bytes)}`;
   return [
-    ...(reachableFrom === null ? [] : [`earliest restore point: ${reachableFrom}`]),
+    ...(reachableFrom === null ? [] : [`earliest restore point of this lineage: ${reachableFrom}`]),
     `continuous backup needs ${cost} a month at the rate of the last hour`,
   ];
 }

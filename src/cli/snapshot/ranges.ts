@@ -1,13 +1,13 @@
 import { livedBy } from '../../../machines/snapshots/lived.ts';
 import { rangesOf } from '../../../machines/snapshots/planner/ranges.ts';
 import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
-import { histories } from '../../../machines/snapshots/snapshot-order.ts';
+import { histories, isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { harmlessLines } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
 import { readBackup, seekerFor } from './past.ts';
-import type { StoreSession } from './session.ts';
+import { type StoreSession, tellProblems } from './session.ts';
 
 /** Prints the ranges that can be restored with the given keys, the latest first. */
 export async function listRanges(session: StoreSession, invocation: Invocation): Promise<number> {
@@ -25,6 +25,14 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
       from: utcSeconds(fromMs),
       to: utcSeconds(toMs),
     }));
+  const failures = entries
+    .filter(isE2dEntry)
+    .flatMap(({ id, proof }) =>
+      proof?.withoutChanges
+        ? [`The changes after snapshot ${id} failed a restore test: ${proof.withoutChanges}`]
+        : [],
+    );
+  tellProblems(failures, invocation);
   const { terminal } = invocation;
   if (isOn('json', invocation)) {
     const { place } = session.snapshots.catalogue.store.objects;
@@ -39,7 +47,11 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
   ]);
   const lines =
     rows.length === 0
-      ? ['No range can be restored. If the backups are encrypted, pass their key.']
+      ? [
+          lineages.length === 0
+            ? 'The backup store holds no snapshot taken by e2d.'
+            : 'No range can be restored. If the backups are encrypted, pass their key.',
+        ]
       : table(['FROM', 'TO', 'REVISIONS', 'LINEAGE'], rows, []);
   terminal.out(harmlessLines(`${lines.join('\n')}\n`));
   return 0;

@@ -19,8 +19,10 @@ export interface Query {
   readonly optionFor?: (point: RestorePoint) => string;
 }
 
-/** Reads `latest`, `ID` or `ID@REVISION`. Throws `E2D_SNAPSHOT_UNKNOWN` for an unknown ID. */
+/** Reads `latest`, `ID`, `ID@REVISION` or `ID@latest`. Throws `E2D_SNAPSHOT_UNKNOWN`. */
 export function requestNamed(name: string, entries: readonly SnapshotEntry[]): RestoreRequest {
+  const [, ofHistory] = /^(.+)@latest$/.exec(name) ?? [];
+  if (ofHistory !== undefined) return { kind: 'latest', from: findEntry(entries, ofHistory).id };
   const { id, revision } = parseMomentName(name);
   if (id === 'latest')
     return revision === null ? { kind: 'latest' } : { kind: 'revision', revision };
@@ -103,7 +105,8 @@ function segmentAfter(revision: number, { legs }: RestorePlan): string | undefin
   return leg?.chain.segments.find(({ last }) => last > revision && last >= leg.first)?.key;
 }
 
-const listThem = 'Run "e2d snapshot list --ranges" to see what can be restored.';
+const listThem =
+  'To see what can be restored, run snapshot list --ranges with the same store options.';
 const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string }>> = {
   gap: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
   notCovered: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
@@ -111,7 +114,8 @@ const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string
   damaged: { code: 'E2D_SNAPSHOT_CORRUPT', remedy: listThem },
   ambiguous: {
     code: 'E2D_SNAPSHOT_UNKNOWN',
-    remedy: 'Name a snapshot of the right lineage by its ID. "e2d snapshot list" shows the IDs.',
+    remedy:
+      'Take the ID of any snapshot of the right lineage from snapshot list. Then give ID@latest for its newest revision, or ID with --to-time or --to-revision.',
   },
   key: {
     code: 'E2D_SNAPSHOT_KEY',

@@ -29,7 +29,9 @@ export function findEntry(
   if (match !== undefined) {
     throw unknown(`${matches.length} snapshots begin with "${text}".`, didYouMean(matches));
   }
-  throw unknown(`There is no snapshot "${text}".`, didYouMean(nearMisses(entries, text)));
+  const isTime = /^[\d-]+T[\d:.]+Z$/.test(text);
+  const hint = isTime ? ' To restore the state at that time, use --to-time.' : '';
+  throw unknown(`There is no snapshot "${text}".`, didYouMean(nearMisses(entries, text)) + hint);
 }
 
 /**

@@ -153,7 +153,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
       },
     };
     expect(lines({ state: 'resting', changes }).slice(-2)).toEqual([
-      '  earliest restore point: 2026-11-14T00:00:00Z',
+      '  earliest restore point of this lineage: 2026-11-14T00:00:00Z',
       '  continuous backup needs 518,400 requests and 4.8 MiB a month at the rate of the last hour',
     ]);
     const proof = degraded.snapshots?.proof && {

@@ -61,7 +61,7 @@ describe('a plan', () => {
     );
     await expect(ends(store, revision(41))).rejects.toMatchObject({
       code: 'E2D_CHAIN_BROKEN',
-      ...refusal('missing revision 41', '--to-revision 40'),
+      ...refusal('newest stored revision of this history is 40', '--to-revision 40'),
     });
   });
 
@@ -126,6 +126,7 @@ describe('a plan', () => {
     const { store, older } = await twoLogs();
     const { entries } = (await store.reader()).listing;
     expect(await ends(store, requestNamed('latest', entries))).toEqual([20, 40]);
+    expect(await ends(store, requestNamed(`${older.id}@latest`, entries))).toEqual([20, 40]);
     expect(await ends(store, requestNamed(`${older.id}@12`, entries))).toEqual([10, 12]);
   });
 });
