@@ -80,7 +80,7 @@ export function readCall(
 ): Pick<Invocation, 'flags' | 'args'> {
   const flags = { ...command.flags, ...commonFlags };
   const spelled = command.singleDash ? withTwoDashes(given, flags) : given;
-  const read = withRepeatedKeys(readArguments(spelled, flags), command);
+  const read = withRepeatedKeys(readArguments(spelled, flags));
   const args = read.positionals;
   const problems = [
     ...read.problems,

@@ -92,7 +92,7 @@ function planSkipping(
   const blockedBy = (blocker: PassedOver, nearest: Refusal['nearest']) =>
     refusal(
       reasonAgainst(entryOf(blocker), requester),
-      `Cannot restore the latest revision: the newer snapshot ${blocker.id} cannot be used. ${blocker.sentence}`,
+      `Cannot restore the latest revision: the newer snapshot ${blocker.id} cannot be used, and an older one may lack its keys, users or roles. ${blocker.sentence}`,
       nearest,
     );
   const unusable = newer.flatMap((one) => entryOf(one) ?? []).filter(isE2dEntry);
@@ -187,10 +187,18 @@ function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOption
       const refused = conflictIn(plan, contents) ?? changesBeyond(plan, later, contents);
       return refused === null ? withGapWarning(plan, view) : { ...refused, revision };
     }
-    if (isLast)
-      return { ...gapBefore(revision, `the latest revision (${revision})`, view), revision };
+    if (isLast) return { ...unreachable(revision, view, contents), revision };
   }
   throw new Error('The last window always includes every snapshot.');
+}
+
+function unreachable(revision: number, view: View, contents: StoreContents): Refusal {
+  const what = `the latest revision (${revision})`;
+  const gap = gapBefore(revision, what, view);
+  const orphan = orphanLogs(view.history, contents).find((log) => newestIn(log) === revision);
+  if (orphan === undefined) return gap;
+  const cause = `its changes follow snapshot ${orphan.start.snapshotId}, whose e2d.json is missing or unreadable`;
+  return { ...gap, message: `Cannot restore ${what}: ${cause}.` };
 }
 
 /** Returns the revision after which a restore discarded this history; null if none did. */
@@ -226,9 +234,9 @@ function newestStored(
   return largest([...stored, isSeenHere ? (lastSeen.revision ?? 0) : 0], newest.record.revision);
 }
 
-/** Finds logs whose snapshot is gone. They cannot be replayed, but show how far writes went. */
+/** Finds logs whose snapshot record is gone. Nothing shows their history, so none is replayed. */
 function orphanLogs({ lineage, snapshots }: History, { entries, logs }: StoreContents) {
-  const ids = new Set(entries.map(({ id }) => id));
+  const ids = new Set(entries.filter(isE2dEntry).map(({ id }) => id));
   const oldest = snapshots.at(-1);
   const isOnlyHistory =
     livedBy(entries, lineage).filter((one) => one.lineage === lineage).length === 1;

@@ -96,7 +96,13 @@ async function admitUnasked(plan: RestorePlan, parts: ChoosingParts): Promise<Ch
   }
   const admitted = await parts.admit(plan);
   if (entry.kind !== 'e2d') await refuseWhileAnswering(await parts.membersIn(admitted.choice));
-  refuseUnconfirmed({ id: entry.id, insteadOf: skipped, foundFit, newestSeen });
+  refuseUnconfirmed({
+    id: entry.id,
+    name: nameOfPlan(plan),
+    insteadOf: skipped,
+    foundFit,
+    newestSeen,
+  });
   return admitted;
 }
 

@@ -88,6 +88,8 @@ function doubtOf(inDoubt: readonly UnknownSnapshot[], { id }: SnapshotEntry): st
 
 export interface Chosen {
   readonly id: string;
+  /** The snapshot with the changes to replay on it, as an operator would name it. */
+  readonly name?: string;
   /** The snapshots that would have been chosen before it, and the reasons why they were not. */
   readonly insteadOf: readonly PassedOver[];
   /**
@@ -108,7 +110,13 @@ export interface Chosen {
  * store. Two nodes that read a store which is still being copied agree, and are wrong: a snapshot
  * that was whole once is waited for (S1).
  */
-export function refuseUnconfirmed({ id, insteadOf, foundFit, newestSeen }: Chosen): void {
+export function refuseUnconfirmed({
+  id,
+  name = id,
+  insteadOf,
+  foundFit,
+  newestSeen,
+}: Chosen): void {
   const [newer] = insteadOf;
   if (newer === undefined) return;
   const whole = insteadOf.find((one) => one.id === newestSeen || foundFit?.includes(one.id));
@@ -119,7 +127,7 @@ export function refuseUnconfirmed({ id, insteadOf, foundFit, newestSeen }: Chose
       : `the newer ${whole.id} was whole when a node last saw it, and the store may still be being copied: ${whole.sentence}`;
   throw new E2dError(`Snapshot ${id} is not restored yet, for ${why}`, {
     code: 'E2D_SNAPSHOT_UNCONFIRMED',
-    remedy: `It is tried again; "e2d restore ${id}" takes the older one all the same.`,
+    remedy: `e2d keeps trying. To restore from the older snapshot now, run "e2d restore ${name}".`,
   });
 }
 

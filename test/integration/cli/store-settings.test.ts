@@ -115,16 +115,16 @@ test('log, diff and get-key read across the change of key', async () => {
   }
 });
 
-test('a repeated encryption key flag gives a reader both keys, and a writer refuses it', async () => {
+test('with a repeated encryption key flag, both keys decrypt and the last one encrypts', async () => {
   const second = ['--snapshot-encryption-key-file', newKey];
   const keys = ['--snapshot-encryption-key-file', oldKey, ...second];
   const log = await callE2d('snapshot', 'log', '--since', '1h', ...store, ...keys);
   expect(log).toMatchObject({ exit: 0, out: expect.stringMatching(/\/before.*\/after/s) });
-  for (const command of [['run'], ['snapshot', 'save']]) {
-    const { code, stderr } = await node.run(...command, ...store, ...keys);
-    expect(code).toBe(2);
-    expect(stderr).toContain('only one key can encrypt');
-  }
+  const keyIdWith = async (flags: readonly string[]) => {
+    const { stdout } = await node.run('snapshot', 'save', '--json', ...store, ...flags);
+    return JSON.parse(stdout).record.encryptionKeyId;
+  };
+  expect(await keyIdWith(keys)).toBe(await keyIdWith(second));
 });
 
 test('the node restores a revision that only its old key can read', async () => {

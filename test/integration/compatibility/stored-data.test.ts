@@ -98,6 +98,23 @@ function machineForTest(release: string): Machine {
   return machine;
 }
 
+/** 3c31f5e0 read the next revision late, and recorded only a span that includes this time. */
+const uncovered = { time: '2026-12-26T01:51:05.991Z', nearest: ['--to-revision', '1000000019'] };
+
+test('S26: a time that a release recorded no state for is refused, with the nearest point', async () => {
+  const machine = machineForTest('3c31f5e0');
+  const get = machine.e2d(
+    'snapshot',
+    'get',
+    '--to-time',
+    uncovered.time,
+    '--output',
+    'db',
+    ...keyFlags,
+  );
+  await expect(get).rejects.toThrow(`Use ${uncovered.nearest.join(' ')} or`);
+});
+
 describe.each(releases)('the backup store of %s', (release) => {
   const { node, latestKeys, snapshots, points, listed } = readFixture(release, 'contents.json');
 
@@ -124,7 +141,12 @@ describe.each(releases)('the backup store of %s', (release) => {
     }),
     ...points.map(({ name, time, lineage, keys }) => ({
       name: `a point in time from ${name}`,
-      args: ['--to-time', time, '--lineage', lineage, ...keyFlags],
+      args: [
+        ...(time === uncovered.time ? uncovered.nearest : ['--to-time', time]),
+        '--lineage',
+        lineage,
+        ...keyFlags,
+      ],
       keys,
     })),
   ];

@@ -52,7 +52,8 @@ beforeAll(async () => {
   }
   const aside = join(cluster.folder, 'aside');
   another = join(aside, (await saveInto(aside)).id);
-  await history.steps(20);
+  // Enough for several segments, so that this snapshot cannot bridge a gap near the end.
+  await history.steps(80);
   const last = await history.close();
   moments.push({ revision: last, pairs: await lastingPairs(url, last) });
   await storeChanges(store, record, history.changes);

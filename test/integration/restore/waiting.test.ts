@@ -9,6 +9,7 @@ import {
   damages,
   type Library,
   makeLibrary,
+  presumeLost,
   type Volume,
 } from '../../support/snapshot-library.ts';
 import { runE2d } from '../../support/test-node.ts';
@@ -219,10 +220,12 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     const { folder } = copyOf(library, []);
     const secret = await makeLibrary(keyFile('right', folder));
     onTestFinished(secret.remove);
-    const { shelf } = copyOf(secret, undefined, keyFile('wrong', folder));
+    const copy = copyOf(secret);
+    const shelf = shelfAt(copy.folder, copy.folder, [...presumeLost, ...keyFile('wrong', folder)]);
     const cluster = started(shelf);
-    const waiting = await waits(cluster, 'S1');
-    expect(JSON.stringify([waiting, cluster.node(0).log])).toMatch(/key/);
+    await waits(cluster, 'S1');
+    // R17: the remedy is the key, not the store.
+    await cluster.node(0).hasLogged(/pass that key with --snapshot-decryption-key-file/, 10_000);
     await cluster.node(0).stop();
     cpSync(join(folder, 'right'), join(folder, 'wrong'));
     cluster.start();

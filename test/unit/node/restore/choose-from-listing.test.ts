@@ -87,3 +87,15 @@ test('R2: a restore that keeps failing says so, and names a point that it has tr
     remedy: expect.stringContaining(`"e2d restore ${only.id}@17"`),
   });
 });
+
+test('the command to skip a damaged snapshot includes the changes that can be replayed', async () => {
+  const withLog = new BuiltBackup();
+  const first = withLog.snapshot(10, { usersMark: '1' });
+  const second = withLog.snapshot(15, { usersMark: '2' });
+  await withLog.log(first, 15);
+  await withLog.log(second, 25);
+  const parts = { ...store([second.id], []), backup: await withLog.reader() };
+  await expect(chooseFromListing(null, parts)).rejects.toMatchObject({
+    remedy: expect.stringContaining(`"e2d restore ${first.id}@25"`),
+  });
+});

@@ -170,10 +170,10 @@ describe('S26: latest is refused', () => {
     expect(await ends(store, latest)).toEqual([10, 15]);
   });
 
-  test('if the newest log has lost its snapshot', async () => {
+  test.each(['', 'e2d.json'])('if the newest log has lost its snapshot/%s', async (file) => {
     const { store, newer } = await twoLogs();
-    await store.lose(`${newer.id}/`);
-    await expect(ends(store, latest)).rejects.toThrow('point is revision 30');
+    await store.lose(`${newer.id}/${file}`);
+    await expect(ends(store, latest)).rejects.toMatchObject(refusal(newer.id, '--to-revision 30'));
   });
 
   test('if the newest snapshot is damaged, except in an automatic restore that loses no changes', async () => {
