@@ -67,6 +67,9 @@ export async function findLogStart(
   if (chain.breaks.some(({ kind }) => kind === 'forked')) {
     throw new ChainEnd('the backup store has two different histories', chain.end.revision);
   }
+  // Refilling a gap from etcd would leave the later segments looking like another history.
+  if (chain.breaks.length > 0)
+    throw new ChainEnd('a segment is missing from the backup store', chain.end.revision);
   const { start, key, end, coverage, storedBytes } = chain;
   const { usersMark, takenAt } = record;
   const empty = startOfEmptyLog({ start, key, usersMark, takenAtMs: Date.parse(takenAt) });

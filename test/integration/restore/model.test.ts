@@ -259,8 +259,9 @@ async function loseFourthSegment(run: Run): Promise<void> {
     if ((await run.hasSnapshot()).revision >= fourth) continue;
     expect(refusal, command).toContain(`The nearest restorable point is revision ${reachable}.`);
   }
-  // The node can take an hour to notice. A role change starts a new snapshot and change log now.
-  await run.post('auth/role/add', { name: 'after-the-gap' });
+  // A running node can take an hour to notice. A restart must start a new change log at once.
+  await run.node.killBoth();
+  await run.restart();
   await run.hasSnapshot(model.current.revision);
 }
 

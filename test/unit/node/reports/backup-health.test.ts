@@ -117,7 +117,10 @@ test('another node reports what it last read, and counts on once reads fail or s
 test('another node reads the backup store more often before the limit is reached', () => {
   const { at, reads, readOften } = node({ leaderId: 'mb' });
   at(5, 901);
-  for (const [seconds, isOften] of [[10, false], [30, true]] as const) {
+  for (const [seconds, isOften] of [
+    [10, false],
+    [30, true],
+  ] as const) {
     at(seconds, 901);
     reads(900);
     at(seconds, 901);
