@@ -136,7 +136,10 @@ export function revisionReached({ entries, unknown }: Seen, lineage: string): nu
 }
 
 /** Tells whether a snapshot that cannot be read may be newer, by all that its name tells. */
-export function mayBeNewer({ id, isOwn }: UnknownSnapshot, than: SnapshotEntry): boolean {
+export function mayBeNewer(
+  { id, isOwn }: Pick<UnknownSnapshot, 'id' | 'isOwn'>,
+  than: SnapshotEntry,
+): boolean {
   const timeMs = timeOfName(id);
   const isLater = timeMs === null || timeMs > takenAtMs(than);
   if (than.kind !== 'e2d') return isLater;

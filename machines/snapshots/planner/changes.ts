@@ -1,6 +1,7 @@
 import { largest } from '../../largest.ts';
 import type { History } from '../lived.ts';
-import { legsAfter, newestIn } from './runs.ts';
+import { orphanLogs } from './latest.ts';
+import { compactedIn, legsAfter, newestIn } from './runs.ts';
 import type { Leg, Requester, StoreContents } from './types.ts';
 import { viewOf } from './view.ts';
 
@@ -19,7 +20,9 @@ export function changesAfter(
   requester: Requester,
 ): readonly (Leg | Gap)[] {
   const { runs, logs } = viewOf(history, contents, requester);
-  const end = largest(logs.map(newestIn), history.snapshots[0]?.record.revision ?? 0);
+  const orphans = history.heir === undefined ? orphanLogs(history, contents) : [];
+  const written = [...logs, ...orphans].flatMap((log) => [newestIn(log), compactedIn(log)]);
+  const end = largest(written, history.snapshots[0]?.record.revision ?? 0);
   let steps: readonly (Leg | Gap)[] = [];
   for (let at = revision; at < end; ) {
     const legs = legsAfter({ id: '', revision: at }, runs, end);

@@ -2,10 +2,12 @@ import { largest } from '../../largest.ts';
 import { type Candidates, candidatesFor, type PassedOver } from '../candidates.ts';
 import { type History, historyOf, livedBy } from '../lived.ts';
 import { leftAt } from '../moment.ts';
+import { mayBeNewer } from '../past.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
+import { parseSnapshotId } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { ambiguous, gapBefore, reasonAgainst, refusal, revisions } from './refusals.ts';
-import { newestIn } from './runs.ts';
+import { compactedIn, newestIn } from './runs.ts';
 import type { Outcome, Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
 import {
   fewestLogs,
@@ -56,7 +58,11 @@ export function planLatest(all: StoreContents, requester: Requester): Outcome {
     return nothingUsable(newer[0] ?? found.passedOver[0], entry, requester);
   }
   const doubts = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
-  return planSkipping({ first, newer, doubts }, contents, requester);
+  return planSkipping(
+    { first, newer, doubts: [...doubts, ...withoutRecord(first, all)] },
+    contents,
+    requester,
+  );
 }
 
 /** Plans the newest stored revision of a snapshot's history, even if a restore discarded it. */
@@ -65,14 +71,32 @@ export function planEndOfHistory(
   all: StoreContents,
   requester: Requester,
 ): Outcome {
-  const { snapshots, lineage } = historyOf(from, all.entries);
+  const { snapshots, lineage, heir } = historyOf(from, all.entries);
   const first = snapshots.find((entry) => whyUnusable(entry, requester) === null);
   const newer = snapshots
     .slice(0, first && snapshots.indexOf(first))
     .map((entry) => ({ id: entry.id, sentence: whyUnusable(entry, requester) ?? '' }));
   if (first === undefined) return nothingUsable(newer[0], snapshots[0], requester);
   const entries = all.entries.filter((one) => isE2dEntry(one) && one.record.lineage === lineage);
-  return planSkipping({ first, newer, doubts: [] }, { ...all, entries }, requester);
+  const unread = all.unknown
+    .filter((one) => one.lineage === lineage && heir === undefined && mayBeNewer(one, first))
+    .map(({ id, problem }) => ({ id, sentence: problem }));
+  const plan = planSkipping({ first, newer, doubts: unread }, { ...all, entries }, requester);
+  if (plan.kind !== 'plan' || heir === undefined) return plan;
+  const warning = `The cluster was rolled back after this point. Its later writes are in ${heir.id}@latest.`;
+  return { ...plan, warnings: [...plan.warnings, warning] };
+}
+
+/** A snapshot that has lost its record is listed like one of etcd-manager, but keeps its name. */
+function withoutRecord(first: SnapshotEntry, { entries }: Snapshots): readonly PassedOver[] {
+  if (!isE2dEntry(first)) return [];
+  return entries
+    .filter((entry) => entry.kind === 'etcd-manager' && parseSnapshotId(entry.id) !== null)
+    .filter(({ id }) => mayBeNewer({ id, isOwn: true }, first))
+    .map(({ id }) => ({
+      id,
+      sentence: `Its e2d.json is missing, but it can still be restored by its ID.`,
+    }));
 }
 
 interface Skipping {
@@ -91,7 +115,7 @@ function planSkipping(
   const entryOf = ({ id }: PassedOver) => contents.entries.find((one) => one.id === id);
   const blockedBy = (blocker: PassedOver, nearest: Refusal['nearest']) =>
     refusal(
-      reasonAgainst(entryOf(blocker), requester),
+      entryOf(blocker)?.kind === 'e2d' ? reasonAgainst(entryOf(blocker), requester) : 'damaged',
       `Cannot restore the latest revision: the newer snapshot ${blocker.id} cannot be used, and an older one may lack its keys, users or roles. ${blocker.sentence}`,
       nearest,
     );
@@ -235,7 +259,7 @@ function newestStored(
 }
 
 /** Finds logs whose snapshot record is gone. Nothing shows their history, so none is replayed. */
-function orphanLogs({ lineage, snapshots }: History, { entries, logs }: StoreContents) {
+export function orphanLogs({ lineage, snapshots }: History, { entries, logs }: StoreContents) {
   const ids = new Set(entries.filter(isE2dEntry).map(({ id }) => id));
   const oldest = snapshots.at(-1);
   const isOnlyHistory =
@@ -282,10 +306,7 @@ function changesBeyond(
 }
 
 function withGapWarning(plan: RestorePlan, { logs }: View): RestorePlan {
-  const gaps = logs.flatMap(({ coverage }) =>
-    coverage.flatMap((one) => (one.kind === 'gap' ? one.upTo : [])),
-  );
-  const [revision, upTo] = [plan.revision ?? 0, largest(gaps, 0)];
+  const [revision, upTo] = [plan.revision ?? 0, largest(logs.map(compactedIn))];
   if (upTo <= revision) return plan;
   const warning = `The restore lacks ${revisions(revision + 1, upTo)} and any later writes: etcd compacted them before they were backed up.`;
   return { ...plan, warnings: [...plan.warnings, warning] };

@@ -61,3 +61,8 @@ export function newestIn({ listed, coverage }: ChangeLog): number {
   const idle = coverage.filter(({ kind }) => kind === 'idle');
   return idle.reduce((newest, { revision }) => Math.max(newest, revision), stored);
 }
+
+/** Returns the newest revision that etcd compacted before a log could store it; 0 for none. */
+export function compactedIn({ coverage }: ChangeLog): number {
+  return coverage.reduce((newest, one) => Math.max(newest, one.kind === 'gap' ? one.upTo : 0), 0);
+}

@@ -13,7 +13,7 @@ import { readBackup, seekerFor } from '../snapshot/past.ts';
 import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
 import { callOff } from './call-off.ts';
 import { carryOut, confirmLineage, nodeOf, obstacleTo, refuseInVain } from './carry-out.ts';
-import { newestListed, requestOf, shownPlan } from './chosen-moment.ts';
+import { newestListed, requestOf, shownPlan, warnOfLaterChanges } from './chosen-moment.ts';
 import { heldData, votersAway } from './data-at-stake.ts';
 import { leftBehindOf, renderApproval, renderGoingBack } from './preview.ts';
 import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
@@ -93,6 +93,7 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
     const seeker = seekerFor(lineage, backup);
     const plan = await requirePlan(backup, { request: requestOf(invocation, backup), seeker });
     tellProblems(plan.warnings, invocation);
+    if (mode === 'approve') await warnOfLaterChanges(plan, backup, invocation);
     const { entry } = plan;
     const { listing } = backup;
     const { entries } = listing;

@@ -18,7 +18,7 @@ import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { readBackup, seekerFor } from '../snapshot/past.ts';
 import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
-import { newestListed, shownPlan } from './chosen-moment.ts';
+import { newestListed, shownPlan, warnOfLaterChanges } from './chosen-moment.ts';
 import { type LatestLineage, latestLineage } from './latest-lineage.ts';
 
 /** The snapshots in the store, as sources of a recovery. Those that cannot be used say why. */
@@ -115,6 +115,7 @@ async function plannedSources(
     return { ...sources, reached, find };
   }
   tellProblems(plan.warnings, invocation);
+  await warnOfLaterChanges(plan, backup, invocation);
   const { shown: chosen } = await shownPlan(plan, backup);
   return { ...sources, reached, find: () => sourcesWith(plan, chosen).find(chosen.id) };
 }

@@ -30,7 +30,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const key = Buffer.from(name);
     const value = await (at === null
       ? lastValue(key, { ...session, invocation })
-      : valueAt(key, at, session));
+      : valueAt(key, at, { ...session, invocation }));
     if (value === null) throw noKey(name, at);
     const { terminal } = invocation;
     if (output !== undefined) {
@@ -48,8 +48,13 @@ export async function run(invocation: Invocation): Promise<number> {
 type Asking = Past & { readonly invocation: Invocation };
 
 /** Returns the value at a point; null if the key did not exist then. */
-function valueAt(key: Buffer, at: Moment & { from?: string }, past: Past): Promise<Buffer | null> {
+function valueAt(
+  key: Buffer,
+  at: Moment & { from?: string },
+  past: Asking,
+): Promise<Buffer | null> {
   return followPlan(past.backup, queryFor(at, past, '--at'), async (plan) => {
+    tellProblems(plan.warnings, past.invocation);
     let value: Buffer | null | undefined;
     for await (const { events } of past.backup.changes(plan.legs)) {
       for (const event of events.filter((one) => key.equals(one.key))) {

@@ -115,7 +115,7 @@ const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string
   ambiguous: {
     code: 'E2D_SNAPSHOT_UNKNOWN',
     remedy:
-      'Take the ID of any snapshot of the right lineage from snapshot list. Then give ID@latest for its newest revision, or ID with --to-time or --to-revision.',
+      "Take the ID of the right lineage's newest snapshot from snapshot list. Then give ID@latest for its newest revision, or ID with --to-time or --to-revision.",
   },
   key: {
     code: 'E2D_SNAPSHOT_KEY',

@@ -189,6 +189,15 @@ describe('S26: latest is refused', () => {
     await expect(ends(store, latest, { mayFallBack: true })).rejects.toThrow(newer.id);
   });
 
+  test('if a newer snapshot without a log has lost its record', async () => {
+    const store = new BuiltBackup();
+    const [older, newer] = [store.snapshot(10), store.snapshot(20)];
+    store.objects.put(`${newer.id}/e2d.json`, 'damaged');
+    await expect(ends(store, { ...latest, from: older.id })).rejects.toThrow(newer.id);
+    await store.lose(`${newer.id}/e2d.json`);
+    await expect(ends(store, latest, { mayFallBack: true })).rejects.toThrow('e2d.json is missing');
+  });
+
   test('R17: with a remedy that names a missing key', async () => {
     const store = new BuiltBackup();
     store.snapshot(10, { encryptionKeyId: 'k1' });
