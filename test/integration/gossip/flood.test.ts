@@ -31,7 +31,14 @@ describe('a flood from outside the key at full speed', () => {
     { flood: 'streams', leastFlood: 500, answered: 0.95 },
   ])('of $flood accuses nobody, and leaves room for members', async (kind) => {
     const { flood, leastFlood, answered } = kind;
-    const seen = await watchUntil(flood, (health) => health.answeredShare >= answered);
+    const seen = await watchUntil(
+      flood,
+      (health) =>
+        health.flooded > leastFlood &&
+        health.answeredShare >= answered &&
+        health.roundTripP50Ms < 200 &&
+        health.loopDelayP99Ms < 250,
+    );
     const best = seen.at(-1);
     expect(seen.flatMap(({ accused }) => accused)).toEqual([]);
     expect(best?.flooded).toBeGreaterThan(leastFlood);
