@@ -22,7 +22,11 @@ beforeAll(async () => {
   member.start('new', initialClusterOf(cluster.members), ['--auto-tls']);
   const certificate = join(member.dataDir, 'fixtures', 'client', 'cert.pem');
   const made = { what: 'etcd has made its certificate', withinMs: 20_000 };
-  ca = await waitUntil(() => readFile(certificate), made);
+  ca = await waitUntil(async () => {
+    // etcd creates the file before it writes the certificate.
+    const content = await readFile(certificate);
+    return content.includes('END CERTIFICATE') && content;
+  }, made);
   endpoint = createEtcdEndpoint(member.clientUrl, { tls: { ca } });
   const answers = { what: 'etcd answers over TLS', withinMs: 20_000 };
   await waitUntil(() => endpoint.linearizableRead().then(() => true), answers);
