@@ -20,7 +20,12 @@ beforeAll(async () => {
   const member = await cluster.addBlank('https');
   member.start('new', initialClusterOf(cluster.members), ['--auto-tls']);
   const certificate = join(member.dataDir, 'fixtures', 'client', 'cert.pem');
-  ca = await waitUntil(() => readFile(certificate), {
+  // etcd creates the file before it writes the certificate.
+  const readWhole = async () => {
+    const content = await readFile(certificate);
+    return content.includes('END CERTIFICATE') && content;
+  };
+  ca = await waitUntil(readWhole, {
     what: 'etcd has made its certificate',
     withinMs: 20_000,
   });
