@@ -27,6 +27,9 @@ export const rules = {
   S23: 'No etcd is started on data, or beside members, that its version cannot live with.',
   S24: 'Nothing old is shown, or decided upon, as if it were so now.',
   S25: 'A healthy member leaves only by the order of an operator.',
+  S26: 'A restore is exact, or it is refused.',
+  S27: 'An operation checks before it stops etcd or uses disk space, and falls back if it fails.',
+  S28: 'When e2d waits for an operator, it names a command or action that works in that state.',
   S29: 'A clean shutdown lets new machines take over: the first to claim its record may start.',
 } as const;
 

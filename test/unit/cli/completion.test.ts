@@ -75,7 +75,7 @@ describe('bash offers', () => {
     [['completion', 'b'], ['bash']],
     [
       ['explain', 'S2'],
-      ['S2', 'S20', 'S21', 'S22', 'S23', 'S24', 'S25', 'S29'],
+      ['S2', 'S20', 'S21', 'S22', 'S23', 'S24', 'S25', 'S26', 'S27', 'S28', 'S29'],
     ],
     [['explain', 'E2D_TLS_F'], ['E2D_TLS_FILE']],
     [
