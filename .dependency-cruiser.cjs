@@ -31,7 +31,14 @@ module.exports = {
       comment: 'What rooms share is a type in machines/ or a port given by src/node.',
       severity: 'error',
       from: { path: `^src/(${rooms.join('|')})/` },
-      to: { path: `^src/(?!$1/|errors/|clock/|files/)` },
+      to: { path: `^src/(?!$1/|errors/|clock/|files/|preflight/)` },
+    },
+    {
+      name: 'preflight-is-a-leaf',
+      comment: 'Every operation uses it, so it must not depend on any of them.',
+      severity: 'error',
+      from: { path: '^src/preflight/' },
+      to: { path: '^src/(?!preflight/|errors/)' },
     },
     {
       name: 'only-cli-and-node-compose',

@@ -7,6 +7,12 @@ export const orderCodes = {
     sentence: 'The options are those of an e2d that changes nothing (--observe).',
     remedy: 'Do it with the manager that runs this etcd, or with etcdctl.',
   },
+  E2D_PREFLIGHT_FAILED: {
+    exit: 1,
+    sentence:
+      'A check found that the operation would fail or cause an outage, so it did not start.',
+    remedy: 'Fix the cause that the message names. Add --dry-run to repeat only the checks.',
+  },
   E2D_SUPERSEDED: {
     exit: 1,
     sentence: 'Somebody else ordered something else meanwhile.',

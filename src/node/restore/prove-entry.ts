@@ -74,11 +74,11 @@ async function storeProof(id: string, proof: ProofRecord, parts: ProofParts): Pr
  */
 function requireRoomToProve(entry: SnapshotEntry, folder: string): Promise<void> {
   return requireRoom({
-    folder,
+    directory: folder,
     // The content, the databases that are made of it, and the log of the scratch etcd.
     bytes: roomForChanges(contentBytesOf(entry)),
     reserveBytes: reserveFor(entry),
-    work: 'a proof',
+    operation: 'a restore test',
   });
 }
 

@@ -115,7 +115,7 @@ export class RestoreStaging {
   /** Throws `E2D_DISK_FULL` unless the disk has room for so many bytes, and a tenth more. */
   async requireRoom(bytes: number): Promise<void> {
     await this.ensureFolder();
-    await requireRoom({ folder: this.#parts.dataDir, bytes, work: 'the restore' });
+    await requireRoom({ directory: this.#parts.dataDir, bytes, operation: 'the restore' });
   }
 
   /**

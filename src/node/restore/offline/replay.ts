@@ -51,7 +51,12 @@ export async function requireSpaceForPortion(database: string, replay: Replay): 
   const { size } = await stat(database);
   // The portion is written to the WAL and to the database, and the result is copied once more.
   const bytes = size + 2 * portionBytes;
-  await requireRoom({ folder, bytes, reserveBytes, work: 'replaying the change log' });
+  await requireRoom({
+    directory: folder,
+    bytes,
+    reserveBytes,
+    operation: 'replaying the change log',
+  });
 }
 
 /** Returns the revision to compact to before the next portion, or 0 for no compaction. */

@@ -1,0 +1,34 @@
+import { blocker, type Finding } from './finding.ts';
+
+/** Sizes are estimates, so the check asks for a tenth more. */
+const safetyFactor = 1.1;
+
+export interface SpaceDemand {
+  /** An existing directory on the disk. */
+  readonly directory: string;
+  /** How much the operation will write there. */
+  readonly bytes: number;
+  /** How much must stay free for other users of the disk, such as a running etcd. */
+  readonly reserveBytes?: number;
+  /** The operation, as it is named in a sentence: `the restore`. */
+  readonly operation: string;
+}
+
+/** Blocks an operation that would not fit on the disk. */
+export function checkDiskSpace(demand: SpaceDemand, freeBytes: number): readonly Finding[] {
+  const { directory, bytes, reserveBytes = 0, operation } = demand;
+  const neededBytes = Math.ceil(bytes * safetyFactor) + reserveBytes;
+  if (freeBytes >= neededBytes) return [];
+  const reserve = reserveBytes === 0 ? '' : `, including a reserve of ${mebibytes(reserveBytes)}`;
+  return [
+    blocker(
+      `Not enough disk space in ${directory}: ${mebibytes(freeBytes)} is free, and ${operation} needs ${mebibytes(neededBytes)}${reserve}.`,
+      'Enlarge the disk or delete files, such as old data that e2d moved aside (member.* in the data directory).',
+      'E2D_DISK_FULL',
+    ),
+  ];
+}
+
+function mebibytes(bytes: number): string {
+  return `${Math.round(bytes / 2 ** 20)} MiB`;
+}
