@@ -1,3 +1,4 @@
+import type { Advice } from './remedy.ts';
 /**
  * The safety rules by id, each with the one sentence that logs, refusals, docs and `explain` show.
  */
@@ -35,10 +36,8 @@ export const rules = {
 
 export type RuleId = keyof typeof rules;
 
-/** A refusal to do something: the rule that forbids it, and a sentence with the facts. */
-export interface Refusal {
+/** A refusal to do something: the rule that forbids it, the facts, and any remedy. */
+export interface Refusal extends Partial<Advice> {
   readonly rule: RuleId;
   readonly sentence: string;
-  /** The remedy that a person can apply; absent where the obstacle passes by itself. */
-  readonly command?: string;
 }

@@ -1,5 +1,6 @@
 import type { Member } from './facts.ts';
 import { memberName } from './quorum.ts';
+import { advise, takeAction } from './remedy.ts';
 import type { Refusal } from './rules.ts';
 
 /** Tells whether a URL is for TLS. */
@@ -38,8 +39,13 @@ export function refuseOtherScheme(
   return {
     rule: 'S13',
     sentence: `${names} of the cluster ${are} reached over ${schemeOf(first)} only, and this node over ${schemeOf(peerUrl)}: it does not join them`,
-    command: isSecure(peerUrl)
-      ? 'start this node without certificates, or take the cluster to TLS first: docs/tls.md tells how'
-      : `start this node with ${tlsOptions}`,
+    ...advise(
+      takeAction(
+        'change-flags',
+        isSecure(peerUrl)
+          ? 'Restart this node without certificates, or migrate the cluster to TLS first (docs/tls.md).'
+          : `Restart this node with ${tlsOptions}.`,
+      ),
+    ),
   };
 }

@@ -1,6 +1,7 @@
 import type { OwnData } from './disk-facts.ts';
 import type { ClusterId, MemberId, Peer, Successor } from './facts.ts';
 import type { Pause } from './pause-facts.ts';
+import type { Remedy } from './remedy.ts';
 import type { RuleId } from './rules.ts';
 import type { SnapshotProof } from './snapshots/snapshot-facts.ts';
 
@@ -68,8 +69,10 @@ export interface ReasonReport {
 export interface WaitReport {
   readonly rule: RuleId | null;
   readonly sentence: string;
-  /** An operator's command that lets it go on; null where only time or another node can help. */
+  /** What an operator can do, as text. Null while the wait is expected to end automatically. */
   readonly command: string | null;
+  /** The same as data, the safest first. Without a `command`, they apply if the wait lasts. */
+  readonly remedies?: readonly Remedy[];
 }
 
 interface EtcdReport {

@@ -2,6 +2,7 @@ import type { Member } from '../facts.ts';
 import { nodeWithDataOf } from '../membership/signs-of-life.ts';
 import { isSentAway, seatsOf, sizeOfCluster } from '../membership/size.ts';
 import { isSameAddress, memberAt, memberName, votersOf } from '../quorum.ts';
+import { advise, runCommand, takeAction } from '../remedy.ts';
 import { refuseOtherScheme } from '../schemes.ts';
 import type { Decision } from './decision.ts';
 import { type Answering, cite, type LifecycleFacts, lostMemberOf } from './lifecycle-facts.ts';
@@ -13,8 +14,8 @@ export function decideAdmission(facts: LifecycleFacts, answer: Answering): Decis
   const others = answer.members.filter((member) => member !== entry);
   const refusal = refuseOtherScheme(others, peerUrl);
   if (refusal !== null) {
-    const { rule, sentence: reason, command } = refusal;
-    return { kind: 'ask', rule, reason, command, facts: cite(facts) };
+    const { sentence: reason, ...advice } = refusal;
+    return { kind: 'ask', reason, ...advice, facts: cite(facts) };
   }
   return entry ? decideOwnEntry(facts, answer, entry) : decideWithoutEntry(facts, answer);
 }
@@ -36,7 +37,10 @@ export function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: 
       kind: 'ask',
       rule: 'S12',
       reason: `member ${memberName(entry)} answers, and is listed at this node's own peer URL ${facts.identity.peerUrl}: two nodes claim one address`,
-      command: 'stop the other node, or give this one another --host or --peer-addr',
+      ...advise(
+        takeAction('stop-node', 'Stop the other node that uses this address.'),
+        takeAction('change-flags', 'Or restart this node with another --host or --peer-addr.'),
+      ),
       facts: cited,
     };
   }
@@ -109,7 +113,8 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
     return {
       kind: 'wait',
       rule: 'S25',
-      reason: `this node was told to leave the cluster, and stands by: "e2d node return ${facts.identity.name}" lets it join again`,
+      reason: 'this node was told to leave the cluster, and stands by',
+      remedies: [runCommand(['node', 'return', facts.identity.name], { when: 'To let it rejoin' })],
       facts: cite(facts, { members: answer.members.length }),
     };
   }
@@ -129,7 +134,7 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: Answering): Decision 
       kind: 'ask',
       rule: 'S7',
       reason: `the cluster has a member ${namesake.name} already, at ${namesake.peerUrls.join(', ')}, and etcd starts no second one of that name`,
-      command: 'start this node with a --name of its own',
+      ...advise(takeAction('change-flags', 'Restart this node with a different --name.')),
       facts: cited,
     };
   }

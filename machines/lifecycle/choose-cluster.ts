@@ -1,6 +1,7 @@
 import type { ClusterId, ClusterRecord, Identity, Member } from '../facts.ts';
 import { fitsSize } from '../membership/size.ts';
 import { memberAt, runsWithQuorum } from '../quorum.ts';
+import { runCommand, takeAction } from '../remedy.ts';
 import { type Descent, descentOf, haveOneOrigin } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
@@ -73,7 +74,10 @@ export function waitForAllClusters(facts: LifecycleFacts): Decision | null {
   return {
     kind: 'wait',
     rule: 'S22',
-    reason: `cluster ${candidate} answers, but that of ${namesOf(others)} does not yet, and this node may be of either: it waits for an answer; where none can come, give each cluster a gossip key of its own`,
+    reason: `cluster ${candidate} answers, but that of ${namesOf(others)} does not yet, and this node may be of either: it waits for an answer`,
+    remedies: [
+      takeAction('change-flags', 'If it never answers, give each cluster its own gossip key.'),
+    ],
     facts: cite(facts, { candidate }),
   };
 }
@@ -104,7 +108,14 @@ export function waitForOwnCluster(
   return {
     kind: 'wait',
     rule: 'S22',
-    reason: `cluster ${clusterId} answers, but this machine was last a member of cluster ${lost.clusterId}, which is without quorum, with its data on ${names}: it waits for that one; if it does not come back, "e2d recover" on ${names} goes on with what is left; to join the other, remove ${lost.rememberedIn} here`,
+    reason: `cluster ${clusterId} answers, but this machine was last a member of cluster ${lost.clusterId}, which is without quorum, with its data on ${names}: it waits for that one`,
+    remedies: [
+      runCommand(['recover'], {
+        when: 'If its quorum does not return',
+        on: holders.map(({ name }) => name),
+      }),
+      takeAction('fix-cause', `To join the other cluster instead, remove ${lost.rememberedIn}.`),
+    ],
     facts: cite(facts, { mates: names }),
   };
 }

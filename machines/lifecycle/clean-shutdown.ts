@@ -1,5 +1,6 @@
 import type { PlannedMember } from '../facts.ts';
 import { isEverybodys, quorumOf } from '../quorum.ts';
+import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { CleanShutdown, ShutdownRecord, StopReport, Takeover } from '../shutdown-facts.ts';
 import type { CitedFacts, Decision } from './decision.ts';
 import { cite, foundingPeers, type LifecycleFacts } from './lifecycle-facts.ts';
@@ -104,8 +105,14 @@ export function waitForMissing(
     kind: 'ask',
     rule: 'S2',
     reason: `${everyone} and none has data, but ${missing} of the cluster that the snapshot is of may still have its data${claimed}`,
-    command:
-      'start the missing machines, or run "e2d restore latest" if their data is permanently lost. To restore automatically after a wait, start e2d with --restore-presume-lost-after',
+    ...advise(
+      takeAction('start-members', 'Start the missing machines.'),
+      runCommand(['restore', 'latest'], { when: 'If their data is permanently lost' }),
+      takeAction(
+        'change-flags',
+        'To restore automatically after a wait, start e2d with --restore-presume-lost-after.',
+      ),
+    ),
     facts: cited,
   };
 }
@@ -131,7 +138,15 @@ export function waitForShutdownClaim(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S29',
     reason: `new machines (${listed(takeover.nodes)}) took over this cluster after it shut down, so etcd is not started on the old data`,
-    command: `switch this machine off, or move the directory "member" out of its data directory to join the new cluster. Only if the new machines never served and are permanently gone, delete e2d.shutdown/${takeover.lineage}/ from the backup store, or run "e2d recover --source this-node"`,
+    ...advise(
+      takeAction(
+        'move-data-aside',
+        'Switch this machine off, or move the directory "member" out of its data directory to join the new cluster.',
+      ),
+      runCommand(['recover', '--source', 'this-node'], {
+        when: `Only if the new machines never served and are permanently gone, delete e2d.shutdown/${takeover.lineage}/ from the backup store. If you cannot`,
+      }),
+    ),
     facts: cite(facts),
   };
 }

@@ -1,6 +1,7 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer } from '../facts.ts';
 import { isEverybodys } from '../quorum.ts';
+import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { SnapshotOrigin } from '../snapshots/snapshot-facts.ts';
 import {
   ancestorsOf,
@@ -109,8 +110,12 @@ function askAboutStores(facts: LifecycleFacts, everyone: string): Decision | nul
     kind: 'ask',
     rule: 'S4',
     reason: `${everyone} and none has data, but they look for snapshots in different places: ${facts.storeUrl} here, ${others.map(({ name, storeUrl }) => `${storeUrl} on ${name}`).join(', ')}`,
-    command:
-      'start all of them with the same --snapshot-backup-url, of the place with the newest snapshot: "e2d snapshot list" on each shows what is there',
+    ...advise(
+      takeAction(
+        'change-flags',
+        'Run "e2d snapshot list" on each node to find the backup store with the newest snapshot. Restart all nodes with that --snapshot-backup-url.',
+      ),
+    ),
     facts: cite(facts, { present: presentNodes(facts) }),
   };
 }
@@ -124,7 +129,12 @@ function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | nu
     kind: 'ask',
     rule: 'S4',
     reason: `${everyone} and none has data, and the store ${facts.storeUrl} holds snapshots as this node sees it, but is empty on ${names}: it is not the same place on all machines`,
-    command: `mount the same share on all machines; or copy what is there to ${names}`,
+    ...advise(
+      takeAction(
+        'repair-backup-store',
+        `Mount the same share on all machines, or copy its contents to ${names}.`,
+      ),
+    ),
     facts: cite(facts, { present: presentNodes(facts) }),
   };
 }
@@ -159,8 +169,12 @@ function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | n
     kind: 'ask',
     rule: 'S4',
     reason: `${found}: it is not the same place on all machines`,
-    command:
-      'mount the same share on all machines; or copy the snapshots of each machine to all others',
+    ...advise(
+      takeAction(
+        'repair-backup-store',
+        'Mount the same share on all machines, or copy the snapshots of each machine to all others.',
+      ),
+    ),
     facts: cited,
   };
 }
@@ -181,8 +195,16 @@ function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | nul
     kind: 'ask',
     rule: 'S1',
     reason: `${everyone} and none has data, but ${doubt}`,
-    command:
-      'make that snapshot usable: supply its encryption key, its etcd version or its missing files. If it is permanently lost, pick another from "e2d snapshot list" and run "e2d restore ID"',
+    ...advise(
+      takeAction(
+        'repair-backup-store',
+        'Make that snapshot usable: supply its encryption key, its etcd version or its missing files.',
+      ),
+      takeAction(
+        'choose-backup',
+        'If it is permanently lost, pick another from "e2d snapshot list" and run "e2d restore ID".',
+      ),
+    ),
     facts: cite(facts, { present: presentNodes(facts) }),
   };
 }
@@ -224,8 +246,12 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
       kind: 'ask',
       rule: 'S6',
       reason: `${everyone}, none has data, and the store holds snapshots of several lineages, of which none continues the other`,
-      command:
-        'look at "e2d snapshot list", and run "e2d restore ID@latest" with a snapshot of the right lineage',
+      ...advise(
+        takeAction(
+          'choose-backup',
+          'Pick a snapshot of the right lineage from "e2d snapshot list", and run "e2d restore ID@latest".',
+        ),
+      ),
       facts: cited,
     };
   }
@@ -233,7 +259,13 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
     kind: 'ask',
     rule: 'S4',
     reason: `${everyone}, none has data, and the store holds a snapshot; the restore policy is manual`,
-    command: 'look at "e2d snapshot list", and run "e2d restore ID" with the one you want',
+    ...advise(
+      runCommand(['restore', 'latest']),
+      takeAction(
+        'choose-backup',
+        'For an earlier state, pick a snapshot from "e2d snapshot list" and run "e2d restore ID".',
+      ),
+    ),
     facts: cited,
   };
 }

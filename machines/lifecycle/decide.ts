@@ -1,6 +1,7 @@
 import type { ClusterSketch, Peer } from '../facts.ts';
 import { isToLeave, leftByOrder } from '../membership/size.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
+import { advise, resetNodes, runCommand, takeAction } from '../remedy.ts';
 import { hazardBeside, misfitOnData } from '../versions/fit.ts';
 import { decideAdmission } from './admission.ts';
 import { waitForAllClusters, waitForOwnCluster } from './choose-cluster.ts';
@@ -136,10 +137,8 @@ function askForOtherEtcd(facts: LifecycleFacts): Decision | null {
     );
   if (misfit === null) return null;
   const cited = cite(facts, { etcdVersion, lastEtcdVersion });
-  return {
-    ...{ kind: 'ask', rule: 'S23', reason: misfit.sentence },
-    ...{ command: misfit.remedy, facts: cited },
-  };
+  const advice = advise(takeAction('change-flags', misfit.remedy));
+  return { kind: 'ask', rule: 'S23', reason: misfit.sentence, ...advice, facts: cited };
 }
 
 /** S3: old data makes way only for a seat in the cluster; while it has none, both stay. */
@@ -192,7 +191,12 @@ function askWhichCluster(facts: LifecycleFacts, clusters: readonly ClusterSketch
     kind: 'ask',
     rule: 'S22',
     reason: `${told.join(' and ')} answer, and nothing tells to which of them this node belongs`,
-    command: 'give each cluster a gossip key of its own, so that its nodes see one another only',
+    ...advise(
+      takeAction(
+        'change-flags',
+        'Give each cluster its own gossip key, so that its nodes see only each other.',
+      ),
+    ),
     facts: cite(facts, { clusters: clusters.length }),
   };
 }
@@ -222,7 +226,10 @@ function decideBrokenData(facts: LifecycleFacts): Decision | null {
       kind: 'ask',
       rule: 'S2',
       reason: `the data here cannot be read (${data.problem}), and no other node has any that can`,
-      command: 'repair a data dir; if none can be, "e2d recover" shows what the snapshots have',
+      ...advise(
+        takeAction('repair-disk', 'Repair a data directory.'),
+        runCommand(['recover'], { when: 'If none can be repaired' }),
+      ),
       facts: cite(facts),
     };
   }
@@ -238,7 +245,10 @@ function decideBrokenData(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S2',
     reason: `the data here cannot be read (${data.problem}), and there is no other node to get it from`,
-    command: 'repair the data dir or restore a snapshot into it, and start e2d again',
+    ...advise(
+      takeAction('repair-disk', 'Repair the data directory, and restart e2d.'),
+      runCommand(['recover'], { when: 'If it cannot be repaired' }),
+    ),
     facts: cite(facts),
   };
 }
@@ -267,27 +277,33 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   );
   if (holders.length === 0) return null;
   const has = `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data of a cluster that does not answer`;
-  const members = holders.filter(({ wasRemoved }) => !wasRemoved);
-  const last = namesOf(members.length === 0 ? holders : members);
-  const reason = isPastQuorum(facts, holders)
-    ? `${has}, and no other node has any, so that it will not by itself: "e2d recover" there, on ${last}, goes on with what is left`
-    : `${has} yet: this node waits for it`;
-  return {
+  const wait = {
     kind: 'wait',
     rule: 'S2',
-    reason,
     facts: cite(facts, { dataHolders: namesOf(holders) }),
-  };
+  } as const;
+  if (isPastQuorum(facts, holders)) {
+    const members = holders.filter(({ wasRemoved }) => !wasRemoved);
+    const on = (members.length === 0 ? holders : members).map(({ name }) => name);
+    const reason = `${has}. No other node has data, so quorum cannot return automatically`;
+    return { ...wait, reason, ...advise(runCommand(['recover'], { on })) };
+  }
+  const absent = holders.filter(({ liveness }) => liveness !== 'alive');
+  const start = takeAction('start-members', `Start ${namesOf(absent)}.`);
+  const reason = `${has} yet: this node waits for it`;
+  return { ...wait, reason, ...(absent.length > 0 && { remedies: [start] }) };
 }
 
-/** All nodes are here, and too few of them have data. */
+/**
+ * All nodes are here, and too few of them have data. The size is that of the holders' cluster,
+ * which a new node's own flags may not match.
+ */
 function isPastQuorum(facts: LifecycleFacts, holders: readonly Peer[]): boolean {
-  const { requiredSize } = facts.identity;
-  const isEveryoneHere = presentNodes(facts) + holders.length >= requiredSize;
+  const size = holders.reduce((most, { requiredSize }) => Math.max(most, requiredSize), 1);
   return (
-    isEveryoneHere &&
-    holders.every(({ liveness }) => liveness === 'alive') &&
-    holders.filter(({ wasRemoved }) => !wasRemoved).length < quorumOf(requiredSize)
+    presentNodes(facts) + holders.length >= size &&
+    holders.every((peer) => peer.liveness === 'alive' && !runsWithQuorum(peer)) &&
+    holders.filter(({ wasRemoved }) => !wasRemoved).length < quorumOf(size)
   );
 }
 
@@ -309,14 +325,26 @@ function decideLostDisk(facts: LifecycleFacts): Decision | null {
       kind: 'ask',
       rule: 'S8',
       reason: `this node was member ${facts.identity.memberId ?? 'of a planned cluster'} and its data is gone, so there is nothing to restart from`,
-      command:
-        'bring the data back, or remove the state dir to begin a new, empty cluster on purpose',
+      ...advise(
+        takeAction('repair-disk', 'Bring the data back.'),
+        resetNodes({ when: 'To start a new, empty cluster instead' }),
+      ),
       facts: cite(facts),
     };
   }
+  const on = [...(ownLost ? [facts.identity] : []), ...losers].map(({ name }) => name);
+  const isEveryoneHere = presentNodes(facts) >= facts.identity.requiredSize;
+  const when = 'If all disks are permanently lost and you want a new, empty cluster';
   return {
     kind: 'wait',
     rule: 'S8',
+    ...(isEveryoneHere
+      ? advise(takeAction('repair-disk', 'Bring the disks back.', on), resetNodes({ when, on }))
+      : {
+          remedies: [
+            takeAction('start-members', 'Start the other members, or new machines in their place.'),
+          ],
+        }),
     reason: `${ownLost ? 'this node' : namesOf(losers)} lost its disk, which is no reason for a new cluster: it waits for the other members`,
     facts: cite(facts),
   };
@@ -338,6 +366,12 @@ function waitForNodes(facts: LifecycleFacts): Decision | null {
     kind: 'wait',
     rule: 'S7',
     reason: `${present} of ${requiredSize} required nodes are here${hint}`,
+    remedies: [
+      takeAction(
+        'start-members',
+        'Start the missing nodes. If they are running, check --bootstrap-addrs, the gossip port and the gossip key.',
+      ),
+    ],
     facts: cite(facts, { present }),
   };
 }
@@ -385,6 +419,12 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
         kind: 'wait',
         rule: 'S1',
         reason: `the snapshot store is of no use now, so nobody knows whether this cluster is new: ${facts.storeSentence ?? 'nothing is known of it'}`,
+        remedies: [
+          takeAction(
+            'repair-backup-store',
+            'Make the backup store readable. e2d retries automatically.',
+          ),
+        ],
         facts: cited,
       };
   }

@@ -1,3 +1,4 @@
+import type { Advice } from '../remedy.ts';
 import type { RuleId } from '../rules.ts';
 
 /** The six ways a node's life can begin or begin again. */
@@ -30,10 +31,10 @@ export type Decision = Reasoned &
         /** To join: the cluster has added this node already, and its etcd has not started yet. */
         readonly isAdmitted?: true;
       }
-    /** Not yet: more facts, or other nodes, are needed. */
-    | { readonly kind: 'wait' }
-    /** A rule forbids going on alone; `command` is what an operator can do about it. */
-    | { readonly kind: 'ask'; readonly command: string }
+    /** More facts or other nodes are needed. A remedy applies if they never arrive. */
+    | ({ readonly kind: 'wait' } & Partial<Advice>)
+    /** A rule forbids continuing without an operator. */
+    | ({ readonly kind: 'ask' } & Advice)
     /** The configuration contradicts the cluster: waiting would not help. */
     | { readonly kind: 'refuse' }
   );

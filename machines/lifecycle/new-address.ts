@@ -1,4 +1,5 @@
 import { isListedAt, quorumOf } from '../quorum.ts';
+import { advise, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 import { memberOfData } from './own-disk.ts';
@@ -14,10 +15,16 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
   const memberId = memberOfData(facts);
   if (data.kind === 'readable' && data.runsAt !== undefined) {
     return {
-      ...{ kind: 'ask', rule: 'S22', facts: cite(facts, { memberId, runsAt: data.runsAt }) },
+      kind: 'ask',
+      rule: 'S22',
+      facts: cite(facts, { memberId, runsAt: data.runsAt }),
       reason: `the data here is a copy of member ${memberId}, which runs at ${data.runsAt}, and is not started`,
-      command:
-        'if that one is to go on, switch this one off; to move the member here, stop e2d and etcd there, and this one starts',
+      ...advise(
+        takeAction(
+          'stop-node',
+          `Switch this machine off. To move the member here instead, stop e2d and etcd at ${data.runsAt}.`,
+        ),
+      ),
     };
   }
   if (movedFrom === undefined) return null;
@@ -34,14 +41,19 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
   }
   if (mayBeCopy) {
     // The only member has nobody to join: its data must not be moved away.
-    const otherwise =
-      identity.requiredSize === 1
-        ? ''
-        : '; if neither can be, move the folder "member" away, and this node joins anew';
+    const rejoin = takeAction(
+      'move-data-aside',
+      'If neither applies, move the directory "member" out of the data directory, and this node joins as a new member.',
+    );
     return {
-      ...{ kind: 'ask', ...told },
+      kind: 'ask',
+      ...told,
       reason: `the data here may be a copy of member ${memberId}, which its cluster lists at ${movedFrom}, and is not started`,
-      command: `start this node at ${movedFrom} if it is that member; if that one lives, switch this one off${otherwise}`,
+      ...advise(
+        takeAction('change-flags', `If this is that member, start it at ${movedFrom}.`),
+        takeAction('stop-node', 'If that member is running elsewhere, switch this machine off.'),
+        ...(identity.requiredSize === 1 ? [] : [rejoin]),
+      ),
     };
   }
   const moved = `member ${memberId} is listed at ${movedFrom}, and its data is at ${peerUrl} now`;

@@ -1,11 +1,14 @@
 import type { DataOwner, LogReach, OwnData } from '../disk-facts.ts';
 import type { LogEnd, Peer, PeerLog } from '../facts.ts';
 import { quorumOf } from '../quorum.ts';
+import { advise, runCommand, takeAction } from '../remedy.ts';
 import { decideAdmission } from './admission.ts';
 import type { CitedFacts, Decision } from './decision.ts';
 import { cite, type LifecycleFacts, namesOf } from './lifecycle-facts.ts';
 
 export type Readable = Extract<OwnData, { readonly kind: 'readable' }>;
+
+const recoverIfLost = runCommand(['recover'], { when: 'If it is permanently lost' });
 
 /** Tells whether both are of one member of one cluster. */
 export function isSameMember(a: DataOwner | null, b: DataOwner | null): boolean {
@@ -51,9 +54,17 @@ export function decideWithFormerData(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S2',
     reason: `the data here is of member ${data.member?.memberId} of cluster ${data.member?.clusterId}, but since then this machine was member ${memberId} of cluster ${clusterId}: an older disk came back, or a wrong one`,
-    command: holder
-      ? `put the disk of ${holder.name}, which is at ${holder.peerUrl} now, back into this machine`
-      : 'bring back the disk that was here last; if it is gone for good, run "e2d recover": it shows what is left of that cluster',
+    ...(holder
+      ? advise(
+          takeAction(
+            'repair-disk',
+            `Move the disk of ${holder.name}, which is at ${holder.peerUrl} now, back to this machine.`,
+          ),
+        )
+      : advise(
+          takeAction('repair-disk', 'Bring back the disk that was here last.'),
+          recoverIfLost,
+        )),
     facts: cite(facts, { dataMemberId: data.member?.memberId ?? null }),
   };
 }
@@ -88,22 +99,27 @@ function waitForRest(facts: LifecycleFacts, sentence: string, cited: CitedFacts)
   if (missing > 0 && newcomers.length >= missing) {
     const names = namesOf(newcomers);
     return {
-      ...{ kind: 'ask', ...told },
+      kind: 'ask',
+      ...told,
       reason: `${sentence}, and ${names} has no data and remembers none: the machine that was there before may have the rest`,
-      command:
-        'bring that machine or its disk back; if it is gone for good, run "e2d recover": it shows what the snapshots and the nodes have left',
+      ...advise(takeAction('start-members', 'Bring that machine or its disk back.'), recoverIfLost),
     };
   }
   return restIsLost(facts)
     ? {
-        ...{ kind: 'ask', ...told },
+        kind: 'ask',
+        ...told,
         reason: `${sentence}; another disk is lost, and no other node has the rest`,
-        command:
-          'bring the lost disk back; if it is gone for good, run "e2d recover": it shows what the snapshots and the nodes have left',
+        ...advise(takeAction('repair-disk', 'Bring the lost disk back.'), recoverIfLost),
       }
     : {
-        ...{ kind: 'wait', ...told },
-        reason: `${sentence}: this node waits for the others, who have the rest; where they are gone for good, "e2d recover" goes on with what is left`,
+        kind: 'wait',
+        ...told,
+        reason: `${sentence}: this node waits for the others, who have the rest`,
+        remedies: [
+          takeAction('start-members', 'Start the other members.'),
+          runCommand(['recover'], { when: 'If they are permanently lost' }),
+        ],
       };
 }
 

@@ -1,5 +1,6 @@
 import { fitsSize, sizeOfCluster } from '../membership/size.ts';
-import { memberAt } from '../quorum.ts';
+import { memberAt, memberName } from '../quorum.ts';
+import { advise, restartWith, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { type Answering, cite, type LifecycleFacts, lostMemberOf } from './lifecycle-facts.ts';
 
@@ -24,7 +25,17 @@ export function askForOtherSize(facts: LifecycleFacts, answer: Answering): Decis
     kind: 'ask',
     rule: 'S22',
     reason: `this node was started for a cluster of ${own} (-n ${own}), and the one that runs here is of ${theirs}`,
-    command: `start it with -n ${theirs}, or have that cluster grow with "e2d cluster set --size ${own}"; if it is meant for another cluster, name the nodes of that one`,
+    ...advise(
+      restartWith(['-n', String(theirs)]),
+      runCommand(['cluster', 'set', '--size', String(own)], {
+        when: 'To resize that cluster instead',
+        on: members.map(memberName),
+      }),
+      takeAction(
+        'change-flags',
+        'If this node belongs to another cluster, correct --bootstrap-addrs.',
+      ),
+    ),
     facts: cite(facts, { clusterSize: theirs }),
   };
 }

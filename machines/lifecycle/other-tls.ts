@@ -1,3 +1,4 @@
+import { advise, takeAction } from '../remedy.ts';
 import { isSecure, schemeOf, tlsOptions } from '../schemes.ts';
 import type { Decision } from './decision.ts';
 import {
@@ -20,9 +21,15 @@ export function askForOneScheme(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S7',
     reason: `${names} ${speak} ${schemeOf(first.peerUrl)}, and this node ${schemeOf(peerUrl)}: they form no cluster together`,
-    command: isSecure(peerUrl)
-      ? `start ${names} with ${tlsOptions}, as this node was`
-      : `start this node with ${tlsOptions}, as ${names} ${others.length === 1 ? 'was' : 'were'}`,
+    ...advise(
+      isSecure(peerUrl)
+        ? takeAction(
+            'change-flags',
+            `Restart ${names} with ${tlsOptions}, like this node.`,
+            others.map(({ name }) => name),
+          )
+        : takeAction('change-flags', `Restart this node with ${tlsOptions}, like ${names}.`),
+    ),
     facts: cite(facts, { present: presentNodes(facts), otherScheme: names }),
   };
 }
@@ -39,9 +46,19 @@ export function askForUser(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S2',
     reason: `etcd of ${names} answers its users only, and this node's e2d is none of them`,
-    command: isSecure(first.clientUrl)
-      ? `run "e2d etcd auth enable --e2d-user CN" on ${first.name}, with the CN of the --client-cert of this node`
-      : `on ${first.name}, as root of etcd: etcdctl auth disable; without TLS e2d can be no user, and etcd with passwords takes no snapshots either`,
+    ...advise(
+      isSecure(first.clientUrl)
+        ? takeAction(
+            'fix-cause',
+            `Run "e2d etcd auth enable --e2d-user CN" on ${first.name}, with the CN of this node's --client-cert.`,
+            [first.name],
+          )
+        : takeAction(
+            'disable-auth',
+            `On ${first.name}, as etcd's root user, run "etcdctl auth disable". Without TLS, e2d cannot authenticate or take snapshots.`,
+            [first.name],
+          ),
+    ),
     facts: cite(facts, { dataHolders: names }),
   };
 }
@@ -60,7 +77,12 @@ export function askForTrust(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S2',
     reason: `${names} ${barred.length === 1 ? 'runs' : 'run'} etcd over HTTPS, and ${problem}`,
-    command: `start this node with certificates of the same authority: ${tlsOptions}`,
+    ...advise(
+      takeAction(
+        'change-flags',
+        `Restart this node with certificates from the same CA: ${tlsOptions}.`,
+      ),
+    ),
     facts: cite(facts, { dataHolders: names }),
   };
 }

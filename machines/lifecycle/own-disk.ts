@@ -1,4 +1,5 @@
 import type { MemberId } from '../facts.ts';
+import { advise, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 
@@ -10,7 +11,7 @@ export function waitForOwnData(facts: LifecycleFacts): Decision | null {
   const told = { rule: 'S1', reason, facts: cite(facts) } as const;
   return data.remedy === undefined
     ? { kind: 'wait', ...told }
-    : { kind: 'ask', command: data.remedy, ...told };
+    : { kind: 'ask', ...advise(takeAction('repair-disk', data.remedy)), ...told };
 }
 
 /**
@@ -24,8 +25,13 @@ export function waitForAddress(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S22',
     reason: `${occupied}, and the etcd of this node is to listen there`,
-    command:
-      'give this node addresses of its own (--host, or --client-addr and --peer-addr); stop that program only if nobody needs it',
+    ...advise(
+      takeAction(
+        'change-flags',
+        'Restart this node with other addresses (--host, or --client-addr and --peer-addr).',
+      ),
+      takeAction('stop-node', 'Stop that program only if it is not needed.'),
+    ),
     facts: cite(facts, { occupied }),
   };
 }
@@ -67,8 +73,13 @@ export function askForeignData(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S22',
     reason: `the data here is of member ${owner.memberId} of cluster ${owner.clusterId}, but this node is member ${identity.memberId} of cluster ${identity.clusterId}`,
-    command:
-      'mount the disk that belongs here; or move its folder "member" away by hand, and this node joins anew',
+    ...advise(
+      takeAction('repair-disk', 'Mount the disk that belongs to this node.'),
+      takeAction(
+        'move-data-aside',
+        'Or move the directory "member" out of the data directory, and this node joins as a new member.',
+      ),
+    ),
     facts: cite(facts, { dataMemberId: owner.memberId }),
   };
 }

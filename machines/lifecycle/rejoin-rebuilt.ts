@@ -1,6 +1,7 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { ClusterAnswer, Heir, Member, Successor } from '../facts.ts';
 import { isEverybodys, memberAt, memberName, quorumOf } from '../quorum.ts';
+import { advise, runCommand, takeAction } from '../remedy.ts';
 import { writtenWithout } from './absentees.ts';
 import { decideAdmission } from './admission.ts';
 import { lineageOfNode, wasGivenUpFor } from './ancestry.ts';
@@ -121,11 +122,12 @@ export function waitForSuccessor(facts: LifecycleFacts): Decision | null {
   const told = { rule: 'S15', facts: cite(facts, { successor }) } as const;
   const names = mates.length === 0 ? '' : ` (${namesOf(mates)})`;
   const reason = `cluster ${successor}${names} took the place of the one that this data is of: this node waits to join it`;
-  const otherwise =
-    'only if that one is gone for good, "e2d recover" here shows what is left, and with "--source this-node" goes on with this data';
+  const when = 'Only if that cluster is permanently lost';
+  const recover = runCommand(['recover', '--source', 'this-node'], { when });
+  const start = takeAction('start-members', 'Start the nodes of that cluster.');
   return mates.length === 0
-    ? { kind: 'ask', ...told, reason, command: `start the nodes of that cluster; ${otherwise}` }
-    : { kind: 'wait', ...told, reason: `${reason}; ${otherwise}` };
+    ? { kind: 'ask', ...told, reason, ...advise(start, recover) }
+    : { kind: 'wait', ...told, reason, remedies: [start, recover] };
 }
 
 function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {
@@ -148,7 +150,15 @@ function askWhichOfTwo(facts: LifecycleFacts, answer: Answering): Decision {
     kind: 'ask',
     rule: 'S15',
     reason: `cluster ${clusterId} (${names}) was restored from the one that this data is of, or in its place, and ${why}`,
-    command: `if that cluster is the one in use, move the folder "member" in the data dir here away, and this node joins when there is a seat; to go on with the data here instead, stop e2d and etcd on ${names}, and see with "e2d recover --dry-run" which of the old nodes has most: there, "e2d recover --source this-node" goes on with it`,
+    ...advise(
+      takeAction(
+        'move-data-aside',
+        'If that cluster is the one in use, move the directory "member" out of the data directory here. This node then joins when there is a free seat.',
+      ),
+      runCommand(['recover', '--source', 'this-node'], {
+        when: `To keep the old data instead, stop e2d and etcd on ${names}, and use "e2d recover --dry-run" to find the old node with the newest data. If it is this node`,
+      }),
+    ),
     facts: cite(facts, { clusterKnown: clusterId }),
   };
 }

@@ -1,3 +1,4 @@
+import { advise, resetNodes, restartWith, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts, lostMemberOf, presentNodes } from './lifecycle-facts.ts';
 
@@ -10,13 +11,16 @@ import { cite, type LifecycleFacts, lostMemberOf, presentNodes } from './lifecyc
 export function askForForgottenSize(facts: LifecycleFacts): Decision | null {
   const { data, identity } = facts;
   const lost = lostMemberOf(data);
-  const { requiredSize: size = 1, memberId, rememberedIn } = lost ?? {};
+  const { requiredSize: size = 1, memberId } = lost ?? {};
   if (identity.requiredSize > 1 || size === 1) return null;
   return {
     kind: 'ask',
     rule: 'S8',
     reason: `this machine was member ${memberId} of a cluster of ${size}, has lost its data, and is started as a cluster of its own (-n 1)`,
-    command: `start it with -n ${size} and the other flags of before; only if that cluster is not wanted any more, remove ${rememberedIn}`,
+    ...advise(
+      restartWith(['-n', String(size)], 'this node with its previous flags, and'),
+      resetNodes({ when: 'Only if you no longer need that cluster' }),
+    ),
     facts: cite(facts, { clusterSize: size }),
   };
 }
@@ -37,15 +41,13 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   // One that was restored to grow has the size of its flags, and one of one knows no others.
   const isOther = data.kind === 'none' && clusterId === null && own > 1 && reached > 1;
   if (!isOther || own === reached || 1 + empty.length < Math.min(own, reached)) return null;
-  const start = `start all nodes with -n ${reached}`;
+  const start = restartWith(['-n', String(reached)], 'all nodes');
+  const when = `To restore it with ${own} members instead`;
   return {
     kind: 'ask',
     rule: 'S4',
     reason: `the newest snapshot is of a cluster of ${reached}, and this node was started for one of ${own} (-n ${own})`,
-    command:
-      present < own
-        ? start
-        : `${start}; or run "e2d restore latest", which restores it with ${own} members`,
+    ...(present < own ? advise(start) : advise(start, runCommand(['restore', 'latest'], { when }))),
     facts: cite(facts, { present, reachedSize: reached }),
   };
 }
@@ -54,12 +56,15 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
 export function askForForgottenStore(facts: LifecycleFacts, everyone: string): Decision | null {
   const backup = facts.data.kind === 'none' ? facts.data.backup : undefined;
   if (facts.store !== 'none' || backup === undefined) return null;
-  const { storeUrl, rememberedIn } = backup;
+  const { storeUrl } = backup;
   return {
     kind: 'ask',
     rule: 'S1',
     reason: `${everyone} and none has data, but this machine knows of snapshots of its cluster in ${storeUrl}, and no snapshot store is configured`,
-    command: `start all nodes with --snapshot-backup-url ${storeUrl}; only if that cluster is not wanted any more, remove ${rememberedIn}`,
+    ...advise(
+      restartWith(['--snapshot-backup-url', storeUrl], 'all nodes'),
+      resetNodes({ when: 'Only if you no longer need that cluster' }),
+    ),
     facts: cite(facts),
   };
 }
@@ -75,12 +80,14 @@ export function askForOtherMembers(facts: LifecycleFacts, everyone: string): Dec
   const losers = [...(lost ? [identity.name] : []), ...others.map(({ name }) => name)];
   const size = Math.max(lost?.requiredSize ?? 0, identity.requiredSize);
   if (losers.length === 0 || losers.length >= size) return null;
-  const forget = lost ? `remove ${lost.rememberedIn}` : `do as "e2d status" says`;
   return {
     kind: 'ask',
     rule: 'S8',
     reason: `${everyone} and none has data, but ${losers.join(' and ')} had a part in a cluster of ${size}, and the other members may still have theirs`,
-    command: `start the other members; only if their data is gone for good, ${forget} on ${losers.join(' and ')}`,
+    ...advise(
+      takeAction('start-members', 'Start the other members.'),
+      resetNodes({ when: 'Only if their data is permanently lost', on: losers }),
+    ),
     facts: cite(facts, { losers: losers.join(', ') }),
   };
 }
@@ -95,7 +102,14 @@ export function waitForDiscovery(facts: LifecycleFacts, everyone: string): Decis
   return {
     kind: 'wait',
     rule: 'S1',
-    reason: `${everyone} and none has data, but a cluster may run that they do not find; if there is none, start all nodes without this source: ${undiscovered.join(' ')}`,
+    reason: `${everyone} and none has data, but a cluster may run that they do not find: ${undiscovered.join(' ')}`,
+    remedies: [
+      takeAction('fix-cause', 'Make that discovery source work.'),
+      takeAction(
+        'change-flags',
+        'If no such cluster exists, restart all nodes without that source.',
+      ),
+    ],
     facts: cite(facts, { undiscovered: undiscovered.length }),
   };
 }
@@ -115,8 +129,16 @@ export function askAboutUnheard(facts: LifecycleFacts, everyone: string): Decisi
     kind: 'ask',
     rule: 'S7',
     reason: `${everyone} and none has data, but etcd answered at ${unheard.join(', ')}, where gossip hears no peer: a firewall, another gossip key or a --name that two nodes have keeps it apart`,
-    command:
-      'open the gossip port between all nodes, both UDP and TCP, and give them one gossip key and each a --name of its own; only if that etcd is of another cluster, or gone for good, leave its address out of --bootstrap-addrs and --peer-discovery',
+    ...advise(
+      takeAction(
+        'repair-network',
+        'Open the gossip port (UDP and TCP) between all nodes. Give them the same gossip key, and each a different --name.',
+      ),
+      takeAction(
+        'change-flags',
+        'Only if that etcd belongs to another cluster or is permanently gone, remove its address from --bootstrap-addrs and --peer-discovery.',
+      ),
+    ),
     facts: cite(facts, { unheard: unheard.join(', ') }),
   };
 }
@@ -130,8 +152,10 @@ export function askAboutKnownCluster(facts: LifecycleFacts, everyone: string): D
     kind: 'ask',
     rule: 'S2',
     reason: `${everyone} and none has data, but this node has waited beside cluster ${clusterId} (${names.join(', ')}), which may still have its data`,
-    command:
-      'start the machines of that cluster; if it is gone for good, stop e2d here, remove identity.json from its state dir, and start it again',
+    ...advise(
+      takeAction('start-members', 'Start the machines of that cluster.'),
+      resetNodes({ when: 'If it is permanently lost' }),
+    ),
     facts: cite(facts, { clusterKnown: clusterId }),
   };
 }

@@ -2,6 +2,7 @@ import type { KnownVoter } from '../disk-facts.ts';
 import type { Member, Peer, PeerLog } from '../facts.ts';
 import { isOfOneMember, markOf } from '../member-marks.ts';
 import { isLiving } from '../membership/signs-of-life.ts';
+import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 import { logOf, moreFirst } from './older-copy.ts';
@@ -105,8 +106,12 @@ export function decideBesideSecondDisk(facts: LifecycleFacts): Decision | null {
     return {
       ...told,
       reason: `member ${memberOfData(facts)} lives at another address, by the newer data of ${peer.name}: the data here is an older copy, and is not started`,
-      command:
-        'wipe this machine, or switch it off; start the machine that the disk was copied to, if it is away',
+      ...advise(
+        takeAction(
+          'move-data-aside',
+          'Wipe this machine or switch it off. If the machine that received the copy is down, start it.',
+        ),
+      ),
     };
   }
   const [mark = ''] = peer.memberMarks ?? [];
@@ -115,6 +120,12 @@ export function decideBesideSecondDisk(facts: LifecycleFacts): Decision | null {
   return {
     ...told,
     reason: `${peer.name} at ${peer.peerUrl} has an older copy of the data of a member that lives at ${address} since: with its vote, later writes could be lost`,
-    command: `switch off the machine at ${peer.peerUrl}, and start the one at ${address}; if that one is gone for good, e2d recover`,
+    ...advise(
+      takeAction(
+        'start-members',
+        `Switch off the machine at ${peer.peerUrl}, and start the one at ${address}.`,
+      ),
+      runCommand(['recover'], { when: 'If that one is permanently lost' }),
+    ),
   };
 }

@@ -1,5 +1,6 @@
 import { inWords } from '../durations.ts';
 import type { Member } from '../facts.ts';
+import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence, LostBefore, MembershipPolicy } from './evidence.ts';
 
@@ -19,7 +20,12 @@ export function refuseCapped(
   return {
     rule: 'S14',
     sentence: `${removals} members were removed in the last hour, and the cap is ${maxRemovalsPerHour}`,
-    command: 'raise --max-removals-per-hour, or wait an hour',
+    ...advise(
+      takeAction(
+        'change-flags',
+        'Restart e2d with a higher --max-removals-per-hour, or wait an hour.',
+      ),
+    ),
   };
 }
 
@@ -34,6 +40,6 @@ function refuseHasty(lost: LostBefore | undefined, cap: number): Refusal | null 
   return {
     rule: 'S14',
     sentence: `this disk was lost ${times} times within the hour before, and is replaced again in ${inWords(leftMs)}`,
-    command: 'find out why this machine loses its disk',
+    ...advise(takeAction('repair-disk', 'Find out why this machine loses its disk.')),
   };
 }

@@ -11,6 +11,7 @@ import {
   quorumOf,
   votersOf,
 } from '../quorum.ts';
+import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import { refuseOtherScheme } from '../schemes.ts';
 import type { ClusterEvidence, MembershipChange, MembershipPolicy } from './evidence.ts';
@@ -327,8 +328,12 @@ function refuseForeignAddress(
     return {
       rule: 'S12',
       sentence: `member ${memberName(member)}, which is listed at ${peerUrl}, is heard by the others: it lives on another machine`,
-      command:
-        'end etcd on the machine that had this address before: this node then takes its place',
+      ...advise(
+        takeAction(
+          'stop-node',
+          'Stop etcd on the machine that had this address before. This node then takes its place.',
+        ),
+      ),
     };
   }
   return null;

@@ -1,4 +1,5 @@
 import type { Pause } from '../pause-facts.ts';
+import { advise, runCommand } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { PauseReport } from '../status-report.ts';
 
@@ -8,7 +9,7 @@ export function refusePaused({ pause }: { readonly pause?: Pause }): Refusal | n
   return {
     rule: 'S14',
     sentence: `the cluster is paused ${byWhom(pause)}`,
-    command: 'e2d cluster resume',
+    ...advise(runCommand(['cluster', 'resume'])),
   };
 }
 

@@ -1,6 +1,7 @@
 import type { ClusterOrders } from '../cluster-orders.ts';
 import type { Peer } from '../facts.ts';
 import { isBeside } from '../quorum.ts';
+import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { isMeantFor, seatsOf } from './size.ts';
@@ -21,7 +22,12 @@ export function refuseVainAddition(
   return {
     rule: 'S14',
     sentence: `${peerUrl} was added ${vain} times in the last hour and never became a voter, and the cap is ${maxVainAdditionsPerHour}`,
-    command: 'see in the log of that node why its etcd does not stay: it is added again in an hour',
+    ...advise(
+      takeAction(
+        'fix-cause',
+        'Check the log of that node to see why its etcd stops. It is added again in an hour.',
+      ),
+    ),
   };
 }
 

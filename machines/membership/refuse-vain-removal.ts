@@ -1,6 +1,7 @@
 import type { ClusterOrders } from '../cluster-orders.ts';
 import type { Member, Peer } from '../facts.ts';
 import { isBeside, memberName, quorumOf, votersOf } from '../quorum.ts';
+import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import { refuseOtherScheme } from '../schemes.ts';
 import { clusterVersionOf, misfitBeside } from '../versions/fit.ts';
@@ -27,7 +28,13 @@ export function refuseVainRemoval(
   return {
     rule: 'S11',
     sentence: `${name} is gone, and stays a member until there is a node to take its place: without it the cluster could lose no more members than now`,
-    command: `start ${name} again, or e2d on a new machine; or have it removed: etcdctl --endpoints "$(e2d endpoints)" member remove ${member.id}`,
+    ...advise(
+      takeAction('start-members', `Start ${name} again, or start e2d on a new machine.`),
+      takeAction(
+        'remove-member',
+        `To remove it now, run: etcdctl --endpoints "$(e2d endpoints)" member remove ${member.id}`,
+      ),
+    ),
   };
 }
 

@@ -3,6 +3,7 @@ import type {
   InspectReport,
   RecordingReport,
 } from '../../../machines/inspect-report.ts';
+import { adviceText } from '../../../machines/remedy.ts';
 import { rules } from '../../../machines/rules.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
 import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
@@ -52,10 +53,11 @@ function decisionTexts({ decision, waitingFor }: InspectReport): readonly Text[]
 
 function waitTexts({ waitingFor }: InspectReport): readonly Text[] {
   if (waitingFor === null) return [];
-  const { rule, sentence, command } = waitingFor;
+  const { rule, sentence } = waitingFor;
+  const advice = adviceText(waitingFor);
   return [
     rule === null ? sentence : `${sentence} (rule ${rule})`,
-    ...(command === null ? [] : [`to let it go on: ${command}`]),
+    ...(advice === null ? [] : [`What to do: ${advice}`]),
   ];
 }
 

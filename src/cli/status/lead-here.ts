@@ -33,6 +33,9 @@ export function reportLeadingHere<Report extends Told>(report: Report, called: C
     ...waitingFor,
     sentence: lead(waitingFor.sentence),
     command: waitingFor.command && lead(waitingFor.command),
+    ...(waitingFor.remedies && {
+      remedies: waitingFor.remedies.map((remedy) => ({ ...remedy, text: lead(remedy.text) })),
+    }),
   };
   return { ...report, waitingFor: waits, next: lead(next), warnings: warnings.map(lead) };
 }

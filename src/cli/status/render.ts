@@ -1,4 +1,5 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
+import { adviceText } from '../../../machines/remedy.ts';
 import { withoutRegions } from '../../../machines/state-path.ts';
 import type {
   PeerReport,
@@ -159,10 +160,11 @@ function outlookLines({ waitingFor, next, safeToStopOne }: StatusReport): string
  * Describes what the node waits for. That is also what comes next: until it is there, nothing else
  * does.
  */
-function waitLines({ rule, sentence, command }: WaitReport): string[] {
+function waitLines(wait: WaitReport): string[] {
+  const advice = adviceText(wait);
   return [
-    `Waiting: ${withRule({ rule, reason: sentence })}`,
-    ...(command === null ? [] : [`  to let it go on: ${command}`]),
+    `Waiting: ${withRule({ rule: wait.rule, reason: wait.sentence })}`,
+    ...(advice === null ? [] : [`  What to do: ${advice}`]),
   ];
 }
 

@@ -6,6 +6,7 @@ import {
   writesAreRefused,
 } from '../../../machines/node/space-readings.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import { type Advice, advise, takeAction } from '../../../machines/remedy.ts';
 import type { PrefixUse, SpaceOutcome } from '../../../machines/room/outcomes.ts';
 import type { RoomReport } from '../../../machines/status-report.ts';
 import { inSeries, shortened } from '../../errors/shown.ts';
@@ -92,14 +93,17 @@ export function fullOfLiveData({
   inUseBytes,
   quotaBytes,
   prefixes = [],
-}: Extract<SpaceOutcome, { readonly kind: 'full' }>): {
-  readonly sentence: string;
-  readonly command: string;
-} {
+}: Extract<SpaceOutcome, { readonly kind: 'full' }>): { readonly sentence: string } & Advice {
   return {
     sentence: `etcd takes no writes, for its database is full: ${mebibytes(inUseBytes)} of live data fill its quota of ${mebibytes(quotaBytes)}${largestInWords(prefixes)}`,
     // A full database takes no order for all members either.
-    command: `delete keys that nobody needs, or start every e2d with --quota-backend-bytes=${2 * quotaBytes} in --etcd-extra-args, beside what is there`,
+    ...advise(
+      takeAction('delete-keys', 'Delete keys that you do not need.'),
+      takeAction(
+        'change-flags',
+        `Or add --quota-backend-bytes=${2 * quotaBytes} to --etcd-extra-args, and restart every e2d.`,
+      ),
+    ),
   };
 }
 

@@ -7,5 +7,5 @@ import { keptMemberOf } from '../../../machines/node/readings.ts';
  */
 export function keptWarning(context: NodeContext): string | null {
   const kept = keptMemberOf(context);
-  return kept && `${kept.refusal.sentence}; ${kept.refusal.command}`;
+  return kept && `${kept.refusal.sentence}. ${kept.refusal.command}`;
 }

@@ -5,6 +5,7 @@ import { reasonOf } from '../../../machines/node/reason-of.ts';
 import { refusesSettings } from '../../../machines/node/settings-readings.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { memberName } from '../../../machines/quorum.ts';
+import { adviceText } from '../../../machines/remedy.ts';
 import { settingsOrdered } from '../../../machines/settings/next-settings.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../log/create-log.ts';
@@ -40,7 +41,8 @@ export function logSteps(
     if (decided !== null && decided.kind !== 'refuse' && said !== decision) {
       const { kind, rule, reason, facts } = decided;
       const path = kind === 'act' ? { path: decided.path } : {};
-      const help = kind === 'ask' ? { whatHelps: decided.command } : {};
+      const whatHelps = kind === 'act' ? null : adviceText(decided);
+      const help = whatHelps === null ? {} : { whatHelps };
       const hasLostDisk = facts['ownData'] === 'none' && facts['memberId'] !== null;
       const level = kind === 'ask' || hasLostDisk ? 'warn' : 'info';
       log[level]({ rule, decision: kind, ...path, ...help, facts }, sentence(reason));

@@ -6,6 +6,7 @@ import { ownStatus } from '../../../machines/node/readings.ts';
 import { refuseOrder } from '../../../machines/node/restore-order.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
+import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
 import { inSeries } from '../../errors/shown.ts';
 import { memberReports, namesOf } from './member-reports.ts';
@@ -33,12 +34,12 @@ function atOldAddress({ identity: { movedFrom }, peers }: NodeContext): WaitRepo
   );
   const way =
     heir === undefined
-      ? `ip addr add ${host} dev INTERFACE, and start this one node with --host ${host} again`
-      : `exchange only the addresses of this machine and of ${heir.name}, which has ${host} now, and start both with the new ones`;
+      ? `run "ip addr add ${host} dev INTERFACE" here, and restart only this node with --host ${host}`
+      : `swap the addresses of this machine and ${heir.name}, which has ${host} now, and restart both`;
   return {
     rule: 'S10',
     sentence: `quorum is lost, and the others look for this member at its old address ${movedFrom}`,
-    command: `${way}, if the addresses of all have changed`,
+    ...advise(takeAction('repair-network', `If the addresses of all nodes have changed, ${way}.`)),
   };
 }
 
@@ -111,7 +112,8 @@ function withoutMajority(context: NodeContext): WaitReport {
     return {
       rule: 'S10',
       sentence: `quorum is lost: ${count}, and ${needed} must; ${namesOf(emptied)} came back without data, so that nothing brings it back by itself`,
-      command: mayRebuild(context) ? 'e2d recover' : null,
+      command: null,
+      ...(mayRebuild(context) && advise(runCommand(['recover']))),
     };
   }
   const tended = silent.filter((voter) => isTended(voter, context));
@@ -123,7 +125,8 @@ function withoutMajority(context: NodeContext): WaitReport {
   return {
     rule: 'S10',
     sentence: `quorum is lost: ${answering.length} of ${voters.length} voters answer${heard}, and ${needed} must; it comes back by itself with ${awaited}${seen}`,
-    command: recovery(context, answering.length + tended.length, voters.length),
+    command: null,
+    ...recovery(context, answering.length + tended.length, voters.length),
   };
 }
 
@@ -136,15 +139,19 @@ function withoutMembers(context: NodeContext): WaitReport {
   const listed = data.kind === 'readable' ? data.members?.length : undefined;
   const voters = listed ?? identity.requiredSize;
   const present = 1 + comingBack(context).length;
-  const command = recovery(context, present, voters);
+  const advice = recovery(context, present, voters);
   const isFull = present + withoutData(context).length >= voters;
   return {
     rule: 'S10',
     sentence: `etcd serves nobody before it has read its data and a majority of the voters is there${othersInWords(context)}${unheardInWords(context)}`,
-    command:
-      command !== null && isFull
-        ? 'unless a machine that is away has data of this cluster, e2d recover'
-        : command,
+    command: null,
+    ...(advice !== null && isFull
+      ? advise(
+          runCommand(['recover'], {
+            when: 'Unless a machine that is down has data of this cluster',
+          }),
+        )
+      : advice),
   };
 }
 
@@ -179,9 +186,15 @@ export function othersInWords(context: NodeContext): string {
  * Returns the advice to run `e2d recover`, or null: only if it would be carried out, and no
  * majority is coming back by itself.
  */
-function recovery(context: NodeContext, present: number, voters: number): string | null {
+function recovery(context: NodeContext, present: number, voters: number): Advice | null {
   return present < quorumOf(voters) && mayRebuild(context)
-    ? 'start the machines that are away, or mend the network to them; only if they are gone for good, e2d recover'
+    ? advise(
+        takeAction(
+          'start-members',
+          'Start the machines that are down, or fix the network to them.',
+        ),
+        runCommand(['recover'], { when: 'Only if they are permanently lost' }),
+      )
     : null;
 }
 

@@ -3,6 +3,7 @@ import { claimantOf } from '../../../machines/node/claims.ts';
 import { clusterIsForeign } from '../../../machines/node/guards.ts';
 import { liveDataFills } from '../../../machines/node/space-readings.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
+import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
 import { fullOfLiveData } from './database-news.ts';
 import { withoutQuorum } from './lost-quorum.ts';
@@ -30,14 +31,16 @@ export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
 
 function undecided({ context: { decision }, tags }: NodeSnapshot): WaitReport | null {
   if (!tags.has('deciding') || decision === null || decision.kind === 'act') return null;
-  const command = decision.kind === 'ask' ? decision.command : null;
-  return { rule: decision.rule, sentence: decision.reason, command };
+  const { rule, reason: sentence } = decision;
+  if (decision.kind === 'refuse') return { rule, sentence, command: null };
+  const { command = null, remedies } = decision;
+  return { rule, sentence, command, ...(remedies && { remedies }) };
 }
 
 function unplanned({ context }: NodeSnapshot): WaitReport | null {
   const { planStep, launch, path } = context;
   if (planStep?.kind !== 'wait' || launch !== null || path !== 'bootstrap-new') return null;
-  return { rule: 'S7', sentence: planStep.reason, command: wayOut(context) };
+  return { rule: 'S7', sentence: planStep.reason, ...wayOut(context) };
 }
 
 /**
@@ -64,20 +67,21 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
   }
   const isAgreeing = snapshot.matches({ active: { restoringFromSnapshot: 'agreeing' } });
   if (!isAgreeing || planStep?.kind !== 'wait') return null;
-  return { rule: 'S4', sentence: planStep.reason, command: wayOut(snapshot.context) };
+  return { rule: 'S4', sentence: planStep.reason, ...wayOut(snapshot.context) };
 }
 
-/**
- * Returns the command that frees a node from a plan whose coordinator is away; null while it is
- * here, or nothing binds.
- */
-function wayOut({ identity, peers }: NodeSnapshot['context']): string | null {
+/** Returns the advice that frees a node from a plan whose coordinator is unreachable. */
+function wayOut({ identity, peers }: NodeSnapshot['context']): Advice | { readonly command: null } {
   const { plan } = identity;
   const coordinator = plan?.stage === 'acknowledged' ? plan.plan.coordinator : identity.nodeId;
   const isHere =
     coordinator === identity.nodeId ||
     peers.some(({ nodeId, liveness }) => nodeId === coordinator && liveness === 'alive');
-  return isHere ? null : 'e2d restore --call-off, once that machine is gone for good';
+  if (isHere) return { command: null };
+  return advise(
+    takeAction('start-members', 'Start the node that coordinates the plan.'),
+    runCommand(['restore', '--call-off'], { when: 'If it is permanently lost' }),
+  );
 }
 
 /**
@@ -89,8 +93,7 @@ function refused(snapshot: NodeSnapshot): WaitReport | null {
   if (lastChange?.kind !== 'refused') return null;
   const isCapped = snapshot.matches({ active: { running: { membership: 'capped' } } });
   if (!isCapped && !snapshot.hasTag('seeksAdmission')) return null;
-  const { rule, sentence, command = null } = lastChange.refusal;
-  return { rule, sentence, command };
+  return { command: null, ...lastChange.refusal };
 }
 
 function failing({ context: { lastChange, decision }, tags }: NodeSnapshot): WaitReport | null {
@@ -102,8 +105,11 @@ function failing({ context: { lastChange, decision }, tags }: NodeSnapshot): Wai
 
 function besideForeign({ context }: NodeSnapshot): WaitReport | null {
   if (!clusterIsForeign(context) || context.fault === null) return null;
-  const command = 'stop that etcd, or start e2d with the data dir and state dir that belong to it';
-  return { rule: 'S22', sentence: context.fault.message, command };
+  const advice = advise(
+    takeAction('stop-node', 'Stop that etcd.'),
+    takeAction('change-flags', 'Or start e2d with the data and state directories of that etcd.'),
+  );
+  return { rule: 'S22', sentence: context.fault.message, ...advice };
 }
 
 /** Explains a database that is full of live data. e2d cannot say what to delete. */
@@ -141,7 +147,7 @@ function boundToGoBack(snapshot: NodeSnapshot): WaitReport | null {
   return {
     rule: 'S4',
     sentence: `this node agreed that its cluster goes back, and serves on until then: ${step.reason}`,
-    command: wayOut(snapshot.context),
+    ...wayOut(snapshot.context),
   };
 }
 
@@ -161,9 +167,11 @@ function unableToGoBack(snapshot: NodeSnapshot): WaitReport | null {
 function contested(snapshot: NodeSnapshot): WaitReport | null {
   const isContested = snapshot.matches({ active: { running: { succession: 'contested' } } });
   const sentence = isContested ? rivalWarning(snapshot.context) : null;
-  const command =
-    'choose one of the two: on each node of the other one stop e2d and its etcd, move "member" out of its data dir, and start e2d again';
-  return sentence === null ? null : { rule: 'S15', sentence, command };
+  const choose = takeAction(
+    'choose-cluster',
+    'Choose the cluster to keep. On every node of the other one, stop e2d and etcd, and move the directory "member" out of the data directory. Then start e2d again.',
+  );
+  return sentence === null ? null : { rule: 'S15', sentence, ...advise(choose) };
 }
 
 /** Explains what a person has to mend before this node, or its etcd, goes on. */
@@ -174,14 +182,16 @@ export function stuck({
 }: NodeSnapshot): WaitReport | null {
   if (!tags.has('waitsForOperator')) return null;
   if (snapshot.matches('awaitingDisk')) {
-    return { rule: null, sentence: fault?.message ?? 'a disk cannot be used', command: null };
+    const repair = takeAction('repair-disk', 'Make the disk writable. e2d retries automatically.');
+    return { rule: null, sentence: fault?.message ?? 'a disk cannot be used', ...advise(repair) };
   }
   return {
     rule: null,
     sentence: lastExit?.sentence ?? 'etcd cannot be started as it is',
-    command:
+    ...advise(
       lastExit?.kind === 'bad-flags'
-        ? 'mend --etcd-extra-args, and restart e2d'
-        : 'mend what the sentence says: etcd is tried again by itself',
+        ? takeAction('change-flags', 'Correct --etcd-extra-args, and restart e2d.')
+        : takeAction('fix-cause', 'Fix this problem. e2d starts etcd again automatically.'),
+    ),
   };
 }

@@ -96,7 +96,7 @@ Waits for
   this node was member ma and its data
     is gone, so there is nothing to
     restart from (rule S8)
-  to let it go on: bring the data back,
+  What to do: bring the data back,
     or remove the state dir to begin a
     new, empty cluster on purpose
 Runs

@@ -13,14 +13,14 @@ test('a command that a status names leads to the node that was asked', () => {
     ['data-dir', '/srv/n 2'],
     ['json', 'false'],
   ] as const;
-  expect(shown('to let it go on: e2d recover', ...flags)).toBe(
-    "to let it go on: e2d recover --data-dir '/srv/n 2'",
+  expect(shown('What to do: e2d recover', ...flags)).toBe(
+    "What to do: e2d recover --data-dir '/srv/n 2'",
   );
   expect(shown('run "e2d restore latest" if', ['config', 'n2.yaml'])).toBe(
     'run "e2d restore --config n2.yaml latest" if',
   );
-  expect(shown('to let it go on: e2d cluster resume', ['data-dir', 'd2'])).toBe(
-    'to let it go on: e2d cluster resume --data-dir d2',
+  expect(shown('What to do: e2d cluster resume', ['data-dir', 'd2'])).toBe(
+    'What to do: e2d cluster resume --data-dir d2',
   );
   expect(shown('with "e2d pki rotate --new-ca-cert new.crt"', ['cluster-name', 'events'])).toBe(
     'with "e2d pki rotate --cluster-name events --new-ca-cert new.crt"',

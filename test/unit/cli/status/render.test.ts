@@ -44,7 +44,7 @@ Quorum is unknown; no leader is known
 Backup: none. No backup store is configured (--snapshot-backup-url).
 
 Waiting: this node lost its disk, and no peer answers (rule S8)
-  to let it go on: e2d run --bootstrap-addrs ...
+  What to do: e2d run --bootstrap-addrs ...
 Safe to stop one more member? No: only 2 of 3 voters are healthy.
 `);
   });
