@@ -1,6 +1,7 @@
 import { request as requestPlain } from 'node:http';
 import { request as requestSecure } from 'node:https';
 import type { z } from 'zod';
+import { deadline } from '../clock/deadline.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { jsonOrNull } from '../errors/json-or-null.ts';
 
@@ -76,7 +77,7 @@ export function send(
   const headers = json === null ? asked.headers : { ...asked.headers, ...jsonHeaders(json) };
   const request = url.startsWith('https:') ? requestSecure : requestPlain;
   return new Promise((resolve, reject) => {
-    const either = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+    const either = deadline(timeoutMs, signal);
     const sent = request(
       url,
       { method, headers, ...tls, signal: either, agent: false },

@@ -9,6 +9,7 @@ import {
   type Instance,
   paginateDescribeInstances,
 } from '@aws-sdk/client-ec2';
+import { deadline } from '../clock/deadline.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { readAwsFilesAnew } from '../snapshots/store/aws-files.ts';
 import { limitAnswer } from '../snapshots/store/s3-answers.ts';
@@ -142,7 +143,7 @@ async function fromMetadata(what: string): Promise<string> {
   const usual = isIpv6 ? 'http://[fd00:ec2::254]' : 'http://169.254.169.254';
   const at = (process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT'] ?? usual).replace(/\/$/, '');
   const ask = (path: string, asked: Pick<Parameters<typeof send>[1], 'headers' | 'sent'>) =>
-    send(`${at}/latest/${path}`, { ...asked, signal: AbortSignal.timeout(metadataTimeoutMs) });
+    send(`${at}/latest/${path}`, { ...asked, signal: deadline(metadataTimeoutMs) });
   // Where no token comes, as from one hop too far away, the first version of the service may do.
   const token = await ask('api/token', {
     headers: { 'x-aws-ec2-metadata-token-ttl-seconds': '60' },
@@ -201,7 +202,7 @@ async function inClients<T>(
     };
   }
   try {
-    return await work(AbortSignal.any([signal, AbortSignal.timeout(listTimeoutMs)]));
+    return await work(deadline(listTimeoutMs, signal));
   } catch (problem) {
     throw explained(problem);
   } finally {

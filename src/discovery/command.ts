@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { deadline } from '../clock/deadline.ts';
 import { hostPort, parseAddress } from '../config/address.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { FindPeers } from './find-peers.ts';
@@ -47,7 +48,7 @@ async function addressesOf(word: string, line: number): Promise<readonly string[
 
 /** Whatever the command has started ends with it, where it is cut short. */
 function outputOf(command: string, stopped: AbortSignal): Promise<string> {
-  const signal = AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]);
+  const signal = deadline(timeoutMs, stopped);
   const child = spawn('sh', ['-c', script], {
     env: { ...process.env, [variable]: command },
     stdio: ['ignore', 'pipe', 'ignore'],

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { deadline } from '../clock/deadline.ts';
 import { parseAddress } from '../config/address.ts';
 import type { DiscoveryMethod, DiscoveryName } from '../config/discovery.ts';
 import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
@@ -65,7 +66,7 @@ function notTold(problem: string): E2dError {
 
 const askSource: AskSource = async (method, access) => {
   const { finderOf } = await import('./finder.ts');
-  const signal = AbortSignal.timeout(askedMs);
+  const signal = deadline(askedMs);
   // A resolver that does not answer cannot be told to stop.
   const late = new Promise<never>((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
@@ -82,5 +83,5 @@ const askSource: AskSource = async (method, access) => {
 async function addressesOf(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host];
   const { byName } = await import('./dns.ts');
-  return byName(host)(AbortSignal.timeout(askedMs)).catch(() => []);
+  return byName(host)(deadline(askedMs)).catch(() => []);
 }

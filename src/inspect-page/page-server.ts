@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { anySignal } from '../clock/deadline.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { Door } from './door.ts';
 import { type AskReport, followReports } from './live-reports.ts';
@@ -155,7 +156,7 @@ async function stream(
   response.on('close', () => gone.abort());
   response.writeHead(200, { ...headers, 'Content-Type': 'text/event-stream; charset=utf-8' });
   response.write('retry: 1000\n\n');
-  const signal = AbortSignal.any([gone.signal, ending]);
+  const signal = anySignal([gone.signal, ending]);
   for await (const news of followReports({ ask, pollMs, signal })) {
     if (signal.aborted) break;
     const ready = response.write(`event: ${news.kind}\ndata: ${JSON.stringify(news)}\n\n`);

@@ -14,6 +14,7 @@ import {
 import { seatsOf } from '../../machines/membership/size.ts';
 import { beforeLaunch } from '../../machines/node/identities.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
+import { deadline } from '../clock/deadline.ts';
 import { explainDiskTrouble } from '../errors/disk-trouble.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { FoundEtcd, Host } from './host.ts';
@@ -106,7 +107,7 @@ async function findProgram(
   signal: AbortSignal,
 ): Promise<FoundEtcd> {
   if (adoptedPid === null) return host.findEtcd(signal);
-  const patience = AbortSignal.any([signal, AbortSignal.timeout(programPatienceMs)]);
+  const patience = deadline(programPatienceMs, signal);
   return host.findEtcd(patience).catch(() => ({ version: 'unknown', last: null }));
 }
 

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
+import { deadline } from '../clock/deadline.ts';
 import { locateEtcd } from '../etcd/binaries/locate.ts';
 import { progressLines } from '../etcd/binaries/progress-lines.ts';
 import { listEngines } from './engines.ts';
@@ -26,7 +27,7 @@ const names = ['etcd', 'etcdctl', 'etcdutl'];
 async function ownEtcd(): Promise<string> {
   const { dir } = await locateEtcd({
     env: process.env,
-    signal: AbortSignal.timeout(installWithinMs),
+    signal: deadline(installWithinMs),
     onProgress: progressLines({
       isTerminal: process.stderr.isTTY,
       write: (text) => process.stderr.write(text),

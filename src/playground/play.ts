@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ReadStream, WriteStream } from 'node:tty';
+import { anySignal } from '../clock/deadline.ts';
 import { Screen } from '../terminal/screen.ts';
 import { act } from './actions.ts';
 import type { FeedLine } from './feed.ts';
@@ -79,7 +80,7 @@ class Play {
 
   /** Gives the reason for the end: a signal's name, or `quit`. */
   async run({ input, output, signal, size, colour }: PlayOptions): Promise<unknown> {
-    const ended = AbortSignal.any([signal, this.#quit.signal]);
+    const ended = anySignal([signal, this.#quit.signal]);
     const onInput = (chunk: Buffer | string) => {
       for (const key of keysOf(String(chunk))) this.#press(key);
     };

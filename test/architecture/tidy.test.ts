@@ -27,6 +27,15 @@ const bans: readonly Ban[] = [
     instead: 'throw an E2dError',
     allowedIn: /^src\/cli\/(main|commands\/run)\.ts$/,
   },
+  {
+    use: 'AbortSignal.timeout',
+    instead: 'garbage collection can cancel it; use deadline() from src/clock/deadline.ts',
+  },
+  {
+    use: 'AbortSignal.any',
+    instead: 'use deadline() or anySignal() from src/clock/deadline.ts',
+    allowedIn: /^src\/clock\/deadline\.ts$/,
+  },
   { use: 'console.*', instead: 'log through the logger, or print through the terminal of src/cli' },
 ];
 

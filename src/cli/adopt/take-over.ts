@@ -4,6 +4,7 @@ import { refusePaused } from '../../../machines/membership/refuse-paused.ts';
 import { refuseSecondAway } from '../../../machines/membership/refuse-restart.ts';
 import { quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import { systemClock } from '../../clock/clock.ts';
+import { anySignal } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
@@ -160,7 +161,7 @@ export async function uninterrupted(
 ): Promise<void> {
   const { hangUp, release } = listenForHangUp();
   try {
-    await work(AbortSignal.any([signal, hangUp.signal]));
+    await work(anySignal([signal, hangUp.signal]));
   } finally {
     release();
   }

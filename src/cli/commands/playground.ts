@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { WriteStream } from 'node:tty';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { anySignal } from '../../clock/deadline.ts';
 import { controlSocketOf } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
@@ -33,7 +34,7 @@ export async function run(invocation: Invocation): Promise<number> {
   // A terminal that was closed must not leave a cluster behind.
   const terminalEnd = listenForHangUp();
   const { hangUp } = terminalEnd;
-  const signal = AbortSignal.any([stop.orderly, hangUp.signal]);
+  const signal = anySignal([stop.orderly, hangUp.signal]);
   try {
     // Also finds what is wrong with the flags, before anything else is done.
     const search = await etcdSearch(invocation, signal, { isOfNode: false });

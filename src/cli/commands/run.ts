@@ -1,4 +1,5 @@
 import { systemClock } from '../../clock/clock.ts';
+import { deadline } from '../../clock/deadline.ts';
 import { openFindings } from '../../config/given.ts';
 import { type HostEnvironment, thisMachine } from '../../config/host-environment.ts';
 import { type CommandLine, loadValues, loadWays, loggingOf } from '../../config/load-config.ts';
@@ -65,7 +66,7 @@ export async function run(invocation: Invocation): Promise<number> {
     // What is missing or wrong in it by now keeps nobody who waits with the one of before.
     const reload = () =>
       awaitConfig(flags, environment, {
-        stop: AbortSignal.any([stop.orderly, AbortSignal.timeout(reloadWithinMs)]),
+        stop: deadline(reloadWithinMs, stop.orderly),
         onMissing: async () => undefined,
       }).catch(() => null);
     control ??= await openControl(log);

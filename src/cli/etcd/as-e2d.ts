@@ -1,3 +1,4 @@
+import { deadline, hasExpired } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointTls } from '../../etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
@@ -41,8 +42,8 @@ export async function withUsersOf<T>(
   work: (etcd: EtcdAsUser) => Promise<T>,
 ): Promise<T> {
   const config = await nodeConfigOf(invocation, session);
-  const limit = AbortSignal.timeout(limitMs);
-  const bounds = { signal: AbortSignal.any([limit, session.signal]), timeoutMs: 5_000 };
+  const limit = deadline(limitMs, session.signal);
+  const bounds = { signal: limit, timeoutMs: 5_000 };
   const { tls } = await endpointTls(config.tls);
   if (tls === undefined) throw withoutCertificates(invocation.command);
   if (config.tls?.clientCertAuth !== true) throw withoutUsers();
@@ -69,7 +70,7 @@ export async function withUsersOf<T>(
       return as({ ...tls, certificate: Buffer.from(certificate), key: Buffer.from(key) });
     });
   } catch (problem) {
-    if (limit.aborted) throw unfinished(problem);
+    if (hasExpired(limit)) throw unfinished(problem);
     throw problem;
   }
 }

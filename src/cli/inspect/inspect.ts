@@ -1,5 +1,6 @@
 import { charts } from '../../../machines/index.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
+import { anySignal } from '../../clock/deadline.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { readChart } from '../../visualize/read-chart.ts';
@@ -89,7 +90,7 @@ async function watch(first: InspectReport, ask: AskInspection): Promise<number> 
       output: process.stdout,
       colour: screenOf({ stream: process.stdout, env: process.env }).colour,
       nowMs: () => performance.now(),
-      signal: AbortSignal.any([stop.orderly, hangUp.signal, ended.signal]),
+      signal: anySignal([stop.orderly, hangUp.signal, ended.signal]),
     });
     return 0;
   } finally {

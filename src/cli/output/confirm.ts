@@ -1,4 +1,5 @@
 import { createInterface } from 'node:readline/promises';
+import { anySignal } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -30,7 +31,7 @@ export async function confirm(question: Question): Promise<void> {
   // While readline reads the keys, the terminal makes no signal of Ctrl-C.
   const ctrlC = new AbortController();
   lines.once('SIGINT', () => ctrlC.abort());
-  const ended = AbortSignal.any([signal, ctrlC.signal]);
+  const ended = anySignal([signal, ctrlC.signal]);
   try {
     const asked = lines.question(`${sentence} Type "${word}" to go on: `, { signal: ended });
     // Ctrl-D is a no like any other.

@@ -8,6 +8,7 @@ import type {
 } from '../../../machines/snapshots/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { errorOf, nameOfPoint, requestNamed } from '../../node/snapshots/follow-plan.ts';
@@ -65,8 +66,8 @@ export async function storedSources(
   const nothing = (problem: string) => withoutStore(problem, sought);
   const url = session.values['snapshot-backup-url'] ?? report?.snapshots?.storeUrl;
   if (!url) return nothing('no --snapshot-backup-url is given');
-  const answersInTime = AbortSignal.timeout(storeTimeoutMs);
-  const bounded = { ...session, signal: AbortSignal.any([session.signal, answersInTime]) };
+  const answersInTime = deadline(storeTimeoutMs, session.signal);
+  const bounded = { ...session, signal: answersInTime };
   try {
     const read = async (opened: StoreSession) =>
       plannedSources(await readBackup(opened, invocation), sought, invocation);

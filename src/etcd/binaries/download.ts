@@ -3,6 +3,7 @@ import { createWriteStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
+import { anySignal } from '../../clock/deadline.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 
 export interface Download {
@@ -52,7 +53,7 @@ async function ask({ url, authorization, signal }: Download): Promise<Transfer> 
   const host = url.host;
   try {
     const headers = authorization === null ? {} : { authorization };
-    const response = await fetch(url, { headers, signal: AbortSignal.any([signal, abort.signal]) });
+    const response = await fetch(url, { headers, signal: anySignal([signal, abort.signal]) });
     if (!response.ok || response.body === null) {
       await response.body?.cancel();
       throw new Error(`${host} answered ${response.status} for ${url.pathname}`);

@@ -1,4 +1,5 @@
 import type { MemberList } from '../../../machines/facts.ts';
+import { anySignal } from '../../clock/deadline.ts';
 import { Connection, type ConnectionOptions, placeOf, shownNow } from './connection.ts';
 import {
   idFromWire,
@@ -46,8 +47,7 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
     return tls && place.servername ? { ...tls, servername: place.servername } : tls;
   };
   const closing = new AbortController();
-  const endedBy = (signal?: AbortSignal) =>
-    AbortSignal.any([closing.signal, ...(signal === undefined ? [] : [signal])]);
+  const endedBy = (signal?: AbortSignal) => anySignal([closing.signal, signal]);
   return {
     url,
     ...membersOf(connection),

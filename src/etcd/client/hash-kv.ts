@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { ClientHttp2Session } from 'node:http2';
+import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions, KeyspaceHash } from './endpoint.ts';
 import { EtcdFault, faultAt } from './etcd-fault.ts';
@@ -27,10 +28,9 @@ export async function readHashKv(
   tls: EndpointTls | undefined,
   { revision, token = null, signal, timeoutMs = defaultTimeoutMs }: HashRequest,
 ): Promise<KeyspaceHash> {
-  const limit = AbortSignal.timeout(timeoutMs);
-  const cancel = signal === undefined ? limit : AbortSignal.any([limit, signal]);
+  const cancel = deadline(timeoutMs, signal);
   const failed = (text: string, cause: unknown) =>
-    limit.aborted
+    hasExpired(cancel)
       ? new EtcdFault('deadline', `${url}: no hash came within ${timeoutMs} ms.`, cause)
       : new EtcdFault(signal?.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
   if (cancel.aborted) throw failed('The call was ended by its caller.', cancel.reason);

@@ -1,4 +1,5 @@
 import { request } from 'node:https';
+import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
 import { EtcdFault } from './etcd-fault.ts';
@@ -15,11 +16,11 @@ export async function hasJsonGateway(
   { ca, certificate, key }: EndpointTls,
   { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
 ): Promise<boolean> {
-  const limit = AbortSignal.timeout(timeoutMs);
+  const limit = deadline(timeoutMs, signal);
   const settings = {
     method: 'POST',
     agent: false,
-    signal: signal === undefined ? limit : AbortSignal.any([limit, signal]),
+    signal: limit,
     ...{ ca, cert: certificate, key },
   };
   return new Promise((resolve, reject) => {
@@ -28,7 +29,7 @@ export async function hasJsonGateway(
       resolve(answer.statusCode !== 404);
     });
     asked.on('error', (problem) => {
-      const code = limit.aborted ? 'deadline' : 'unavailable';
+      const code = hasExpired(limit) ? 'deadline' : 'unavailable';
       reject(new EtcdFault(code, `${url}: it cannot be asked as JSON.`, problem));
     });
     asked.end('{}');

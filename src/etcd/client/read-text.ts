@@ -1,5 +1,6 @@
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
+import { deadline, hasExpired } from '../../clock/deadline.ts';
 import { type EndpointTls, socketTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
 import { EtcdFault } from './etcd-fault.ts';
@@ -16,16 +17,18 @@ export function readText(
   tls: EndpointTls | undefined,
   { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
 ): Promise<string> {
-  const limit = AbortSignal.timeout(timeoutMs);
+  const limit = deadline(timeoutMs, signal);
   const settings = {
     agent: false,
-    signal: signal === undefined ? limit : AbortSignal.any([limit, signal]),
+    signal: limit,
     ...socketTls(tls),
   };
   const send = url.startsWith('https:') ? requestHttps : requestHttp;
   return new Promise((resolve, reject) => {
     const fail = (problem: Error) =>
-      reject(new EtcdFault(limit.aborted ? 'deadline' : 'unavailable', `${url} failed.`, problem));
+      reject(
+        new EtcdFault(hasExpired(limit) ? 'deadline' : 'unavailable', `${url} failed.`, problem),
+      );
     const asked = send(url, settings, (answer) => {
       const chunks: Buffer[] = [];
       let size = 0;

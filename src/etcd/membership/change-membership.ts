@@ -11,6 +11,7 @@ import { sizeOfCluster } from '../../../machines/membership/size.ts';
 import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import { leaderStatus } from '../../../machines/quorum.ts';
 import { hasSameUrls } from '../../../machines/tls-migration/listing.ts';
+import { deadline } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint, LeaseId, Operation } from '../client/endpoint.ts';
 import { EtcdFault, isRefusal } from '../client/etcd-fault.ts';
@@ -123,7 +124,7 @@ async function askCloud(
   if (raft !== null || change.kind !== 'remove' || change.ground.kind !== 'gone') return {};
   const name = members.find(({ id }) => id === change.memberId)?.name;
   if (name === undefined || deps.isTerminated === undefined) return {};
-  const signal = AbortSignal.any([bounds.signal, AbortSignal.timeout(cloudTimeoutMs)]);
+  const signal = deadline(cloudTimeoutMs, bounds.signal);
   return { isTerminated: await deps.isTerminated(name, signal).catch(() => false) };
 }
 

@@ -4,6 +4,7 @@ import type { MembershipPolicy } from '../../../machines/membership/evidence.ts'
 import type { Place } from '../../../machines/membership/zones.ts';
 import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import type { Timers } from '../../clock/clock.ts';
+import { anySignal } from '../../clock/deadline.ts';
 import { startLooking } from '../../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
@@ -83,7 +84,7 @@ export async function underLock(
 ): Promise<ChangeOutcome> {
   const limit = new AbortController();
   const signals = deps.signal === undefined ? [] : [deps.signal];
-  const signal = AbortSignal.any([limit.signal, ...signals]);
+  const signal = anySignal([limit.signal, ...signals]);
   setMaxListeners(0, limit.signal, signal);
   const bounds = { signal, timeoutMs: stepTimeoutMs };
   const failed = (problem: unknown): Failed => ({

@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { anySignal } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { classifyExit, type LoggedExitReason } from './classify-exit.ts';
 import type { EtcdLog } from './etcd-log.ts';
@@ -124,7 +125,7 @@ export class RunningEtcd {
 
   async #exitWithin(timeoutMs: number, hurry?: AbortSignal): Promise<EtcdExit | null> {
     const timer = new AbortController();
-    const signal = hurry === undefined ? timer.signal : AbortSignal.any([timer.signal, hurry]);
+    const signal = anySignal([timer.signal, hurry]);
     const waited = pause(timeoutMs, null, { signal }).catch(() => null);
     try {
       return await Promise.race([this.exited, waited]);

@@ -1,6 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
+import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from '../client/connection.ts';
 import type { CallOptions } from '../client/endpoint.ts';
 import { EtcdFault } from '../client/etcd-fault.ts';
@@ -19,8 +20,7 @@ export async function serverKeyOf(
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
   const named = isIP(host) === 0 ? { servername: host } : {};
-  const limit = AbortSignal.timeout(timeoutMs);
-  const bounds = signal === undefined ? limit : AbortSignal.any([limit, signal]);
+  const bounds = deadline(timeoutMs, signal);
   const socket = connect({
     ...{ host, port: Number(port), ca, cert: certificate, key, ...named },
   });
@@ -36,7 +36,7 @@ export async function serverKeyOf(
       });
     });
   } catch (problem) {
-    const code = limit.aborted ? 'deadline' : 'unavailable';
+    const code = hasExpired(bounds) ? 'deadline' : 'unavailable';
     throw new EtcdFault(code, `${url}: its certificate cannot be seen.`, problem);
   } finally {
     bounds.removeEventListener('abort', stop);

@@ -6,6 +6,7 @@ import type { TrustReport } from '../../../machines/membership/refuse-restart.ts
 import { quorumOf } from '../../../machines/quorum.ts';
 import type { RotationDemand } from '../../../machines/rotation/progress.ts';
 import type { Clock } from '../../clock/clock.ts';
+import { deadline } from '../../clock/deadline.ts';
 import type { EtcdUrls, TlsFiles } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { exhaustMapThenLatest } from '../../etcd/probes/repeat-probe.ts';
@@ -132,7 +133,7 @@ export class FileCertificateManager implements CertificateManager {
     const { urls, others, size } = cluster();
     const flaws = await tlsFlaws(tls, urls, clock.wallTime());
     if (flaws.some(isLasting)) return true;
-    const signal = AbortSignal.timeout(dialTimeoutMs);
+    const signal = deadline(dialTimeoutMs);
     const asPeers = others.map(({ id, peerUrls }) => ({ id, peerUrls, clientUrls: [] }));
     const refused = new Set((await refusedCertificates(asPeers, { tls, signal })).map((r) => r.id));
     return 1 + others.length - refused.size < quorumOf(size);

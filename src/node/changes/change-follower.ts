@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { ChainPoint, StoredEvent } from '../../../machines/snapshots/chain.ts';
 import type { Clock } from '../../clock/clock.ts';
+import { anySignal } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { CompactedFault } from '../../etcd/client/etcd-fault.ts';
@@ -125,7 +126,7 @@ export class ChangeFollower {
     // What was told of some may have been in a segment that was given up.
     this.#leases.forget();
     const ending = new AbortController();
-    const until = AbortSignal.any([signal, ending.signal]);
+    const until = anySignal([signal, ending.signal]);
     // Each segment waits for its time, and some are full before.
     setMaxListeners(0, until);
     const end = (problem: unknown) => ending.abort(problem);

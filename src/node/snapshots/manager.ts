@@ -18,6 +18,7 @@ import { type E2dEntry, histories } from '../../../machines/snapshots/snapshot-o
 import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
+import { deadline } from '../../clock/deadline.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
@@ -185,7 +186,7 @@ export class StoreManager implements SnapshotManager {
    * cannot be read, that is what this machine remembers: a cluster is rebuilt all the same.
    */
   async revisionsSeen(signal: AbortSignal): Promise<readonly number[]> {
-    const within = AbortSignal.any([signal, AbortSignal.timeout(listWithinMs)]);
+    const within = deadline(listWithinMs, signal);
     const known: number[] = [];
     try {
       known.push((await this.#known())?.newest?.revision ?? 0);

@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { anySignal } from '../../clock/deadline.ts';
 
 /**
  * Runs `work` for every item, at most `atMost` at a time; the results are in the items' order. The
@@ -10,7 +11,7 @@ export async function inParallel<Item, Result>(
   { atMost, signal }: { readonly atMost: number; readonly signal: AbortSignal },
 ): Promise<Result[]> {
   const failed = new AbortController();
-  const either = AbortSignal.any([signal, failed.signal]);
+  const either = anySignal([signal, failed.signal]);
   // Each request listens to it: more than ten are no leak.
   setMaxListeners(0, either);
   const results: Result[] = [];

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Bounds, ObjectStore } from './object-store.ts';
 import { untilAborted } from './retry.ts';
@@ -69,7 +70,7 @@ async function runCheck(check: StoreCheck, area: TestArea): Promise<CheckResult>
 
 /** Returns the keys that could not be deleted. */
 async function removeAll(objects: ObjectStore, keys: ReadonlySet<string>): Promise<string[]> {
-  const signal = AbortSignal.timeout(cleanUpMs);
+  const signal = deadline(cleanUpMs);
   const left: string[] = [];
   for (const key of keys) {
     await untilAborted(objects.remove(key, { signal }), signal).catch(() => left.push(key));

@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { anySignal, deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { listPages, type Page, type PageRequest } from './list-pages.ts';
 import type {
@@ -146,7 +147,7 @@ export class CloudObjects implements ObjectStore {
     { signal, expectedBytes }: CreateBounds,
   ): Promise<void> {
     const failed = new AbortController();
-    const body = abortable(source, AbortSignal.any([signal, failed.signal]));
+    const body = abortable(source, anySignal([signal, failed.signal]));
     const parts = cutIntoParts(body, expectedBytes);
     let sending: Promise<void> = Promise.resolve();
     try {
@@ -159,7 +160,7 @@ export class CloudObjects implements ObjectStore {
       await sending;
     } catch (error) {
       await sending.catch(() => undefined);
-      const within = AbortSignal.timeout(aftermathMs);
+      const within = deadline(aftermathMs);
       const takingBack = object.takeBack?.({ signal: within }) ?? Promise.resolve();
       await untilAborted(takingBack, within).catch(() => undefined);
       throw error;
@@ -171,7 +172,7 @@ export class CloudObjects implements ObjectStore {
     const attempt = async () => {
       const late = new AbortController();
       const timer = setTimeout(() => late.abort(new NoAnswer()), answerWithinMs);
-      const either = AbortSignal.any([signal, late.signal]);
+      const either = anySignal([signal, late.signal]);
       try {
         return await untilAborted(request({ signal: either }), either);
       } finally {

@@ -1,4 +1,5 @@
 import type { CompletedPart } from '@aws-sdk/client-s3';
+import { anySignal, deadline } from '../../clock/deadline.ts';
 import { abortable, cutIntoParts, type Part } from './parts.ts';
 import { untilAborted } from './retry.ts';
 import type { CallOptions, S3Bucket } from './s3-bucket.ts';
@@ -24,7 +25,7 @@ export async function upload(
 ): Promise<boolean> {
   const { bucket, key, writer, signal } = target;
   const failed = new AbortController();
-  const either = AbortSignal.any([signal, failed.signal]);
+  const either = anySignal([signal, failed.signal]);
   const parts = cutIntoParts(abortable(body, either), expectedBytes);
   const first = await parts.next();
   if (first.done === true) return false;
@@ -129,6 +130,6 @@ async function begin(
  */
 async function takeBack(bucket: S3Bucket, Key: string, UploadId: string): Promise<void> {
   const upload = { Bucket: bucket.name, Key, UploadId };
-  const options = { abortSignal: AbortSignal.timeout(AFTERMATH_MS) };
+  const options = { abortSignal: deadline(AFTERMATH_MS) };
   await bucket.s3.abortMultipartUpload(upload, options).catch(() => {});
 }

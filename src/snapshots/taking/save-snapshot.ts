@@ -2,6 +2,7 @@ import type { Member } from '../../../machines/facts.ts';
 import { ordinalAfter, type Past } from '../../../machines/snapshots/past.ts';
 import { makeSnapshotId, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { anySignal, deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { renderBackupMeta } from '../catalogue/backup-meta.ts';
 import { type Begun, begunKey, dataKey, metaKey, recordKey } from '../catalogue/layout.ts';
@@ -78,7 +79,7 @@ const cleanUpMs = 15_000;
 export async function saveSnapshot(options: SaveSnapshotOptions): Promise<SnapshotRecord> {
   // Also ends the stream of etcd when the store fails before it reads the first byte.
   const ending = new AbortController();
-  const bounds = { signal: AbortSignal.any([options.signal, ending.signal]) };
+  const bounds = { signal: anySignal([options.signal, ending.signal]) };
   const giveUp = (reason: E2dError) => ending.abort(reason);
   try {
     const facts = await gatherFacts(options, bounds);
@@ -267,7 +268,7 @@ class Upload {
    */
   async undo(problem: unknown): Promise<void> {
     if (this.#isAnothers(problem)) return;
-    const bounds = { signal: AbortSignal.timeout(cleanUpMs) };
+    const bounds = { signal: deadline(cleanUpMs) };
     for (const [place, key] of this.#attempted.entries()) {
       try {
         await withinSignal(this.#objects.remove(key, bounds), bounds.signal);

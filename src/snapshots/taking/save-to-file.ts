@@ -1,3 +1,4 @@
+import { anySignal } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { ContentCheck } from '../formats/content-check.ts';
 import { corrupt } from '../formats/format-errors.ts';
@@ -35,7 +36,7 @@ export interface SavedFile {
  */
 export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile> {
   const ending = new AbortController();
-  const bounds = { signal: AbortSignal.any([options.signal, ending.signal]) };
+  const bounds = { signal: anySignal([options.signal, ending.signal]) };
   const giveUp = ({ message }: E2dError) => ending.abort(tooSlow(message));
   try {
     const status = await options.source.status(bounds);

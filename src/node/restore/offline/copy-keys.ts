@@ -1,4 +1,5 @@
 import { systemClock } from '../../../clock/clock.ts';
+import { anySignal } from '../../../clock/deadline.ts';
 import { keepLooking } from '../../../clock/keep-looking.ts';
 import type { CallOptions, LeaseId } from '../../../etcd/client/endpoint.ts';
 import { keepAlive } from '../../../etcd/client/keep-alive.ts';
@@ -43,7 +44,7 @@ export async function copyKeys(
   { signal }: { readonly signal: AbortSignal },
 ): Promise<number> {
   const end = new AbortController();
-  const until = AbortSignal.any([signal, end.signal]);
+  const until = anySignal([signal, end.signal]);
   const bounds = { signal: until, timeoutMs: callTimeoutMs };
   const copying = { ...request, bounds, dueMs: new Map<LeaseId, number>() };
   try {

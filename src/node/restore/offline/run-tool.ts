@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { basename } from 'node:path';
+import { deadline, hasExpired } from '../../../clock/deadline.ts';
 import { E2dError, textOf } from '../../../errors/e2d-error.ts';
 
 export interface ToolRun {
@@ -33,14 +34,13 @@ export async function runTool(program: string, run: ToolRun): Promise<ToolEnd> {
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const [stdout, stderr] = [keepTail(child.stdout), keepTail(child.stderr)];
-  const timeout = AbortSignal.timeout(run.timeoutMs);
-  const stop = AbortSignal.any([run.signal, timeout]);
+  const stop = deadline(run.timeoutMs, run.signal);
   const kill = () => child.kill('SIGKILL');
   stop.addEventListener('abort', kill);
   try {
     const { code, signal } = await ended(child, program);
     run.signal.throwIfAborted();
-    if (timeout.aborted && signal !== null) throw tooSlow(program, run.timeoutMs);
+    if (hasExpired(stop) && signal !== null) throw tooSlow(program, run.timeoutMs);
     return { code, signal, stdout: stdout(), stderr: stderr() };
   } finally {
     stop.removeEventListener('abort', kill);

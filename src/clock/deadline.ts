@@ -1,0 +1,54 @@
+/** Node.js fires a longer timer at once. */
+const maxTimerMs = 2 ** 31 - 1;
+
+const expired = new WeakSet<AbortSignal>();
+const followersOf = new WeakMap<AbortSignal, Set<() => void>>();
+
+/**
+ * Returns a signal that aborts after `timeoutMs` with a `TimeoutError`, or earlier with the reason
+ * of `parent`. Its timer does not keep the process alive. Once it aborts, it holds no resources.
+ *
+ * `AbortSignal.timeout` is not safe for this: inside `AbortSignal.any`, garbage collection can
+ * cancel it (https://github.com/nodejs/node/issues/57736). Here the timer owns the signal.
+ */
+export function deadline(timeoutMs: number, parent?: AbortSignal): AbortSignal {
+  if (parent?.aborted) return AbortSignal.abort(parent.reason);
+  const controller = new AbortController();
+  const abort = (reason: unknown) => {
+    clearTimeout(timer);
+    unfollow?.();
+    controller.abort(reason);
+  };
+  const expire = () => {
+    expired.add(controller.signal);
+    abort(new DOMException(`The operation timed out after ${timeoutMs} ms`, 'TimeoutError'));
+  };
+  const timer = setTimeout(expire, Math.min(timeoutMs, maxTimerMs)).unref();
+  const unfollow = parent && follow(parent, () => abort(parent.reason));
+  return controller.signal;
+}
+
+/** Whether a signal from `deadline` ran out of time, as opposed to being aborted by its parent. */
+export function hasExpired(signal: AbortSignal): boolean {
+  return expired.has(signal);
+}
+
+/** Returns a signal that aborts with the first of `signals`. Use `deadline` to add a timeout. */
+export function anySignal(signals: readonly (AbortSignal | undefined)[]): AbortSignal {
+  return AbortSignal.any(signals.filter((signal) => signal !== undefined));
+}
+
+/** All followers share one listener, because a long-lived parent can have hundreds at a time. */
+function follow(parent: AbortSignal, onAbort: () => void): () => void {
+  const followers = followersOf.get(parent) ?? new Set();
+  followersOf.set(parent, followers.add(onAbort));
+  if (followers.size === 1) parent.addEventListener('abort', notifyFollowers);
+  return () => {
+    followers.delete(onAbort);
+    if (followers.size === 0) parent.removeEventListener('abort', notifyFollowers);
+  };
+}
+
+function notifyFollowers(this: AbortSignal): void {
+  for (const onAbort of followersOf.get(this) ?? []) onAbort();
+}
