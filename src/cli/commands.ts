@@ -31,6 +31,7 @@ import { gossipKeyCommands } from './gossip-key/commands.ts';
 import { nodeCommands } from './node/commands.ts';
 import { pkiCommands } from './pki/commands.ts';
 import { replayFlags } from './replay/flags.ts';
+import { resetCommand } from './reset/command.ts';
 import { restoreCommands } from './restore/commands.ts';
 import { snapshotCommands } from './snapshot/commands.ts';
 
@@ -253,6 +254,7 @@ export const commands: readonly Command[] = [
   ...clusterCommands,
   ctlCommand,
   ...nodeCommands,
+  resetCommand,
   ...adoptCommands,
   ...dbCommands,
   ...pkiCommands,

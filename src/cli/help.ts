@@ -25,7 +25,7 @@ const topics: readonly Topic[] = [
     word: 'changing',
     title: 'Change the cluster, back it up, and put it right',
     shown: ['cluster', 'snapshot', 'restore', 'recover'],
-    named: ['node', 'switchover', 'restart', 'defrag', 'adopt', 'release', 'ctl'],
+    named: ['node', 'reset', 'switchover', 'restart', 'defrag', 'adopt', 'release', 'ctl'],
   },
   {
     word: 'keys',

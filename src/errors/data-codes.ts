@@ -43,4 +43,14 @@ export const dataCodes: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'A defragmentation has not begun, or does not go on: something else comes first.',
     remedy: 'Look at "e2d status", and run it again.',
   },
+  E2D_RESET_FAILED: {
+    exit: 1,
+    sentence: 'A reset could not remove one of the files of the node.',
+    remedy: 'Make its directory writable for this user, then run the same command again.',
+  },
+  E2D_RESET_REFUSED: {
+    exit: 1,
+    sentence: 'A reset was refused: the node or its cluster is running, or the lineage is wrong.',
+    remedy: 'Run "e2d node leave" and stop e2d on this node, or stop e2d on every member.',
+  },
 };

@@ -32,6 +32,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/playground.md: Cutting cables': 'it takes a terminal, and a person',
   'docs/point-in-time-restore.md: Point-in-time restore':
     'test/integration/restore/moment.test.ts does the same',
+  'docs/reset.md: Reset a node': 'test/integration/lifecycle/reset.test.ts runs these commands',
   'docs/runbooks.md: A clock is off': 'it takes systemd, and sets the clock of the whole machine',
   'docs/runbooks.md: Somebody deleted the wrong thing ten minutes ago':
     'test/integration/restore/moment.test.ts does the same',

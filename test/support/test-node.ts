@@ -125,6 +125,13 @@ export class TestNode {
     return runProgram([...command, ...args, '--data-dir', this.dataDir]);
   }
 
+  /** Like `run`, but with the daemon's marker directory, which `e2d reset` needs. */
+  runWithMarkers(...args: readonly string[]): Promise<Output> {
+    const { commandPrefix = [], folder } = this.#options;
+    const command = [...commandPrefix, ...this.program, ...args, '--data-dir', this.dataDir];
+    return runProgram(command, { STATE_DIRECTORY: join(folder, 'machine') });
+  }
+
   /** Resolves when e2d ends by itself or by a signal. */
   async hasExited(withinMs: number): Promise<Exit> {
     const settled = new AbortController();
@@ -284,8 +291,11 @@ export function runE2d(...args: string[]): Promise<Output> {
   return runProgram([...testedE2d, ...args]);
 }
 
-function runProgram([command = '', ...args]: readonly string[]): Promise<Output> {
-  const options = { env: childEnvironment(), timeout: 60_000 };
+function runProgram(
+  [command = '', ...args]: readonly string[],
+  variables: NodeJS.ProcessEnv = {},
+): Promise<Output> {
+  const options = { env: { ...childEnvironment(), ...variables }, timeout: 60_000 };
   return new Promise((done) => {
     const child = execFile(command, args, options, (_error, stdout, stderr) => {
       done({ code: child.exitCode, stdout, stderr });

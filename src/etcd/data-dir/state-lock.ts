@@ -64,6 +64,12 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
   throw alreadyRunning(stateDir, 'several others that are starting right now');
 }
 
+/** Tells whether a running process holds the lock. Changes nothing. */
+export async function isStateLockHeld(stateDir: string): Promise<boolean> {
+  const holder = parseHolder((await readOrNull(join(stateDir, 'e2d.lock'))) ?? '');
+  return holder !== null && (await isSameProcessAlive(holder));
+}
+
 async function release(path: string, text: string, free: string): Promise<void> {
   if ((await readOrNull(path)) === text) await renameIfThere(path, free);
 }

@@ -130,14 +130,7 @@ async function readMarkAt(
  */
 export async function markPathOf(place: MarkPlace): Promise<string | null> {
   const dataDir = await realPathOf(place.dataDir);
-  const folders = foldersFor(place.env);
-  const paths = namesFor(dataDir, place.peerUrl).flatMap((name) =>
-    folders.map((folder) => join(folder, name)),
-  );
-  const named: FoundMark[] = [];
-  for (const path of paths) {
-    if (await isThere(path)) named.push({ path, mark: parseMark(await readSmallFile(path)) });
-  }
+  const named = await namedMarks(place, dataDir);
   const isOwn = ({ mark }: FoundMark) => isAtPort(mark, place.peerUrl);
   const [own] = named.filter(isOwn).sort((a, b) => editionOf(b) - editionOf(a));
   if (own !== undefined) return own.path;
@@ -147,6 +140,33 @@ export async function markPathOf(place: MarkPlace): Promise<string | null> {
   for (const { path, mark } of [...named, ...others])
     if (!(await isOfAnother(mark, place))) return path;
   return null;
+}
+
+/**
+ * Returns every marker that a start of this node could read, the latest first. There are several
+ * after a marker directory was read-only for a while. A damaged marker has `mark: null`.
+ */
+export async function marksOfNode(place: MarkPlace): Promise<readonly FoundMark[]> {
+  const dataDir = await realPathOf(place.dataDir);
+  const others = (await marksOf(place.env)).filter(({ mark }) => mark.dataDir === dataDir);
+  const named = await namedMarks(place, dataDir);
+  const all = [...new Map([...named, ...others].map((one) => [one.path, one])).values()];
+  const own = all.filter(({ mark }) => isAtPort(mark, place.peerUrl));
+  if (own.length > 0) return own.sort((a, b) => editionOf(b) - editionOf(a));
+  const path = await markPathOf(place);
+  return all.filter((one) => one.path === path);
+}
+
+async function namedMarks(place: MarkPlace, dataDir: string): Promise<readonly FoundMark[]> {
+  const folders = foldersFor(place.env);
+  const paths = namesFor(dataDir, place.peerUrl).flatMap((name) =>
+    folders.map((folder) => join(folder, name)),
+  );
+  const named: FoundMark[] = [];
+  for (const path of paths) {
+    if (await isThere(path)) named.push({ path, mark: parseMark(await readSmallFile(path)) });
+  }
+  return named;
 }
 
 function editionOf({ mark }: FoundMark): number {

@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises';
 import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { mountPointOf, readMounts, realPathOf } from './mounts.ts';
@@ -17,6 +18,23 @@ export function foldersFor(env: Environment): readonly string[] {
     // The second one stays where the data's disk is mounted at the first.
     ...(isRoot ? ['/var/lib/e2d', '/var/lib/e2d.machine'] : [join(ownHome(), '.local/state/e2d')]),
   ];
+}
+
+/**
+ * Adds the directories that e2d's systemd units name in `$STATE_DIRECTORY`, if they belong to this
+ * user. A command that an operator runs in a shell does not inherit that variable.
+ */
+export async function withServiceFolders(
+  env: Environment,
+  clusterName: string | undefined,
+): Promise<Environment> {
+  const uid = process.geteuid?.();
+  const folders = env['STATE_DIRECTORY']?.split(':') ?? [];
+  for (const folder of [join('/var/lib/e2d', clusterName ?? ''), '/var/lib/e2d.machine']) {
+    const owner = (await stat(folder).catch(() => null))?.uid;
+    if (owner !== undefined && (uid === owner || uid === 0)) folders.push(folder);
+  }
+  return { ...env, STATE_DIRECTORY: folders.join(':') };
 }
 
 /**

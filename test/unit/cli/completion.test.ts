@@ -56,7 +56,7 @@ describe('bash offers', () => {
   test.each([
     [[''], [...new Set(commands.map(({ words: [first = ''] }) => first)), 'help']],
     [['s'], ['simulate', 'snapshot', 'status', 'switchover']],
-    [['re'], ['recover', 'release', 'replay', 'restart', 'restore']],
+    [['re'], ['recover', 'release', 'replay', 'reset', 'restart', 'restore']],
     [
       ['etcd', ''],
       [

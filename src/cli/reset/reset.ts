@@ -1,0 +1,132 @@
+import { decideReset, membershipOf } from '../../../machines/lifecycle/reset.ts';
+import { systemClock } from '../../clock/clock.ts';
+import { loadWays, type Ways } from '../../config/load-config.ts';
+import { harmless } from '../../errors/shown.ts';
+import { refuseOthersFolder } from '../../etcd/data-dir/ensure-data-dir.ts';
+import { moveAside } from '../../etcd/data-dir/move-aside.ts';
+import { acquireStateLock, isStateLockHeld } from '../../etcd/data-dir/state-lock.ts';
+import { isEtcdOn } from '../../etcd/process/adopt.ts';
+import { askHere } from '../client/ask-reports.ts';
+import type { Invocation } from '../command.ts';
+import { refuseChangeByShadow } from '../etcd/own-cluster.ts';
+import { callWith } from '../output/command-line.ts';
+import { confirm } from '../output/confirm.ts';
+import { isOn, ownFlag } from '../own-flags.ts';
+import { inSession, type Session } from '../session.ts';
+import {
+  nothingToResetLines,
+  previewLines,
+  type ResetPlan,
+  refusalOf,
+  refused,
+  warningsOf,
+} from './messages.ts';
+import { existing, findNodeFiles, removeFiles } from './node-files.ts';
+import { probeMember } from './probe-member.ts';
+
+export function run(invocation: Invocation): Promise<number> {
+  return inSession(invocation, async (session) => {
+    refuseChangeByShadow(invocation, session);
+    const node = await loadWays(invocation.flags, session.environment);
+    await refuseOthersFolder('data', node.dataDir);
+    await refuseOthersFolder('state', node.stateDir);
+    const { terminal } = invocation;
+    const isJson = isOn('json', invocation);
+    const print = (lines: readonly string[]) =>
+      (isJson ? terminal.err : terminal.out)(lines.map((line) => `${harmless(line)}\n`).join(''));
+
+    const plan = await planReset(node, session, { holdsLock: false });
+    const isNeeded = plan.found.data !== null || plan.found.files.length > 0;
+    print(isNeeded ? previewLines(plan) : nothingToResetLines(node, plan.found));
+    if (isNeeded) refuseOtherLineage(ownFlag('lineage', invocation), plan);
+    const isDone = isNeeded && !isOn('dry-run', invocation);
+    let movedTo: string | null = null;
+    if (isDone) {
+      await confirmReset(plan, invocation, session);
+      movedTo = await reset(node, plan, session);
+      print([`The node is reset.${movedTo === null ? '' : ` Its old data is in ${movedTo}.`}`]);
+    }
+    if (!isJson) return 0;
+    const report = {
+      done: isDone,
+      node: plan.membership.name,
+      lineage: isNeeded ? lineageOf(plan) : null,
+      cluster: isNeeded ? plan.cluster : null,
+      members: plan.membership.members,
+      data: plan.found.data && { ...plan.found.data, movedTo },
+      files: plan.found.files,
+      backupStore: plan.found.storeUrl,
+      warnings: isNeeded ? warningsOf(plan) : [],
+    };
+    terminal.out(`${JSON.stringify(report, null, 2)}\n`);
+    return 0;
+  });
+}
+
+/** Runs every check and changes nothing. Throws `E2D_RESET_REFUSED`. */
+async function planReset(
+  node: Ways,
+  { values, signal }: Session,
+  { holdsLock }: { readonly holdsLock: boolean },
+): Promise<ResetPlan> {
+  const found = await findNodeFiles(node, values);
+  const membership = membershipOf(found.records);
+  // An e2d whose state directory was deleted has no lock file, but recreates its socket.
+  const e2dRuns =
+    (!holdsLock && (await isStateLockHeld(node.stateDir))) ||
+    (await askHere(node.stateDir)) !== null;
+  const running = e2dRuns ? 'e2d' : (await isEtcdOn(node.dataDir)) ? 'etcd' : null;
+  const probed = await Promise.all(
+    (running === null ? membership.members : []).map(async (member) => ({
+      ...member,
+      probe: await probeMember(member.peerUrl, node.tls, signal),
+    })),
+  );
+  const decision = decideReset({ running, membership, probed });
+  if (decision.kind === 'refused') throw refusalOf(decision, membership, node);
+  return { found, membership, cluster: decision.cluster };
+}
+
+function lineageOf({ membership }: ResetPlan): string {
+  return membership.lineage ?? 'unknown';
+}
+
+function refuseOtherLineage(named: unknown, plan: ResetPlan): void {
+  if (named === undefined || named === lineageOf(plan)) return;
+  throw refused(
+    `its lineage is ${lineageOf(plan)}, not ${named}`,
+    'Check that this is the right node. "e2d reset --dry-run" shows what would be removed.',
+  );
+}
+
+async function confirmReset(plan: ResetPlan, invocation: Invocation, { signal }: Session) {
+  if (isOn('yes', invocation) && ownFlag('lineage', invocation) !== undefined) return;
+  const lineage = lineageOf(plan);
+  await confirm({
+    sentence: 'This node will forget its cluster.',
+    word: lineage,
+    command: callWith(`--yes --lineage ${lineage}`, invocation),
+    terminal: invocation.terminal,
+    signal,
+  });
+}
+
+/**
+ * Returns the new path of the data. The data moves first: a node that is interrupted after that
+ * step looks like one that lost its disk, and never creates a new cluster (S8).
+ */
+async function reset(node: Ways, confirmed: ResetPlan, session: Session): Promise<string | null> {
+  // A missing state directory is not created, because it could get the wrong owner or disk.
+  const holdsLock = (await existing([node.stateDir])).length > 0;
+  const lock = holdsLock ? await acquireStateLock(node.stateDir) : null;
+  try {
+    // The operator may have taken a long time to confirm.
+    const plan = await planReset(node, session, { holdsLock });
+    refuseOtherLineage(lineageOf(confirmed), plan);
+    const movedTo = await moveAside(node.dataDir, 'reset', systemClock.wallTime());
+    await removeFiles(plan.found.files);
+    return movedTo;
+  } finally {
+    await lock?.release();
+  }
+}

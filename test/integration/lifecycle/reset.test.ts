@@ -1,0 +1,111 @@
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { TestCluster } from '../../support/cluster.ts';
+import type { TestNode } from '../../support/test-node.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+/** Waits until the node's marker has the lineage and all voters, and returns the lineage. */
+function markedLineage(node: TestNode, voters: number): Promise<string> {
+  const read = () => {
+    const folder = join(node.dataDir, '../machine');
+    const name = readdirSync(folder).find((one) => /^mark-\w+\.json$/.test(one)) ?? '';
+    const { reach } = JSON.parse(readFileSync(join(folder, name), 'utf8'));
+    return reach.voters.length === voters ? (reach.lineage as string) : null;
+  };
+  return waitUntil(async () => read(), { what: 'the marker is complete', withinMs: 60_000 });
+}
+
+function filesIn(folder: string): readonly string[] {
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .map((name) => `${name} ${statSync(join(folder, name)).mtimeMs}`)
+    .sort();
+}
+
+test('S8: a node whose directories were deleted starts a new cluster after a reset', async () => {
+  const cluster = new TestCluster({ size: 1 });
+  onTestFinished(() => cluster.destroy());
+  const node = cluster.node(0);
+  const reset = (...flags: string[]) => node.runWithMarkers('reset', ...flags);
+  const before = await cluster.startHealthy();
+  const lineage = await markedLineage(node, 1);
+  const confirmed = ['--yes', '--lineage', lineage];
+
+  expect((await reset(...confirmed)).stderr).toContain('e2d is running');
+  await node.killE2d();
+  const besideEtcd = await reset(...confirmed);
+  expect(besideEtcd.stderr).toContain('etcd is running');
+  await node.killEtcd();
+
+  await node.loseDisk();
+  node.start();
+  await expect
+    .poll(async () => (await node.report()).waitingFor?.rule, { timeout: 60_000 })
+    .toBe('S8');
+  await node.stop();
+  await node.loseDisk();
+
+  const unconfirmed = await reset('--yes');
+  expect(unconfirmed.stdout).toContain('The cluster may still exist');
+  expect(unconfirmed.stderr).toContain(`--yes --lineage ${lineage}`);
+  const done = await reset(...confirmed, '--json');
+  expect(JSON.parse(done.stdout)).toMatchObject({ done: true, lineage, data: null });
+  expect(existsSync(node.dataDir)).toBe(false);
+
+  node.start();
+  expect((await cluster.isHealthy()).clusterId).not.toBe(before.clusterId);
+});
+
+test('a reset keeps the data and the backups, and the next start restores them', async () => {
+  const cluster = new TestCluster({ size: 1 });
+  onTestFinished(() => cluster.destroy());
+  const node = cluster.node(0);
+  const store = join(cluster.folder, 'store');
+  const backups = ['--snapshot-backup-url', `file://${store}`];
+  node.start(...backups);
+  await cluster.isHealthy();
+  const lineage = await markedLineage(node, 1);
+  await node.gateway.put('/kept', 'yes', 30_000);
+  expect((await node.run('snapshot', 'save')).code).toBe(0);
+  await node.stop();
+  const stored = filesIn(store);
+
+  const done = await node.runWithMarkers('reset', '--yes', '--lineage', lineage);
+  expect(done.stdout).toContain('it restores the latest one');
+  expect(done.code).toBe(0);
+  expect(await node.movedAside()).toEqual([expect.stringMatching(/\.reset$/)]);
+  expect(filesIn(store)).toEqual(stored);
+  const records = readdirSync(join(node.dataDir, 'e2d')).filter((name) => name.endsWith('.json'));
+  expect(records.filter((name) => name !== 'moved-aside.json')).toEqual([]);
+
+  node.start(...backups);
+  await cluster.isHealthy(cluster.nodes, 120_000);
+  expect(await node.gateway.list('/kept')).toHaveLength(1);
+});
+
+test('a member of a running cluster can be reset only after "e2d node leave"', async () => {
+  const cluster = new TestCluster({ size: 3, tls: {}, defaultTimeouts: true });
+  onTestFinished(() => cluster.destroy());
+  await cluster.startHealthy();
+  const [n1, n3] = [cluster.node(0), cluster.node(2)];
+  const tlsOf = ({ host }: TestNode) =>
+    (cluster.tls?.flagsFor(host) ?? []).filter(
+      (flag, at, all) => flag !== '--ca-key' && all[at - 1] !== '--ca-key',
+    );
+  const confirmed = ['--yes', '--lineage', await markedLineage(n3, 3)];
+  await n3.stop();
+
+  const withoutTls = await n3.runWithMarkers('reset', ...confirmed);
+  expect(withoutTls.stderr).toContain('their member list cannot be read');
+  const asMember = await n3.runWithMarkers('reset', '--dry-run', ...tlsOf(n3));
+  expect(asMember.code).toBe(1);
+  expect(asMember.stderr).toContain('"e2d node leave n3 --wait"');
+  expect(await n3.movedAside()).toEqual([]);
+
+  const left = await n1.run('node', 'leave', 'n3', '--wait', '--yes', ...tlsOf(n1));
+  expect(left, left.stderr).toMatchObject({ code: 0 });
+  // Both remaining members must have applied the removal.
+  await cluster.isHealthy([n1, cluster.node(1)]);
+  const done = await n3.runWithMarkers('reset', ...confirmed, '--json', ...tlsOf(n3));
+  expect(JSON.parse(done.stdout)).toMatchObject({ done: true, cluster: 'left', warnings: [] });
+});
