@@ -77,7 +77,7 @@ export function roomNews(): (step: Step) => readonly News[] {
     if (space.kind !== 'full' || wasFull) return [];
     const { sentence, command } = fullOfLiveData(space);
     return [
-      { level: 'error', news: 'database.full', rule: 'S14', sentence: `${sentence}; ${command}` },
+      { level: 'error', news: 'database.full', rule: 'S14', sentence: `${sentence}. ${command}` },
     ];
   };
 }

@@ -68,7 +68,7 @@ describe('the live node', () => {
       .becomeHealthy()
       .send({ type: 'etcd.exited', reason: { kind: 'bad-flags', sentence: 'a flag is unknown' } });
     const page = await open();
-    expect(await text('waiting')).toMatch(/a flag is unknown\s*mend --etcd-extra-args/);
+    expect(await text('waiting')).toMatch(/a flag is unknown\s*Correct --etcd-extra-args/);
     expect(await page.getByRole('button', { name: 'Copy the command' }).isVisible()).toBe(true);
   });
 

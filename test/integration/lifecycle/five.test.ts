@@ -73,7 +73,7 @@ describe('five nodes', () => {
     await expect.poll(waitingFor, { timeout: 45_000, interval: 200 }).toMatchObject({
       rule: 'S22',
       sentence: expect.stringContaining('cluster of 3 (-n 3), and the one that runs here is of 5'),
-      command: expect.stringContaining('start it with -n 5'),
+      command: expect.stringContaining('Restart this node with -n 5'),
     });
     expect(stranger.etcdPids).toEqual([]);
     expect(await stranger.stop()).toEqual({ code: 0, signal: null });

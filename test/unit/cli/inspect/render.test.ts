@@ -96,9 +96,10 @@ Waits for
   this node was member ma and its data
     is gone, so there is nothing to
     restart from (rule S8)
-  What to do: bring the data back,
-    or remove the state dir to begin a
-    new, empty cluster on purpose
+  What to do: Bring the data back. To
+    start a new, empty cluster instead,
+    stop e2d, run "e2d reset", and start
+    e2d again.
 Runs
   expireMovedAside for 5s: data that was
     moved aside must not fill up the

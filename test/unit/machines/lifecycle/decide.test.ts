@@ -758,13 +758,22 @@ test('S12: an address that passed on to a stranger replaces nobody at once', () 
 
 test('S2: who waits for data that is too little for a quorum says what goes on with it', () => {
   const holder = peer('b', { data: 'readable', clusterId: 'c1' });
-  const reasonBeside = (...peers: LifecycleFacts['peers']) =>
-    decide(lifecycleFacts({ peers })).reason;
-  const goesOn = '"e2d recover" there, on b, goes on';
-  expect(reasonBeside(holder, peer('c', { data: 'lost' }))).toContain(goesOn);
+  const beside = (...peers: LifecycleFacts['peers']) => decide(lifecycleFacts({ peers }));
+  const recoverOnB = { command: 'Run "e2d recover" on b.', remedies: [{ on: ['b'] }] };
+  expect(beside(holder, peer('c', { data: 'lost' }))).toMatchObject(recoverOnB);
   const removed = peer('c', { data: 'readable', clusterId: 'c1', wasRemoved: true });
-  expect(reasonBeside(holder, removed)).toContain(goesOn);
-  expect(reasonBeside(holder)).toContain('this node waits for it');
+  expect(beside(holder, removed)).toMatchObject(recoverOnB);
+  expect(beside(holder).reason).toContain('this node waits for it');
+});
+
+test.each([
+  ['serves', { status: 'running', requiredSize: 3 }],
+  ['is starting', { status: 'starting', requiredSize: 1 }],
+])('new nodes do not advise recovery of a cluster of one that %s', (_, state) => {
+  const peers = [peer('b', { data: 'readable', clusterId: 'c1', ...state }), peer('c')];
+  const decision = decide(lifecycleFacts({ peers }));
+  expect(decision).toMatchObject({ kind: 'wait', rule: 'S2' });
+  expect(JSON.stringify(decision)).not.toContain('recover');
 });
 
 test('S12: a member that never started has the seat of the machine at its address', () => {
@@ -816,13 +825,13 @@ describe('nodes of which some talk TLS, and some plain HTTP', () => {
       expect(decide(secure)).toMatchObject({
         ...{ kind: 'ask', rule: 'S7' },
         reason: 'c speaks plain HTTP, and this node HTTPS: they form no cluster together',
-        command: `start c with ${options}, as this node was`,
+        command: `Restart c with ${options}, like this node.`,
       });
       const plain = lifecycleFacts({ peers: [overTls('b'), overTls('c')], store });
       expect(decide(plain)).toMatchObject({
         ...{ kind: 'ask', rule: 'S7' },
         reason: 'b, c speak HTTPS, and this node plain HTTP: they form no cluster together',
-        command: `start this node with ${options}, as b, c were`,
+        command: `Restart this node with ${options}, like b, c.`,
       });
     },
   );
@@ -883,8 +892,8 @@ test.each([
 });
 
 test.each([
-  ['https', 'run "e2d etcd auth enable --e2d-user CN" on b'],
-  ['http', 'on b, as root of etcd: etcdctl auth disable'],
+  ['https', 'Run "e2d etcd auth enable --e2d-user CN" on b'],
+  ['http', `On b, as etcd's root user, run "etcdctl auth disable"`],
 ])('S2: members whose etcd answers its users only are named, over %s', (scheme, command) => {
   const peers = ['b', 'c'].map((name) =>
     peer(name, { status: 'running', data: 'readable', clientUrl: `${scheme}://${name}:2379` }),

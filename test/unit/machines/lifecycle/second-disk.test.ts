@@ -83,7 +83,7 @@ describe('S22: the data of one member on two machines', () => {
     expect(decision).toMatchObject({
       rule: 'S22',
       reason: expect.stringMatching(`^a at ${peerUrlOf('a')} has an older copy .* at ${moved} `),
-      command: expect.stringMatching(`^switch off .* ${peerUrlOf('a')}, and start .* ${moved}; `),
+      command: expect.stringMatching(`^Switch off .* ${peerUrlOf('a')}, and start .* ${moved}. If`),
     });
   });
 });

@@ -34,6 +34,7 @@ test.each<[string, MembershipChange, Partial<ClusterEvidence>]>([
     rule: 'S14',
     sentence: 'the cluster is paused by ann@db1 (moving racks)',
     command: 'e2d cluster resume',
+    remedies: [expect.objectContaining({ args: ['cluster', 'resume'] })],
   });
 });
 

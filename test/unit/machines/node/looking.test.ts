@@ -140,7 +140,7 @@ describe('what is missing may come', () => {
   test('S1: data that cannot be seen is waited for, whatever the cluster says, and found', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: known, data: missing }));
     expect(run.state).toContain('awaitingOperator');
-    expect(run.context.decision).toMatchObject({ rule: 'S1', command: 'mount /data' });
+    expect(run.context.decision).toMatchObject({ rule: 'S1', command: 'Mount /data.' });
     run.send({
       type: 'cluster.surveyed',
       atMs: 0,

@@ -161,7 +161,7 @@ describe('S15: a second cluster of our origin', () => {
       expect(reportOf(run).waitingFor).toMatchObject({
         rule: 'S15',
         sentence: expect.stringContaining('cluster c2 took the place'),
-        command: expect.stringContaining('"e2d recover"'),
+        command: expect.stringContaining('"e2d recover --source this-node"'),
       });
       run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
       expect(run.state).toContain('active.joining');
@@ -314,7 +314,7 @@ describe('S15: a second cluster of our origin', () => {
     expect(run.state).toContain('active.deciding.awaitingOperator');
     expect(run.context.decision).toMatchObject({
       ...{ kind: 'ask', rule: 'S15' },
-      command: expect.stringContaining('stop e2d and etcd on b, and see with'),
+      command: expect.stringContaining('stop e2d and etcd on b, and use'),
     });
   });
 

@@ -246,7 +246,7 @@ describe('a database that is full', () => {
       {
         ...refused,
         sentence: expect.stringMatching(
-          /18\.1 MiB of live data fill its quota of 19\.1 MiB; delete/,
+          /18\.1 MiB of live data fill its quota of 19\.1 MiB\. Delete/,
         ),
       },
     ]);

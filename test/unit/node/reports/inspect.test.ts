@@ -73,7 +73,7 @@ describe('the report', () => {
   test('says what an operator must do', () => {
     expect(askingRun().report()).toMatchObject({
       decision: { kind: 'ask', rule: 'S8' },
-      waitingFor: { rule: 'S8', command: expect.stringContaining('bring the data back') },
+      waitingFor: { rule: 'S8', command: expect.stringContaining('Bring the data back') },
     });
   });
 

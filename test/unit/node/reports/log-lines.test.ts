@@ -134,7 +134,7 @@ test('an etcd that does not start for its flags is told as down, with what helps
   const log = { debug: ignore, info: ignore, warn };
   logSteps(log as never)({ event, snapshot, effects: [], seq: 1, atMs: 0 });
   expect(told).toContainEqual([
-    { kind: 'bad-flags', whatHelps: 'mend --etcd-extra-args, and restart e2d' },
+    { kind: 'bad-flags', whatHelps: 'Correct --etcd-extra-args, and restart e2d.' },
     'This etcd has no flag -x. etcd is down until that is mended.',
   ]);
 });

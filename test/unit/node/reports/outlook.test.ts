@@ -120,7 +120,7 @@ describe('what comes next', () => {
       run.send(observed(atMs, { members, statuses: statuses('a', 'b') }));
     }
     expect(statusReport(run.snapshot, inputs).next).toMatch(
-      /^nothing by itself: c is gone, and stays a member until .*; start c again, or e2d on a new/,
+      /^nothing by itself: c is gone, and stays a member until .*\. Start c again, or start e2d on a new/,
     );
   });
 

@@ -89,7 +89,7 @@ describe('a node that waits says by which rule', () => {
       const sentence = expect.stringMatching(
         /^etcd serves nobody before .*; nothing is heard of the members at http:.*b:2380 and http:.*c:2380$/,
       );
-      expect(waitingFor(run.snapshot)).toEqual({ rule: 'S10', sentence, command: recover });
+      expect(waitingFor(run.snapshot)).toMatchObject({ rule: 'S10', sentence, command: recover });
       run.send(gossip(peer('b', back), peer('c', { ...back, liveness: 'failed' })));
       expect(waitingFor(run.snapshot)).toMatchObject({
         sentence: expect.stringMatching(/is there; b is here with data; c is away$/),
@@ -98,14 +98,14 @@ describe('a node that waits says by which rule', () => {
       run.send(gossip(peer('b'), peer('c', { data: 'lost' }), peer('d')));
       expect(waitingFor(run.snapshot)).toMatchObject({
         sentence: expect.stringMatching(/; b, c and d are here without data$/),
-        command: expect.stringMatching(/^unless a machine .* e2d recover$/),
+        command: expect.stringMatching(/^Unless a machine .* run "e2d recover"\.$/),
       });
       run.send(gossip(peer('b')));
-      expect(waitingFor(run.snapshot)?.command).toContain('start the machines that are away');
+      expect(waitingFor(run.snapshot)?.command).toContain('Start the machines that are down');
       run.send(gossip(peer('b', { ...back, mayBeCopy: true })));
       expect(waitingFor(run.snapshot)).toMatchObject({
         sentence: expect.stringContaining('b is here with a copy of a disk, which is not started'),
-        command: expect.stringContaining('start the machines that are away'),
+        command: expect.stringContaining('Start the machines that are down'),
       });
     });
 
@@ -119,7 +119,7 @@ describe('a node that waits says by which rule', () => {
         .send(gossip(peer('b', { data: 'lost' }), peer('c', { ...back, wasRemoved: true })));
       expect(waitingFor(run.snapshot)).toMatchObject({
         sentence: expect.stringContaining('c is here and removed from the cluster'),
-        command: expect.stringMatching(/^unless a machine .* e2d recover$/),
+        command: expect.stringMatching(/^Unless a machine .* run "e2d recover"\.$/),
       });
     });
 
@@ -129,7 +129,11 @@ describe('a node that waits says by which rule', () => {
         sentence:
           'quorum is lost: 1 of 3 voters answer (a), and 2 must; it comes back by itself with 1 of b and c',
         command:
-          'start the machines that are away, or mend the network to them; only if they are gone for good, e2d recover',
+          'Start the machines that are down, or fix the network to them. Only if they are permanently lost, run "e2d recover".',
+        remedies: [
+          expect.objectContaining({ kind: 'action', action: 'start-members' }),
+          expect.objectContaining({ kind: 'command', args: ['recover'] }),
+        ],
       });
     });
 
@@ -140,6 +144,7 @@ describe('a node that waits says by which rule', () => {
         sentence:
           'quorum is lost: 1 of 3 voters answer, and 2 must; b and c came back without data, so that nothing brings it back by itself',
         command: 'e2d recover',
+        remedies: [{ kind: 'command', args: ['recover'], text: 'Run "e2d recover".' }],
       });
       const one = lost('a').send(gossip(peer('b', { data: 'lost' })));
       expect(waitingFor(one.snapshot)?.sentence).toContain('comes back by itself with c');
@@ -202,7 +207,7 @@ describe('a node that waits says by which rule', () => {
       return waitingFor(run.snapshot)?.command;
     };
     expect(commandBeside('http://c:2380')).toContain('ip addr add b ');
-    expect(commandBeside('http://b:2380')).toContain('this machine and of b, which has b now');
+    expect(commandBeside('http://b:2380')).toContain('this machine and b, which has b now');
   });
 
   test('S24: for room in a full database, also while it is sought once more', () => {
