@@ -3,6 +3,7 @@ import {
   differingHashes,
   faultsIn,
   type LastWord,
+  lastError,
   lastWords,
   stoppedBySignal,
 } from './log-words.ts';
@@ -197,11 +198,16 @@ function reasonOfExit(
   if (told !== null) return told;
   const unknown = code === null && signal === null;
   if (code === 0 || signal !== null || (unknown && stoppedBySignal(logTail))) return stopped();
-  const last = words.findLast((word) => word.fatal) ?? null;
-  if (unknown && last === null) return killed(null);
+  const error = lastError(logTail);
+  const evidence = error === null ? null : shortened(error);
+  const quote =
+    evidence === null ? 'It logged no error.' : `Its last error: ${evidence.replace(/\.$/, '')}.`;
+  if (unknown && !words.some(({ fatal }) => fatal)) {
+    const cause = 'most likely killed by an operator or for lack of memory';
+    return { kind: 'killed', sentence: `etcd exited, ${cause}. ${quote}`, evidence };
+  }
   const how = code === null ? '' : ` with exit code ${code}`;
-  const sentence = `etcd ended by itself${how}${last === null ? ' and without a word' : ''}.`;
-  return { kind: 'crashed', sentence, evidence: last === null ? null : shortened(last.text) };
+  return { kind: 'crashed', sentence: `etcd crashed${how}. ${quote}`, evidence };
 }
 
 /** Fatal words count before the others: they name what etcd ended by, the others what led there. */
@@ -229,15 +235,13 @@ function reasonOf(rule: Rule, match: RegExpExecArray): EtcdExitReason {
   return { kind: rule.kind, sentence };
 }
 
+/** Cuts between words, because half of a secret flag value would escape its redaction (S20). */
 function shortened(text: string): string {
-  return text.length > 300 ? `${text.slice(0, 299)}…` : text;
+  return text.length > 300 ? `${text.slice(0, 299).replace(/\s\S*$/, '')}…` : text;
 }
 
-function killed(signal: string | null): LoggedExitReason {
-  const sentence =
-    signal === null
-      ? 'etcd ended without a word, most likely killed by a person or for lack of memory.'
-      : `etcd was killed by ${signal}: by a person, or for lack of memory.`;
+function killed(signal: string): LoggedExitReason {
+  const sentence = `etcd was killed by ${signal}: by a person, or for lack of memory.`;
   return { kind: 'killed', sentence, evidence: null };
 }
 

@@ -28,6 +28,7 @@ const farewells = new Set([
  */
 const plainFarewell =
   /^(?:panic: |fatal error: |unexpected fault |flag |invalid (?:boolean )?value |SIG[A-Z]+: )/;
+const fatalLevels = new Set(['fatal', 'panic', 'dpanic']);
 const maxTextLength = 4000;
 
 /** The last words in a log tail, oldest first; where a panic was raised comes before them all. */
@@ -52,6 +53,37 @@ function firstFrame(tail: string): string | null {
   const [, stack] = tail.slice(start).split(/^goroutine \d+ .*\[running.*\]:$/m, 2);
   const frames = (stack ?? '').split('\n').filter((line) => /^\S+\(/.test(line));
   return frames.find((frame) => !/^(?:runtime\.|panic\()/.test(frame))?.slice(0, 200) ?? null;
+}
+
+/**
+ * Returns etcd's last fatal message, or else its last error. S20: the other fields of the line are
+ * left out, because they can hold a whole request.
+ */
+export function lastError(tail: string): string | null {
+  const errors = tail.split('\n').flatMap((line) => errorOf(line) ?? []);
+  // When a panic is raised again while it is handled, the first one names the cause.
+  const last =
+    errors.find(({ text }) => text.startsWith('panic: ')) ??
+    errors.findLast(({ fatal }) => fatal) ??
+    errors.at(-1);
+  return last === undefined ? null : withoutValues(harmless(last.text));
+}
+
+function errorOf(line: string): LastWord | null {
+  if (!line.startsWith('{')) return wordOf(line);
+  const parsed = logLine.safeParse(jsonOrNull(line));
+  if (!parsed.success) return null;
+  const { level, msg, error } = parsed.data;
+  const fatal = fatalLevels.has(level);
+  if (!fatal && level !== 'error' && !farewells.has(msg)) return null;
+  return { text: (error === undefined ? msg : `${msg}: ${error}`).slice(0, maxTextLength), fatal };
+}
+
+/** Masks the user data in a request that etcd printed, and the credentials in a URL. */
+function withoutValues(text: string): string {
+  return text
+    .replace(/(key|range_end|value|password|token)("?\s?[:=]\s?)"(?:[^"\\]|\\.)*"?/gi, '$1$2"***"')
+    .replace(/\/\/[^/\s]*@/g, '//***@');
 }
 
 /** Returns the lines in which the Go runtime names the signal of a fault. */
@@ -84,7 +116,7 @@ function wordOf(line: string): LastWord | null {
   const parsed = logLine.safeParse(jsonOrNull(line));
   if (!parsed.success) return null;
   const { level, msg, error, ...fields } = parsed.data;
-  const fatal = level === 'fatal' || level === 'panic' || level === 'dpanic';
+  const fatal = fatalLevels.has(level);
   if (!fatal && !farewells.has(msg)) return null;
   const others = Object.entries(fields)
     .filter(([name]) => !['ts', 'caller', 'stacktrace', 'logger'].includes(name))

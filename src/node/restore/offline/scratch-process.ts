@@ -173,8 +173,7 @@ function guardOf(pid: number): ChildProcess {
 function endOf(exit: RawExit, told: Error | string): E2dError {
   if (told instanceof Error) return failed(`etcd could not be started: ${textOf(told)}.`, told);
   const { kind, sentence, evidence } = classifyExit(exit, told);
-  const reason = `etcd does not start from the restored snapshot: ${sentence}`;
-  const text = evidence === null || kind !== 'crashed' ? reason : `${reason} It said: ${evidence}`;
+  const text = `etcd does not start from the restored snapshot: ${sentence}`;
   if (kind === 'newer-data') {
     return new E2dError(text, {
       code: 'E2D_SNAPSHOT_NEWER',

@@ -156,3 +156,42 @@ test('an etcd that e2d ended for hanging was not killed by a person, nor for lac
     expect([kind, sentence]).toEqual(['killed', `e2d ended etcd, which hung: ${hang}.`]);
   }
 });
+
+describe('an exit for an unknown reason', () => {
+  const line = (level: string, msg: string, fields: object = {}) =>
+    `${JSON.stringify({ level, ts: '2026-01-01T00:00:00Z', msg, ...fields })}\n`;
+  const sentenceOf = (log: string) => classifyExit({ code: 2, signal: null }, log).sentence;
+  const noise = line('error', 'an earlier error') + line('warn', 'a warning');
+
+  test.each([
+    ['a fatal line', line('fatal', 'no luck', { error: 'why' }) + noise, 'no luck: why'],
+    ['an error line', noise + line('error', 'illegal content', { error: 'v2' }), 'content: v2'],
+    [
+      'the first of two panics',
+      `${line('panic', 'job failed')}panic: the cause [recovered]\npanic: job failed\n`,
+      'Its last error: panic: the cause [recovered].',
+    ],
+    ['nothing if there is no error', line('info', 'ready'), 'exit code 2. It logged no error.'],
+  ])('quotes %s', (_, log, expected) => {
+    expect(sentenceOf(log)).toContain(expected);
+  });
+
+  test('quotes the last error of an adopted etcd, whose exit code is unknown', () => {
+    expect(classifyExit(adopted, noise).sentence).toContain('Its last error: an earlier error.');
+  });
+
+  test.each([
+    line('panic', 'failed to apply', { request: 'hunter2' }),
+    line('fatal', 'failed to apply', { error: 'put:<key:"hunter2" value:"a \\"hunter2\\"" >' }),
+    line('error', 'failed to apply', { error: 'Get https://root:hunter2@host/: refused' }),
+    'panic: failed to apply {"hashedPassword": "hunter2',
+  ])('S20: quotes no user data or credentials from %s', (log) => {
+    const reason = classifyExit({ code: 2, signal: null }, log);
+    expect(reason.sentence).toContain('failed to apply');
+    expect(JSON.stringify(reason)).not.toContain('hunter2');
+  });
+
+  test('S20: never cuts a word, so that a secret flag value can still be redacted', () => {
+    expect(sentenceOf(line('fatal', `${'a '.repeat(147)}hunter2-and-more`))).not.toContain('hun');
+  });
+});
