@@ -4,6 +4,7 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
+import { isForUsers, toEtcdFault } from '../../etcd/client/etcd-fault.ts';
 import { requireQuorumOf } from '../../etcd/client/quorum-of.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeByShadow, withOwnCluster } from '../etcd/own-cluster.ts';
@@ -62,7 +63,9 @@ export async function throughQuorum<T>(
       if (fault === null) return work(etcd, bounds, { endpoints, everywhere, report, askAgain });
       faults.push(fault.problem);
     }
-    throw report === null && clusterId === null ? nobodyHere(own.url) : withoutQuorum(faults[0]);
+    if (report === null && clusterId === null) throw nobodyHere(own.url);
+    const answers = faults.filter((fault) => !isAccessFault(fault));
+    throw answers.length === 0 ? withoutAccess(faults[0]) : withoutQuorum(answers[0]);
   });
 }
 
@@ -90,6 +93,22 @@ function nobodyHere(url: string): E2dError {
   return new E2dError(`No e2d has this data dir, and no etcd that serves is at ${url}.`, {
     code: 'E2D_ETCD_FAILED',
     remedy: 'Name the data dir of the node with --data-dir, or another node with --endpoint.',
+  });
+}
+
+/** A failed connection or a rejected user says nothing about quorum. */
+function isAccessFault(problem: unknown): boolean {
+  const fault = toEtcdFault(problem);
+  return fault.code === 'unavailable' || isForUsers(fault);
+}
+
+function withoutAccess(cause: unknown): E2dError {
+  return new E2dError(`Cannot access etcd on any member: ${textOf(cause)}.`, {
+    code: 'E2D_ETCD_FAILED',
+    remedy:
+      'If the cluster uses TLS, pass the node’s --config file, or its --ca-cert, --client-cert ' +
+      'and --client-key. Otherwise run "e2d status" to see whether etcd is running.',
+    cause,
   });
 }
 
