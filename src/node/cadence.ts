@@ -43,10 +43,11 @@ export function membersProbeEveryMs(
 ): number {
   if (ownStatus(context)?.learner || isAdmittedLearner(context)) return learnerMs;
   const { observation, peers, identity } = context;
-  const silent = observation?.members.some(({ id }) => !observation.statuses[id]) ?? true;
+  // A member without a leader counts too, or status would call it leaderless for too long.
+  const ailing = observation?.members.some(({ id }) => !observation.statuses[id]?.leaderId) ?? true;
   const learner = observation?.members.some((member) => member.learner) ?? false;
   const alive = 1 + peers.filter(({ liveness }) => liveness === 'alive').length;
-  const isOff = silent || learner || alive < seatsOf(identity);
+  const isOff = ailing || learner || alive < seatsOf(identity);
   return isOff ? Math.min(suspectMs, healthCheckIntervalMs) : healthCheckIntervalMs;
 }
 

@@ -5,7 +5,7 @@ import { rules } from '../../../machines/rules.ts';
 import type { AskReport, PageReport } from '../../inspect-page/live-reports.ts';
 import { type PageFile, readPageFiles } from '../../inspect-page/page-files.ts';
 import { startPageServer } from '../../inspect-page/page-server.ts';
-import { healthOf } from '../../node/reports/health.ts';
+import { verdictOf } from '../../node/reports/health.ts';
 import type { Chart, ChartState } from '../../visualize/chart.ts';
 import { definitionHash } from '../../visualize/definition-hash.ts';
 import { readPicture } from '../../visualize/pictures.ts';
@@ -47,7 +47,7 @@ export async function serveInspection(inspection: Inspection): Promise<number> {
 function atAGlance(report: InspectReport): PageReport {
   const verdict = backupSentence(report);
   const backups = [...(verdict === null ? [] : [verdict]), ...snapshotSentences(report)];
-  return { ...report, glance: { health: healthOf(report), headline: headline(report), backups } };
+  return { ...report, glance: { health: verdictOf(report), headline: headline(report), backups } };
 }
 
 /** Returns the files of the chart: its data, the picture of the overview, and one of each part. */

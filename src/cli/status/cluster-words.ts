@@ -2,15 +2,18 @@ import { byWhom, howLong } from '../../../machines/membership/refuse-paused.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { inSeries } from '../../errors/shown.ts';
+import { healthOf, type Judged } from '../../node/reports/health.ts';
 import { ageInWords, countOf } from '../output/amounts.ts';
 
 type Told = Pick<StatusReport, 'cluster' | 'etcd' | 'members' | 'pause' | 'peers' | 'quorum'>;
 
 /** `Cluster 8e9e05c52164694d — degraded (2 of 3 voters healthy)`, and whether it is paused. */
-export function headline(report: Told): string {
+export function headline(report: Told & Judged & Pick<StatusReport, 'warnings'>): string {
   const [first = '', ...rest] = clusterInWords(report);
   const status = report.cluster.id === null ? '' : ` — ${statusInWords(report)}`;
-  return `${first.toUpperCase()}${rest.join('')}${status}${orderInWords(report)}${pauseInWords(report)}`;
+  const { length } = report.warnings;
+  const warnings = length === 0 ? '' : `, ${countOf(length, 'warning')}`;
+  return `${first.toUpperCase()}${rest.join('')}${status}${orderInWords(report)}${pauseInWords(report)}${warnings}`;
 }
 
 /** `, on its way to 5 members` */
@@ -43,7 +46,7 @@ export function clusterInWords({ cluster, peers }: Told): string {
 /**
  * `degraded (2 of 3 voters healthy; n3 silent for 4m)`, or `(2 voters of the 3 that are required)`
  */
-function statusInWords(report: Told): string {
+function statusInWords(report: Told & Judged): string {
   const silent = report.members.flatMap(({ name, peerUrl, silentMs }) =>
     silentMs === null ? [] : [`${name || peerUrl} silent for ${ageInWords(silentMs)}`],
   );
@@ -56,7 +59,8 @@ interface ClusterHealth {
   readonly count: string;
 }
 
-function clusterHealth({ cluster, etcd, members, quorum }: Told): ClusterHealth {
+function clusterHealth(report: Told & Judged): ClusterHealth {
+  const { cluster, etcd, members, quorum } = report;
   const voters = members.filter(({ learner }) => !learner);
   const { requiredSize, wantedSize = requiredSize } = cluster;
   const wanted = Math.max(voters.length, Math.min(requiredSize, wantedSize));
@@ -74,7 +78,7 @@ function clusterHealth({ cluster, etcd, members, quorum }: Told): ClusterHealth 
   if (etcd.alarms?.includes('corrupt')) return { verdict: 'corrupt, and takes no writes', count };
   if (etcd.alarms?.includes('nospace')) return { verdict: 'full, and takes no writes', count };
   if (voters.length === wanted) {
-    return { verdict: healthy === wanted ? 'healthy' : 'degraded', count };
+    return { verdict: healthOf(report) === 'well' ? 'healthy' : 'degraded', count };
   }
   const ill = healthy === voters.length ? '' : `, ${healthy} of them healthy`;
   const missing = `${voters.length} voters of the ${wanted} that are required${ill}`;

@@ -9,7 +9,7 @@ import type {
   WaitReport,
 } from '../../../machines/status-report.ts';
 import { harmlessLines } from '../../errors/shown.ts';
-import { healthOf } from '../../node/reports/health.ts';
+import { verdictOf } from '../../node/reports/health.ts';
 import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
@@ -58,7 +58,7 @@ const healthColours = { well: '32', degraded: '33', down: '31' } as const;
 /** Makes a text safe for a terminal, and colours its headline by how the cluster stands. */
 function painted(text: string, report: StatusReport, { colour }: Pick<Screen, 'colour'>): string {
   const [first = '', ...others] = harmlessLines(text).split('\n');
-  return [styled(first, healthColours[healthOf(report)], colour), ...others].join('\n');
+  return [styled(first, healthColours[verdictOf(report)], colour), ...others].join('\n');
 }
 
 /** What comes next may be a warning, and is not told twice. */
@@ -74,7 +74,7 @@ function nodeLines(report: StatusReport): string[] {
   const place = node.address === undefined ? '' : ` at ${node.address}`;
   const facts = [
     etcd.version === null ? '' : ` ${etcd.version}`,
-    ` is ${etcd.state}`,
+    ` is ${etcdCondition(report)}`,
     etcd.pid === null ? '' : `, pid ${etcd.pid}`,
     etcd.memberId === null ? '' : `, member ${etcd.memberId}`,
   ];
@@ -90,6 +90,14 @@ function nodeLines(report: StatusReport): string[] {
     ...(etcd.room === null ? [] : [roomInWords(etcd.room)]),
     `Quorum is ${quorumInWords(report)}${leads}`,
   ];
+}
+
+/** The state `healthy` only means that etcd answers, which it also does without a leader. */
+function etcdCondition({ etcd, members, quorum }: StatusReport): string {
+  if (etcd.state !== 'healthy') return etcd.state;
+  if (quorum.state === 'lost') return 'running without quorum';
+  const own = members.find(({ id }) => id === etcd.memberId);
+  return own === undefined || own.health === 'healthy' ? 'healthy' : 'running';
 }
 
 /** `Database: 25.0 MiB, of which 19.1 MiB are in use; it is full at 8.0 GiB` */

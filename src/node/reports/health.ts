@@ -13,7 +13,8 @@ export const exitOf = { well: 0, degraded: 1, down: 3 } as const;
  */
 export type Health = keyof typeof exitOf;
 
-type Judged = Pick<StatusReport, 'cluster' | 'etcd' | 'members' | 'quorum' | 'waitingFor'>;
+/** Warnings are left out on purpose: a new one must never change an exit code or a health route. */
+export type Judged = Pick<StatusReport, 'cluster' | 'etcd' | 'members' | 'quorum' | 'waitingFor'>;
 
 export function healthOf(report: Judged): Health {
   const { cluster, etcd, members, quorum, waitingFor } = report;
@@ -27,4 +28,10 @@ export function healthOf(report: Judged): Health {
   const needed = Math.min(requiredSize, wantedSize);
   const isWhole = voters.length === members.length && voters.length >= needed;
   return isWhole && waitingFor === null ? 'well' : 'degraded';
+}
+
+/** The verdict for a reader. Unlike `healthOf`, it is not `well` while there is a warning. */
+export function verdictOf(report: Judged & Pick<StatusReport, 'warnings'>): Health {
+  const health = healthOf(report);
+  return health === 'well' && report.warnings.length > 0 ? 'degraded' : health;
 }

@@ -9,6 +9,7 @@ import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import type { PendingTimer } from '../driver.ts';
+import { type Judged, verdictOf } from './health.ts';
 import { timerNameOf } from './inspect-summary.ts';
 import { keptWarning } from './kept-warning.ts';
 import { namesOf } from './member-reports.ts';
@@ -16,8 +17,7 @@ import { stepsIn } from './restore-steps.ts';
 import { snapshotWarnings, wholeSeconds } from './snapshot-status.ts';
 
 /** The rest of the report, which the outlook must not contradict. */
-export interface Reported
-  extends Pick<StatusReport, 'waitingFor' | 'etcd' | 'members' | 'snapshots' | 'warnings'> {
+export interface Reported extends Judged, Pick<StatusReport, 'snapshots' | 'warnings'> {
   readonly untended: readonly MemberReport[];
   /** The last step of an installation of etcd; null when none is under way. */
   readonly installing: string | null;
@@ -43,8 +43,16 @@ export function outlookOf(snapshot: NodeSnapshot, reported: Reported): string {
     restartsToCome(snapshot) ??
     warned(reported) ??
     firstLook(snapshot) ??
-    'nothing: all is as it should be'
+    (verdictOf(reported) === 'well' ? 'nothing: all is as it should be' : unsettled(reported))
   );
+}
+
+/** Covers every remaining reason why `healthOf` does not call the cluster healthy. */
+function unsettled({ members }: Reported): string {
+  const awaited = members.filter(({ health, learner }) => learner || health !== 'healthy');
+  return awaited.length === 0
+    ? 'check the members again: the last check did not confirm that the cluster is healthy'
+    : `wait for ${namesOf(awaited)} to be confirmed as healthy and voting`;
 }
 
 /** Says what ends here: whoever waits for an etcd that is being ended waits in vain. */

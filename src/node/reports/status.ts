@@ -105,7 +105,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const untended = untendedMembers({ members, peers, etcd });
   const waiting = waitingFor(snapshot);
   const warnings = allWarnings(snapshot, inputs, { snapshots, untended });
-  return {
+  const report = {
     node: {
       name: identity.name,
       nodeId: identity.nodeId,
@@ -141,14 +141,11 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     peers,
     snapshots,
     certificates: inputs.certificates,
-    next: outlookOf(snapshot, {
-      ...{ waitingFor: waiting, etcd, members, snapshots, warnings, untended },
-      installing: inputs.installing ?? null,
-      timers: inputs.timers ?? [],
-    }),
     safeToStopOne: safeToStopOne(snapshot),
     warnings,
   };
+  const { installing = null, timers = [] } = inputs;
+  return { ...report, next: outlookOf(snapshot, { ...report, untended, installing, timers }) };
 }
 
 /**

@@ -52,6 +52,16 @@ test('a load balancer and a probe are told by the status, and Prometheus reads t
   expect((await ask('/')).text).toMatch(/^GET one of \/metrics, /);
 });
 
+test('a warning changes the answer of no health route', async () => {
+  const statusesWith = async (warnings: readonly string[]) => {
+    const ask = await served({ ...serving, leader: 'm1', warnings });
+    const paths = ['/livez', '/startupz', '/readyz', '/leader', '/member'];
+    return Promise.all(paths.map(async (path) => (await ask(path)).status));
+  };
+  expect(await statusesWith([])).toEqual([200, 200, 200, 200, 200]);
+  expect(await statusesWith(['any warning'])).toEqual([200, 200, 200, 200, 200]);
+});
+
 test('questions that nobody waits for the answers of cost little', async () => {
   let asked = 0;
   const status = () => {

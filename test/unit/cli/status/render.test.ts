@@ -9,7 +9,7 @@ describe('the rendered report', () => {
   test('of a cluster that replaces a member', () => {
     expect(
       renderStatus(degraded),
-    ).toBe(`Cluster cdf818194e3a8c32 — degraded (2 voters of the 3 that are required)
+    ).toBe(`Cluster cdf818194e3a8c32 — degraded (2 voters of the 3 that are required), 1 warning
 Node m1 is running for 1h30m, by restart-existing (e2d 0.1.0, pid 4242)
   because: The data dir holds member m1 (rule S9)
 etcd 3.6.6 is healthy, pid 4343, member 8e9e05c52164694d
@@ -67,7 +67,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     ],
   ])('says first that the cluster is paused: %j', (pause, words) => {
     const [first] = renderStatus({ ...degraded, pause }).split('\n');
-    expect(first?.endsWith(`(2 voters of the 3 that are required), paused${words}`)).toBe(true);
+    expect(first?.endsWith(`(2 voters of the 3 that are required), paused${words}, 1 warning`)).toBe(true);
     expect(renderStatus({ ...degraded, pause: null })).toBe(renderStatus(degraded));
   });
 
@@ -80,7 +80,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     const quorum = { state: 'lost', sinceMs: 1, witnesses: ['m2', 'm3'] } as const;
     const text = renderStatus({ ...degraded, quorum });
     expect(text).toMatch(
-      /^Cluster cdf818194e3a8c32 — degraded \(2 voters of the 3 that are required\)\n/,
+      /^Cluster cdf818194e3a8c32 — degraded \(2 voters of the 3 that are required\), 1 warning\n/,
     );
     expect(text).toContain('\nQuorum is held, as m2 and m3 say; m2 leads\n');
   });
@@ -95,7 +95,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
   test('of a removed member, which has no members to ask', () => {
     const quorum = { state: 'unknown', sinceMs: null, witnesses: ['m2'] } as const;
     const text = renderStatus({ ...degraded, members: [], quorum });
-    expect(text).toContain('— has quorum (who its voters are cannot be asked)\n');
+    expect(text).toContain('— has quorum (who its voters are cannot be asked), 1 warning\n');
   });
 
   test('tells members that answer without a leader from those that do not answer', () => {
@@ -108,7 +108,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     const quorum = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
     const text = renderStatus({ ...degraded, members, quorum });
     expect(text).toContain(
-      '— without quorum (1 of 3 voters answer; m2 silent for 4m; http://m3:2380 silent for 4m)\n',
+      '— without quorum (1 of 3 voters answer; m2 silent for 4m; http://m3:2380 silent for 4m), 1 warning\n',
     );
   });
 
@@ -201,8 +201,10 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
   });
 
   const full = { etcd: { ...degraded.etcd, alarms: ['nospace'] } };
+  const ofTwo = { cluster: { ...degraded.cluster, requiredSize: 2 }, waitingFor: null };
   const headlines: readonly (readonly [string, Partial<StatusReport>, string])[] = [
-    ['healthy', { cluster: { ...degraded.cluster, requiredSize: 1 } }, 'healthy (2 of 2 voters'],
+    ['healthy', { ...ofTwo, members: degraded.members.slice(0, 2) }, '— healthy (2 of 2 voters'],
+    ['a learner, for which --check exits with 1', ofTwo, '— degraded (2 of 2 voters'],
     [
       'one of three is ill',
       { members: degraded.members.map((member) => ({ ...member, learner: false })) },

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import { differencesOf, type MemberView } from '../../../../src/node/reports/compare-members.ts';
-import { healthOf } from '../../../../src/node/reports/health.ts';
+import { healthOf, verdictOf } from '../../../../src/node/reports/health.ts';
 import { degraded } from '../../cli/status-example.ts';
 
 const [member] = degraded.members;
@@ -27,7 +27,11 @@ test.each<[string, Partial<StatusReport>, string]>([
   ['etcd does not serve', { etcd: { ...well.etcd, state: 'starting' } }, 'down'],
   ['no writes are taken', { etcd: { ...well.etcd, alarms: ['nospace'] } }, 'down'],
 ])('where %s', (_, changes, health) => {
-  expect(healthOf({ ...well, ...changes })).toBe(health);
+  for (const warnings of [[], ['any warning']]) {
+    const report = { ...well, ...changes, warnings };
+    expect(healthOf(report)).toBe(health);
+    expect(verdictOf(report) === 'well').toBe(health === 'well' && warnings.length === 0);
+  }
 });
 
 test('members that differ are told by name', () => {
