@@ -15,8 +15,8 @@ export function newsBetween(before: StatusReport | null, after: StatusReport | n
 
 function quorumNews(before: StatusReport, after: StatusReport): string[] {
   if (before.quorum.state === after.quorum.state || after.quorum.state === 'unknown') return [];
-  if (after.quorum.state === 'lost') return ['has lost touch with the quorum'];
-  return before.quorum.state === 'lost' ? ['is in touch with the quorum again'] : [];
+  if (after.quorum.state === 'held') return before.quorum.state === 'lost' ? ['has quorum'] : [];
+  return [before.quorum.state === 'held' ? 'has lost quorum' : 'is waiting for quorum'];
 }
 
 /** Told by the leader alone: the others see the same. */

@@ -22,8 +22,13 @@ describe('between two reports of a node', () => {
 
   test('quorum is lost and found', () => {
     const [with_, without] = [named('m1', { quorum: held }), named('m1', { quorum: lost })];
-    expect(newsBetween(with_, without)).toEqual(['has lost touch with the quorum']);
-    expect(newsBetween(without, with_)).toEqual(['is in touch with the quorum again']);
+    expect(newsBetween(with_, without)).toEqual(['has lost quorum']);
+    expect(newsBetween(without, with_)).toEqual(['has quorum']);
+  });
+
+  test('a node that never had quorum has not lost it', () => {
+    const starting = named('m1', { quorum: { ...lost, state: 'unknown' } });
+    expect(newsBetween(starting, named('m1', { quorum: lost }))).toEqual(['is waiting for quorum']);
   });
 
   test('the new leader says so, and nobody else', () => {

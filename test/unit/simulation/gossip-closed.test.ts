@@ -33,7 +33,7 @@ test('S7: new machines found no cluster beside one that gossip alone does not re
   expect(decisions[0]).toMatchObject({
     ...{ kind: 'ask', rule: 'S7' },
     reason: expect.stringContaining('http://10.0.0.1:2379'),
-    command: expect.stringContaining('open the gossip port'),
+    command: expect.stringContaining('Open the gossip port'),
   });
 });
 
