@@ -37,7 +37,7 @@ export async function setSize(
   if (plan.steps.length > 0 || seatsOf(record) !== size) {
     await askFor(size, invocation, session.signal);
     const by = callerOf(session.environment);
-    const order = { by, size, at: systemClock.wallTime(), seen: record.edition ?? 0 };
+    const order = { by, size, at: systemClock.wallTime(), seen: { record, orders } };
     await orderSize(etcd, order, bounds);
     terminal.out('Ordered: e2d sees to it, and "e2d cluster show" tells how far it is.\n');
   }

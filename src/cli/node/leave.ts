@@ -38,7 +38,7 @@ export async function sendAway(
       const member = memberMeant(invocation.args[0], seen.members, known);
       const name = memberName(member);
       if (seen.members.length === 1) throw onlyMember(name);
-      const { record } = await readOrders(etcd, bounds);
+      const { record, orders } = await readOrders(etcd, bounds);
       const spares = standingBy(known.report, seen.members, record);
       // Others may have been told to leave as well, and be there still.
       const staying = seen.members.filter((one) => one === member || !isToLeave(one, record));
@@ -68,7 +68,7 @@ export async function sendAway(
         }
         if (alarm !== null) await endCorruptAlarm(other, bounds);
         const by = callerOf(session.environment);
-        const asked = { by, at: systemClock.wallTime(), seen: record.edition ?? 0 };
+        const asked = { by, at: systemClock.wallTime(), seen: { record, orders } };
         const order = { ...asked, member: { id: member.id, name, ...after } };
         await orderDeparture(etcd, order, bounds).catch(async (problem: unknown) => {
           // Nobody leaves, and the data still differs.

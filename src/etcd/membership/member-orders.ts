@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { EtcdSettings, LeavingMember } from '../../../machines/cluster-orders.ts';
 import type { ClusterRecord } from '../../../machines/facts.ts';
+import { seatsOf } from '../../../machines/membership/size.ts';
 import { nextSettings } from '../../../machines/settings/next-settings.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { namePattern } from '../../errors/shown.ts';
@@ -59,26 +60,34 @@ export async function readOrders(
 interface Asked {
   readonly by: string;
   readonly at: Date;
-  /** The edition of the record that a person was shown; absent where nobody was asked. */
-  readonly seen?: number;
+  /** What the operator's preview was based on. Absent if there was no preview. */
+  readonly seen?: OrderedMembers;
 }
 
 export interface SizeOrder extends Asked {
   readonly size: number;
 }
 
-/** Nobody orders on the ground of what was so before somebody else ordered. */
-function refuseUnseen({ edition = 0 }: ClusterRecord, seen = edition): void {
-  if (edition === seen) return;
-  throw new E2dError('Somebody has changed what the cluster is to be since this was shown.', {
+/**
+ * Refuses a request if another one was made after its preview. The record's edition cannot tell
+ * that, because it also changes when e2d completes an earlier request.
+ */
+function refuseUnseen(current: OrderedMembers, seen = current): void {
+  if (latestRequest(current) === latestRequest(seen)) return;
+  throw new E2dError('The desired state of the cluster changed after this preview was made.', {
     code: 'E2D_SUPERSEDED',
-    remedy: 'Nothing was ordered. Call the command again: it shows what would happen now.',
+    remedy: 'Nothing was changed. Run the command again to see a new preview.',
   });
+}
+
+function latestRequest({ record, orders }: OrderedMembers): string {
+  const { by, at, what } = orders.at(-1) ?? {};
+  return JSON.stringify([record.lineage, seatsOf(record), by, at, what]);
 }
 
 /**
  * Orders another size, in the place of an earlier order that was not reached. Throws
- * `E2D_SUPERSEDED` when the record is another than the one that was `seen`.
+ * `E2D_SUPERSEDED` if another request was made after `seen`.
  */
 export function orderSize(
   endpoint: EtcdEndpoint,
@@ -86,7 +95,7 @@ export function orderSize(
   bounds: CallOptions,
 ): Promise<OrderedMembers> {
   return change(endpoint, bounds, ({ record, orders }) => {
-    refuseUnseen(record, seen);
+    refuseUnseen({ record, orders }, seen);
     const from = record.requiredSize;
     const what = `from ${from} to ${size} members`;
     const order = { by, at: at.toISOString(), what, outcome: 'under way' } as const;
@@ -193,7 +202,7 @@ export async function orderDeparture(
   const isOver = ({ id, mayReturn }: LeavingMember) =>
     mayReturn === true && !members.some((one) => one.id === id);
   return change(endpoint, bounds, ({ record: { leaving = [], ...record }, orders }) => {
-    refuseUnseen(record, seen);
+    refuseUnseen({ record, orders }, seen);
     const others = leaving.filter((one) => one.id !== member.id && !isOver(one));
     const now = isOff ? others : [...others, member].slice(-mostLeaving);
     const what = isOff

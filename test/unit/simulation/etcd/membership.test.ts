@@ -13,7 +13,12 @@ import {
 import { concludeSize } from '../../../../src/etcd/membership/conclude.ts';
 import { clusterRecordKey, lockKey } from '../../../../src/etcd/membership/keys.ts';
 import type { MembershipDeps } from '../../../../src/etcd/membership/locked-work.ts';
-import { orderSettings, orderSize } from '../../../../src/etcd/membership/member-orders.ts';
+import {
+  orderSettings,
+  orderSize,
+  readOrders,
+  writeSizeReached,
+} from '../../../../src/etcd/membership/member-orders.ts';
 import {
   acquireLock,
   type LockAttempt,
@@ -307,11 +312,23 @@ describe('the changes of e2d', () => {
     }
   });
 
+  test('are accepted if e2d only completed an earlier one since the preview', async () => {
+    const cluster = await formed('abc');
+    const { endpoint } = cluster.leader;
+    await cluster.ask(writeClusterRecord(endpoint, { lineage: 'l1', requiredSize: 5 }));
+    const order = { by: 'ann', size: 3, at: new Date(0) };
+    const seen = await cluster.ask(orderSize(endpoint, order, {}));
+    await cluster.ask(writeSizeReached(endpoint, order, {}));
+    const next = await cluster.ask(orderSize(endpoint, { ...order, size: 1, seen }, {}));
+    expect(next).toMatchObject({ record: { requiredSize: 3, wantedSize: 1 } });
+  });
+
   test('are given on the ground of the latest one, and concluded while nobody changes members', async () => {
     const cluster = await formed('abc');
     const { endpoint, name: nodeName } = cluster.leader;
     await cluster.ask(writeClusterRecord(endpoint, { lineage: 'l1', requiredSize: 1 }));
-    const order = { by: 'ann', size: 3, at: new Date(0), seen: 0 };
+    const seen = await cluster.ask(readOrders(endpoint, {}));
+    const order = { by: 'ann', size: 3, at: new Date(0), seen };
     expect(await cluster.ask(orderSize(endpoint, order, {}))).toMatchObject({ orders: [{}] });
     // Two orders on the ground of the same sight: the second person has not seen the first.
     const again = orderSize(endpoint, order, {}).catch(({ code }) => ({ code }));
