@@ -79,9 +79,10 @@ export function planEndOfHistory(
   if (first === undefined) return nothingUsable(newer[0], snapshots[0], requester);
   const entries = all.entries.filter((one) => isE2dEntry(one) && one.record.lineage === lineage);
   const unread = all.unknown
-    .filter((one) => one.lineage === lineage && heir === undefined && mayBeNewer(one, first))
+    .filter((one) => one.lineage === lineage && mayBeNewer(one, first))
     .map(({ id, problem }) => ({ id, sentence: problem }));
-  const plan = planSkipping({ first, newer, doubts: unread }, { ...all, entries }, requester);
+  const doubts = heir === undefined ? [...unread, ...withoutRecord(first, all)] : [];
+  const plan = planSkipping({ first, newer, doubts }, { ...all, entries }, requester);
   if (plan.kind !== 'plan' || heir === undefined) return plan;
   const warning = `The cluster was rolled back after this point. Its later writes are in ${heir.id}@latest.`;
   return { ...plan, warnings: [...plan.warnings, warning] };

@@ -196,6 +196,7 @@ describe('S26: latest is refused', () => {
     await expect(ends(store, { ...latest, from: older.id })).rejects.toThrow(newer.id);
     await store.lose(`${newer.id}/e2d.json`);
     await expect(ends(store, latest, { mayFallBack: true })).rejects.toThrow('e2d.json is missing');
+    await expect(ends(store, { ...latest, from: older.id })).rejects.toThrow('e2d.json is missing');
   });
 
   test('R17: with a remedy that names a missing key', async () => {
