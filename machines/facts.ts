@@ -131,6 +131,8 @@ export interface Peer {
   readonly machineIsUnknown?: true;
   /** The zone of its machine. */
   readonly zone?: string;
+  /** The free space on the disk of its data directory, rounded down. */
+  readonly diskFreeBytes?: number;
   /** The URL where it looks for snapshots, while it runs no etcd; without secrets. */
   readonly storeUrl?: string;
   /** The digest of what that store lists; absent until it was read. */

@@ -21,6 +21,8 @@ export interface OwnProbe {
   readonly scheduledAtMs?: number;
   /** Whose data differs; absent while no alarm says that some does, and until it was compared. */
   readonly dataVerdict?: DataVerdict;
+  /** The free space on the disk of the data directory, rounded down. Absent if unknown. */
+  readonly diskFreeBytes?: number;
   /** Where this node is in its cloud, if the cloud says so only after the start of e2d. */
   readonly place?: CloudPlace;
 }

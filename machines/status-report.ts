@@ -18,6 +18,8 @@ export interface StatusReport {
   /** True when a person is needed, or may let the node go on. Absent in earlier versions. */
   readonly needsOperator?: boolean;
   readonly etcd: EtcdReport;
+  /** The disk of the data directory. Null if it cannot be measured; absent in earlier versions. */
+  readonly diskSpace?: DiskSpaceReport | null;
   readonly quorum: QuorumReport;
   readonly cluster: ClusterReport;
   /**
@@ -174,6 +176,12 @@ export interface MemberReport {
   readonly zone?: string;
 }
 
+export interface DiskSpaceReport {
+  readonly freeBytes: number;
+  /** With less free space than this, status warns. */
+  readonly neededBytes: number;
+}
+
 export interface PeerReport {
   readonly name: string;
   readonly nodeId: string;
@@ -184,6 +192,8 @@ export interface PeerReport {
   readonly clientUrl: string;
   readonly clusterId: ClusterId | null;
   readonly log: LogReport | null;
+  /** The free space on its disk, rounded down. Absent if it reports none. */
+  readonly diskFreeBytes?: number;
 }
 
 export interface CertificateReport {

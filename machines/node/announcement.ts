@@ -64,6 +64,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     ...(settings.machine === undefined ? {} : { machine: settings.machine }),
     ...(settings.machineIsUnknown ? { machineIsUnknown: true } : {}),
     ...(settings.zone === undefined ? {} : { zone: settings.zone }),
+    ...diskSpaceOf(snapshot.context),
     ...(needsOperator(snapshot) ? { needsOperator: true } : {}),
     unreachable: unreachableFrom(snapshot.context),
     // One that was adopted may be older than what would be started.
@@ -130,6 +131,10 @@ export function logFor(context: NodeContext): Pick<Peer, 'log'> {
   // An etcd that has served since has written on.
   const hasGrown = data.kind === 'readable' && data.hasGrown === true;
   return dataIsSeen || !(hasServed || hasGrown) ? { log: known } : {};
+}
+
+function diskSpaceOf({ probe }: NodeContext): Pick<Peer, 'diskFreeBytes'> {
+  return probe?.diskFreeBytes === undefined ? {} : { diskFreeBytes: probe.diskFreeBytes };
 }
 
 function marksFor(context: NodeContext): Pick<Peer, 'memberMarks'> {

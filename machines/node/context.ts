@@ -118,6 +118,8 @@ export interface CertificateFault extends Fault {
 /** The databases that were to be defragmented, and what came of it. */
 export interface DefragmentationFacts {
   readonly databases: readonly MemberDatabase[];
+  /** The fragmented databases that have a blocker. Absent if there are none. */
+  readonly skipped?: readonly MemberDatabase[];
   /** Absent where it has not begun. */
   readonly outcome?: DefragmentationOutcome;
 }

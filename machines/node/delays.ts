@@ -80,6 +80,8 @@ const waits = {
   defragmentationRetryMs: 300_000,
   /** What did not help is not to be done again and again. */
   vainDefragmentationMs: 3_600_000,
+  /** Checking again is cheap, and an operator who has freed disk space wants to see the result. */
+  diskSpaceMs: 20_000,
   publishingRetryMs: 10_000,
   controlRetryMs: 60_000,
 } as const;
@@ -174,6 +176,8 @@ function defragmentationPauseMs({ defragmentation }: NodeContext): number {
   if (obstacle?.kind === 'busy' || obstacle?.kind === 'refused')
     return waits.defragmentationRetryMs;
   const hasHelped = obstacle === undefined && members.length > 0 && members.every(hasGained);
+  const isSkipping = defragmentation?.skipped !== undefined;
+  if (isSkipping && (hasHelped || defragmentation.outcome === undefined)) return waits.diskSpaceMs;
   return hasHelped ? waits.defragmentedMs : waits.vainDefragmentationMs;
 }
 

@@ -69,5 +69,6 @@ export function stallsAreShort(
   databases: readonly MemberDatabase[],
 ): boolean {
   const isShort = ({ expectedMs }: MemberDatabase) => expectedMs <= defragMaxStallMs;
-  return databases.length > 0 && databases.every(isShort);
+  const ready = databases.filter(({ blocker }) => blocker === undefined);
+  return ready.length > 0 && ready.every(isShort);
 }

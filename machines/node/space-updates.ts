@@ -7,15 +7,17 @@ export function takeSpace({ vainSpaceAttempts }: NodeContext, space: SpaceOutcom
   return { space, vainSpaceAttempts: space.kind === 'made' ? 0 : vainSpaceAttempts + 1 };
 }
 
-export function takeFragmented(_: NodeContext, databases: readonly MemberDatabase[]): Update {
-  return { defragmentation: { databases } };
+export function takeFragmented(_: NodeContext, found: readonly MemberDatabase[]): Update {
+  const databases = found.filter(({ blocker }) => blocker === undefined);
+  const skipped = found.filter(({ blocker }) => blocker !== undefined);
+  return { defragmentation: { databases, ...(skipped.length > 0 && { skipped }) } };
 }
 
 export function takeDefragmentation(
   { defragmentation }: NodeContext,
   outcome: DefragmentationOutcome,
 ): Update {
-  return { defragmentation: { databases: defragmentation?.databases ?? [], outcome } };
+  return { defragmentation: { databases: [], ...defragmentation, outcome } };
 }
 
 export function takeVainDefragmentation(context: NodeContext, fault: Fault): Update {

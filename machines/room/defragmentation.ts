@@ -34,6 +34,8 @@ export interface MemberDatabase extends DatabaseUse {
   readonly expectedMs: number;
   /** Within the day it was defragmented, and has not outgrown the size that it had before. */
   readonly isRegrowing?: true;
+  /** Why it is not defragmented automatically: its free disk space is too low, or unknown. */
+  readonly blocker?: string;
 }
 
 /** A database that was defragmented: the sizes are those of before. */

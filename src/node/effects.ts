@@ -1,5 +1,5 @@
 import type { ChangeOutcome, NodeEffects, TurnOutcome } from '../../machines/node/effects.ts';
-import { isWorthAStall } from '../../machines/room/defragmentation.ts';
+import type { NodeDisk } from '../../machines/room/disk-space.ts';
 import type { Refusal } from '../../machines/rules.ts';
 import { versionsOrdered } from '../../machines/settings/next-settings.ts';
 import { endOf } from '../clock/end-of.ts';
@@ -9,7 +9,7 @@ import { requireQuorumOf } from '../etcd/client/quorum-of.ts';
 import { changeMembership, replaceMember } from '../etcd/membership/change-membership.ts';
 import { readClusterRecord } from '../etcd/membership/cluster-record.ts';
 import { readClusterVersions } from '../etcd/membership/cluster-versions.ts';
-import { defragment, weighDatabases } from '../etcd/membership/defragment.ts';
+import { defragment, weighFragmented } from '../etcd/membership/defragment.ts';
 import { endRestoredDowngrade, lowerStorage } from '../etcd/membership/downgrade.ts';
 import { freeSpace } from '../etcd/membership/free-space.ts';
 import { handOverOwn } from '../etcd/membership/hand-over.ts';
@@ -203,8 +203,10 @@ function membershipEffects(resources: NodeResources): Pick<Effects, MembershipEf
 function roomEffects(
   resources: NodeResources,
 ): Pick<Effects, 'freeSpace' | 'readmitClients' | 'weighDefragmentation' | 'defragment'> {
-  const through = (request: Request, signal: AbortSignal) =>
-    depsOf(resources, request, { endpoint: resources.own, signal });
+  const through = (request: Request, signal: AbortSignal) => ({
+    ...depsOf(resources, request, { endpoint: resources.own, signal }),
+    disks: async () => disksOf(resources),
+  });
   return {
     freeSpace: ({ absentIds, ...request }, signal) =>
       freeSpace(through(request, signal), absentIds),
@@ -212,11 +214,17 @@ function roomEffects(
       await readmitClients(resources.own, { signal });
       return null;
     },
-    weighDefragmentation: async (_, signal) =>
-      (await weighDatabases(resources, signal)).filter(isWorthAStall),
+    weighDefragmentation: (_, signal) => weighFragmented(resources, disksOf(resources), signal),
     defragment: ({ memberIds, maxStallMs, ...request }, signal) =>
       defragment(through(request, signal), { memberIds, maxStallMs }),
   };
+}
+
+function disksOf(resources: NodeResources): readonly NodeDisk[] {
+  const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = resources.config.urls;
+  const diskFreeBytes = resources.host.disk?.freeBytes() ?? null;
+  if (diskFreeBytes === null) return peersOf(resources);
+  return [{ peerUrl, clientUrl, liveness: 'alive', diskFreeBytes }, ...peersOf(resources)];
 }
 
 /**

@@ -157,7 +157,7 @@ export type ChoiceRequest = Pick<
 
 /** What a node sees of its host without changing anything there. A shadow's host has no more. */
 export interface HostSight
-  extends Pick<Host, 'surveyData' | 'readOwner' | 'unheard' | 'dispute' | 'shutdown'> {
+  extends Pick<Host, 'surveyData' | 'readOwner' | 'unheard' | 'dispute' | 'shutdown' | 'disk'> {
   readonly snapshots: Pick<
     SnapshotManager,
     'areMissed' | 'scheduledAtMs' | 'read' | 'followChanges' | 'openControl'
@@ -182,6 +182,8 @@ export interface Host {
   readonly unheard: UnheardMemory;
   /** Absent where no data is ever compared. */
   readonly dispute?: DisputeMemory;
+  /** The latest measurement of the data directory's disk; null if unknown. A shadow has none. */
+  readonly disk?: { freeBytes(): number | null };
   /** Returns a new random node id: 12 hexadecimal digits. */
   newNodeId(): string;
   /**

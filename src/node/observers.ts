@@ -22,6 +22,7 @@ import type { NodeEvent } from '../../machines/node/events.ts';
 import type { NodeObservers } from '../../machines/node/observers.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
+import { roundFreeBytes } from '../../machines/room/disk-space.ts';
 import { firstToList, probeMembers$ } from '../etcd/probes/probe-members.ts';
 import { probeOwn$ } from '../etcd/probes/probe-own.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
@@ -113,7 +114,9 @@ export function createObservers(resources: NodeSight): Observers {
 /** What else is known here, and not by etcd. */
 function besideProbe(resources: NodeSight): Partial<OwnProbe> {
   const scheduledAtMs = resources.host.snapshots?.scheduledAtMs() ?? null;
+  const freeBytes = resources.host.disk?.freeBytes() ?? null;
   return {
+    ...(freeBytes === null ? {} : { diskFreeBytes: roundFreeBytes(freeBytes) }),
     ...(resources.host.snapshots?.areMissed() ? { snapshotsAreMissed: true } : {}),
     ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
     ...placeTold(resources),

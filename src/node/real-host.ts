@@ -31,6 +31,7 @@ import { etcdTlsFlags } from './certificates/tls.ts';
 import { readAuthorities } from './certificates/trusted-authorities.ts';
 import { ChosenEtcd } from './chosen-etcd.ts';
 import { adopted, discreet } from './discreet-etcd.ts';
+import { DiskWatch } from './disk/disk-watch.ts';
 import { disputeFile } from './disk/dispute-file.ts';
 import { withTwin } from './disk/find-twin.ts';
 import { type MarkPlace, markPlaceOf } from './disk/machine-mark.ts';
@@ -81,6 +82,7 @@ export class RealHost implements Host {
   readonly shutdown: Host['shutdown'];
   readonly receipts: ReceiptManager;
   readonly unheard: UnheardMemory;
+  readonly disk: DiskWatch;
   readonly dispute: NonNullable<Host['dispute']>;
   readonly #endpoints: EndpointPool;
   readonly #etcd: ChosenEtcd;
@@ -100,6 +102,7 @@ export class RealHost implements Host {
   constructor(config: NodeConfig, { clock, log, endpoints, certificates }: RealHostParts) {
     this.certificates = certificates;
     this.#config = config;
+    this.disk = new DiskWatch(config.dataDir);
     this.unheard = unheardFile(config.stateDir);
     this.dispute = disputeFile(config.stateDir);
     this.#markPlace = markPlaceOf(config);

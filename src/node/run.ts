@@ -166,6 +166,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
       warnings: [...warnings(), ...recordingWarnings(journal), ...config.warnings],
       certificates: reach.watch?.report() ?? [],
       ...{ installing: host.installing, ...host.snapshots?.told(driver.snapshot.context) },
+      diskFreeBytes: host.disk.freeBytes(),
       search: resources.gossip?.search() ?? null,
       ...{ room: room.room(), timers: driver.timers(), loopDelayMs: resources.loopDelayMs },
     });
@@ -205,6 +206,7 @@ const farewells = {
 function openHost(config: NodeConfig, parts: RealHostParts, owned: Owned): RealHost {
   const host = new RealHost(config, parts);
   owned.add(host.snapshots, (one) => one.close());
+  owned.add(host.disk.start(parts.clock, parts.log), endWatch);
   return host;
 }
 

@@ -42,6 +42,7 @@ export class SimulatedHost implements Host {
   /** Null when the run has no certificates, as on a node without TLS. */
   readonly certificates: CertificateManager | null;
 
+  readonly disk = { freeBytes: () => 2 ** 37 };
   readonly unheard: UnheardMemory = {
     read: async () => this.#life.machine.unheard,
     write: async (etcds) => {

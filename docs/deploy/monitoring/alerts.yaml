@@ -37,6 +37,11 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "The database has taken up 95 % of its quota." }
+      - alert: E2dDiskSpaceLow
+        expr: e2d_disk_free_bytes < e2d_disk_needed_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Disk space is low on {{ $labels.instance }}. etcd exits when the disk is full." }
       - alert: E2dMissing
         expr: max by (job, cluster) (e2d_members_untended) > 0
         for: 5m

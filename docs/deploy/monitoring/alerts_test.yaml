@@ -89,6 +89,19 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, cluster: c1 }
             exp_annotations: { summary: "The database has taken up 95 % of its quota." }
+  - name: E2dDiskSpaceLow
+    interval: 1m
+    input_series:
+      - { series: "e2d_disk_free_bytes{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "100x30" }
+      - { series: "e2d_disk_needed_bytes{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "400x30" }
+      - { series: "e2d_disk_free_bytes{job=\"etcd\",cluster=\"c1\",instance=\"n2\"}", values: "500x30" }
+      - { series: "e2d_disk_needed_bytes{job=\"etcd\",cluster=\"c1\",instance=\"n2\"}", values: "400x30" }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: E2dDiskSpaceLow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, cluster: c1, instance: n1 }
+            exp_annotations: { summary: "Disk space is low on n1. etcd exits when the disk is full." }
   - name: E2dMissing
     interval: 1m
     input_series:

@@ -11,7 +11,7 @@ export const defragCommand: Command = {
   flags: {
     'dry-run': option(toggle, {
       group: 'Output',
-      help: 'show what each would give back, and for how long it would stall',
+      help: 'run the checks, and show how much each member frees and how long it stalls',
     }),
     yes: option(toggle, { group: 'Output', help: 'do not ask' }),
     json,

@@ -1,19 +1,28 @@
 import { isComfortable } from '../../../machines/node/space-readings.ts';
+import { blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import {
   type Defragmented,
   hasMuchFree,
   type MemberDatabase,
 } from '../../../machines/room/defragmentation.ts';
+import type { NodeDisk } from '../../../machines/room/disk-space.ts';
 import type { DefragmentationOutcome } from '../../../machines/room/outcomes.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
-import { defragment, weighDatabases } from '../../etcd/membership/defragment.ts';
+import {
+  defragment,
+  preflightDefragmentation,
+  weighDatabases,
+} from '../../etcd/membership/defragment.ts';
 import { largestPrefixes } from '../../etcd/membership/largest-prefixes.ts';
+import type { ClusterDeps } from '../../etcd/membership/locked-work.ts';
 import { largestInWords } from '../../node/reports/database-news.ts';
 import { obstacleInWords } from '../../node/reports/defragmentation.ts';
+import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
 import { sizeInWords } from '../output/amounts.ts';
 import { callWith } from '../output/command-line.ts';
@@ -31,6 +40,8 @@ interface DefragmentationReport {
   readonly databases: readonly MemberDatabase[];
   /** Those that were defragmented; empty for a dry run. */
   readonly done: readonly Defragmented[];
+  /** The blockers and warnings of the preflight. */
+  readonly findings: readonly Finding[];
 }
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -62,14 +73,20 @@ async function defragmentMeant(
   if (!isJson) tell([...databaseLines(databases), ...(await liveDataLines(reached))]);
   const meant = await databasesMeant(databases, invocation.args, reached);
   if (meant.length === 0) tell(['None has much to give back: nothing is done.']);
-  if (meant.length === 0 || isOn('dry-run', invocation)) return report({ databases, done: [] });
+  const deps = depsOf(reached, session);
+  const findings = meant.length === 0 ? [] : await preflightDefragmentation(meant, deps);
+  const isLast =
+    meant.length === 0 || isOn('dry-run', invocation) || blockersIn(findings).length > 0;
+  if (isLast) report({ databases, done: [], findings });
+  enforcePreflight(findings, terminal.err);
+  if (isLast) return;
   if (!isOn('yes', invocation)) {
     const command = callWith('--yes', invocation);
     const question = { sentence: costInWords(meant), word: 'defrag', command, terminal };
     await confirm({ ...question, signal: session.signal });
   }
-  const outcome = await carryOut(meant, { reached, session, tell });
-  report({ databases, done: outcome.members });
+  const outcome = await carryOut(meant, deps, tell);
+  report({ databases, done: outcome.members, findings });
   if (outcome.obstacle !== undefined) throw heldUp(outcome.obstacle);
   tell(['Done.']);
 }
@@ -126,21 +143,31 @@ function longestOf(databases: readonly MemberDatabase[]): number {
   return Math.max(...databases.map(({ expectedMs }) => expectedMs));
 }
 
-interface Parts {
-  readonly reached: Reached;
-  readonly session: Session;
-  readonly tell: (lines: readonly string[]) => void;
+function depsOf({ etcd, known }: Reached, session: Session): ClusterDeps {
+  return {
+    endpoint: etcd,
+    endpoints: known.endpoints,
+    clock: systemClock,
+    signal: session.signal,
+    peers: () => [],
+    disks: async () => disksIn(await known.askAgain()),
+    requiredSize: known.report?.cluster.requiredSize ?? 1,
+    nodeName: callerOf(session.environment),
+  };
+}
+
+function disksIn(report: StatusReport | null): readonly NodeDisk[] {
+  if (!report?.diskSpace) return report?.peers ?? [];
+  const { etcd, diskSpace, peers } = report;
+  const own = { peerUrl: '', clientUrl: etcd.clientUrl, diskFreeBytes: diskSpace.freeBytes };
+  return [{ ...own, liveness: 'alive' }, ...peers];
 }
 
 function carryOut(
   meant: readonly MemberDatabase[],
-  { reached: { etcd, known }, session, tell }: Parts,
+  deps: ClusterDeps,
+  tell: (lines: readonly string[]) => void,
 ): Promise<DefragmentationOutcome> {
-  const deps = {
-    ...{ endpoint: etcd, endpoints: known.endpoints, clock: systemClock, signal: session.signal },
-    ...{ peers: () => [], requiredSize: known.report?.cluster.requiredSize ?? 1 },
-    nodeName: callerOf(session.environment),
-  };
   return defragment(deps, {
     memberIds: meant.map(({ memberId }) => memberId),
     // What somebody has agreed to, though clients write on meanwhile.
@@ -156,11 +183,9 @@ function carryOut(
 
 function heldUp(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
   const command = obstacle.kind === 'refused' ? obstacle.refusal.command : undefined;
+  const first = command?.startsWith('e2d ') ? `First run: ${command}` : command;
   return new E2dError(`It does not go on: ${obstacleInWords(obstacle)}.`, {
     code: 'E2D_DEFRAG_HELD_UP',
-    remedy:
-      command === undefined
-        ? 'Look at "e2d status", and run it again: members that are done are left out.'
-        : `First run: ${command}`,
+    remedy: first ?? 'Look at "e2d status", and run it again: members that are done are left out.',
   });
 }

@@ -1,24 +1,27 @@
 import type { MemberId } from '../../../machines/facts.ts';
-import type { ClusterEvidence } from '../../../machines/membership/evidence.ts';
-import { refuseDefragmentation } from '../../../machines/membership/refuse-hazard.ts';
-import { refusePaused } from '../../../machines/membership/refuse-paused.ts';
-import { refuseSecondAway } from '../../../machines/membership/refuse-restart.ts';
+import {
+  checkDefragmentation,
+  refuseDefragmentationNow,
+} from '../../../machines/preflight/defragmentation.ts';
+import { type Finding, findingText } from '../../../machines/preflight/finding.ts';
 import {
   type Defragmented,
   databasesOf,
+  isWorthAStall,
   type MemberDatabase,
 } from '../../../machines/room/defragmentation.ts';
+import { checkDefragmentationSpace, type NodeDisk } from '../../../machines/room/disk-space.ts';
 import type { DefragmentationOutcome, Obstacle } from '../../../machines/room/outcomes.ts';
-import type { Refusal } from '../../../machines/rules.ts';
 import { startLooking } from '../../clock/keep-looking.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import { faultOf } from '../client/etcd-fault.ts';
-import { type Clear, giveBack, lookAtVoters, type Voter } from './give-back.ts';
+import { type Clear, giveBack, lookAtVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
 import { type EtcdCluster, lookAtCluster } from './hand-over.ts';
 import { readLatest, writeLatest } from './latest-defragmentation.ts';
 import { attemptLock, boundsOf, type ClusterDeps } from './locked-work.ts';
 import { type MembershipLock, releaseLock } from './membership-lock.ts';
+import { wantedReader } from './pause.ts';
 
 /** The time by which the lock outlasts the longest stall, if whoever holds it dies. */
 const spareSeconds = 30;
@@ -43,6 +46,47 @@ export async function weighDatabases(
 ): Promise<readonly MemberDatabase[]> {
   const seen = await lookAtCluster(cluster, signal);
   return databasesOf(seen, await readLatest(cluster.own, { signal }));
+}
+
+/** Returns the databases that are due for automatic defragmentation, each with its blocker. */
+export async function weighFragmented(
+  cluster: EtcdCluster,
+  disks: readonly NodeDisk[],
+  signal: AbortSignal,
+): Promise<readonly MemberDatabase[]> {
+  const seen = await lookAtCluster(cluster, signal);
+  const databases = databasesOf(seen, await readLatest(cluster.own, { signal }));
+  return databases.filter(isWorthAStall).map((database) => {
+    const member = seen.members.find(({ id }) => id === database.memberId);
+    // Nothing is urgent here, so unknown disk space is also a reason to wait (S1).
+    const [finding] = member ? checkDefragmentationSpace(member, database.inUseBytes, disks) : [];
+    return finding === undefined ? database : { ...database, blocker: findingText(finding) };
+  });
+}
+
+/** S27: runs the checks of `defragment` without taking the lock, and changes nothing. */
+export async function preflightDefragmentation(
+  databases: readonly MemberDatabase[],
+  deps: ClusterDeps,
+): Promise<readonly Finding[]> {
+  const bounds = boundsOf(deps);
+  const { endpoint: own, endpoints, requiredSize } = deps;
+  const { clusterId, members, statuses } = await lookAtCluster({ own, endpoints }, bounds.signal);
+  const paused = await wantedReader(own, () => deps.clock.nowMs())(bounds);
+  const { alarms } = await own.status(bounds);
+  const evidence = {
+    clusterId,
+    members,
+    statuses,
+    requiredSize,
+    peers: deps.peers(),
+    raft: null,
+    isLocked: !alarms.some(({ kind }) => kind === 'nospace'),
+    removedLastHour: [],
+    unfinishedAdditions: [],
+    ...(paused.pause && { pause: paused.pause }),
+  };
+  return checkDefragmentation(databases, evidence, (await deps.disks?.()) ?? []);
 }
 
 /**
@@ -84,7 +128,7 @@ async function defragmentNext(
   const { lock } = attempt;
   const work: Work = { order, deps, lock, isUnderWay: false };
   try {
-    const seen = await lookAtVoters({ deps, lock, bounds }, refuseNow);
+    const seen = await lookAtVoters({ deps, lock, bounds }, refuseDefragmentationNow);
     if (seen.kind === 'refused') return seen;
     const voter = seen.voters.find(({ id }) => left.includes(id));
     return voter === undefined ? null : await defragmentVoter(voter, seen, work);
@@ -101,17 +145,6 @@ interface Work {
   isUnderWay: boolean;
 }
 
-/** S14: a pause is somebody's own work on the cluster; a full database has a way of its own. */
-function refuseNow(evidence: ClusterEvidence): Refusal | null {
-  const whileFull: Refusal = {
-    rule: 'S14',
-    sentence: 'the database is full, and e2d makes room in it first',
-  };
-  const refusal =
-    refusePaused(evidence) ?? refuseSecondAway(evidence) ?? refuseDefragmentation(evidence);
-  return refusal ?? (evidence.isLocked ? null : whileFull);
-}
-
 async function defragmentVoter(voter: Voter, seen: Clear, work: Work): Promise<Step> {
   const { order, deps, lock } = work;
   const bounds = boundsOf(deps);
@@ -119,6 +152,8 @@ async function defragmentVoter(voter: Voter, seen: Clear, work: Work): Promise<S
   const database = databasesOf(seen, latest).find(({ memberId }) => memberId === voter.id);
   if (database === undefined) return refused(`member ${voter.id} does not tell its size`);
   if (database.expectedMs > order.maxStallMs) return { kind: 'tooLong', database };
+  const lowDisk = await refuseOnLowDisk(voter, seen, deps);
+  if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
   if ((await voter.endpoint.transfers(bounds)) > 0) {
     return refused(`a copy of ${database.name}’s database is on its way, and would hold it up`);
   }

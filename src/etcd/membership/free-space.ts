@@ -3,11 +3,12 @@ import { refuseDefragmentation } from '../../../machines/membership/refuse-hazar
 import { refuseRestart } from '../../../machines/membership/refuse-restart.ts';
 import { isComfortable } from '../../../machines/node/space-readings.ts';
 import type { Obstacle, SpaceOutcome } from '../../../machines/room/outcomes.ts';
+import type { Refusal } from '../../../machines/rules.ts';
 import type { RoomReport } from '../../../machines/status-report.ts';
 import { pause } from '../../clock/pause.ts';
 import type { Alarm, EtcdEndpoint } from '../client/endpoint.ts';
 import { faultOf } from '../client/etcd-fault.ts';
-import { type Clear, giveBack, lookAtVoters, type Voter } from './give-back.ts';
+import { type Clear, giveBack, lookAtVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
 import { largestPrefixes } from './largest-prefixes.ts';
 import { attemptLock, boundsOf, type ClusterDeps } from './locked-work.ts';
 import { releaseLock } from './membership-lock.ts';
@@ -51,13 +52,17 @@ async function attempt(deps: ClusterDeps, absentIds: readonly MemberId[]): Promi
   if (first.kind !== 'clear') return first;
   const kept = await forgetHistory(deps, first);
   if (kept === 'too-much-alive') return full(first.voters, deps);
+  let lowDisk: Refusal | null = null;
   for (const { id } of first.voters) {
     const now = await lookAround(deps, absentIds);
     if (now.kind !== 'clear') return now;
     const voter = now.voters.find((one) => one.id === id);
     if (voter === undefined || isRoomy(await voter.endpoint.room(boundsOf(deps)))) continue;
-    await giveBack(voter, now, deps);
+    const refusal = await refuseOnLowDisk(voter, now, deps);
+    if (refusal === null) await giveBack(voter, now, deps);
+    lowDisk ??= refusal;
   }
+  if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
   // The first write after it would raise the alarm again.
   const rooms = await roomsOf(first.voters, deps);
   if (!rooms.every(isRoomy)) return full(first.voters, deps);

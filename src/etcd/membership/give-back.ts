@@ -2,6 +2,7 @@ import type { MemberId, MembersObservation } from '../../../machines/facts.ts';
 import type { ClusterEvidence } from '../../../machines/membership/evidence.ts';
 import { chooseNextLeader } from '../../../machines/membership/switchover.ts';
 import { leaderStatus, votersOf } from '../../../machines/quorum.ts';
+import { refuseWithoutDiskSpace } from '../../../machines/room/disk-space.ts';
 import type { Obstacle } from '../../../machines/room/outcomes.ts';
 import type { Refusal } from '../../../machines/rules.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
@@ -52,6 +53,19 @@ export async function lookAtVoters(
     heir: voters.find(({ id }) => id === next?.id),
     revision: Math.max(...revisions),
   };
+}
+
+/** S27: refuses a member whose disk cannot hold a copy of its live data. */
+export async function refuseOnLowDisk(
+  { id }: Voter,
+  { members, statuses }: Clear,
+  { disks }: ClusterDeps,
+): Promise<Refusal | null> {
+  const member = members.find((one) => one.id === id);
+  const status = statuses[id];
+  if (member === undefined || status === undefined) return null;
+  const inUseBytes = status.dbSizeInUseBytes ?? status.dbSizeBytes;
+  return refuseWithoutDiskSpace(member, inUseBytes, (await disks?.()) ?? []);
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Peer } from '../../../machines/facts.ts';
 import type { MembershipPolicy } from '../../../machines/membership/evidence.ts';
 import type { Place } from '../../../machines/membership/zones.ts';
 import type { ChangeOutcome } from '../../../machines/node/effects.ts';
+import type { NodeDisk } from '../../../machines/room/disk-space.ts';
 import type { Timers } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { startLooking } from '../../clock/keep-looking.ts';
@@ -25,6 +26,8 @@ export interface ClusterDeps {
   readonly endpoints: EndpointPool;
   /** The other nodes as gossip shows them at the time of the call. */
   readonly peers: () => readonly Peer[];
+  /** Reads the free disk space of all nodes, this one included. Only defragmentation uses it. */
+  readonly disks?: () => Promise<readonly NodeDisk[]>;
   /** This node's own; absent where its zone is not known, or does not matter. */
   readonly place?: Place;
   readonly requiredSize: number;

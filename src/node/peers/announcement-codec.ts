@@ -132,6 +132,13 @@ const announcementSchema = z
     text.optional().catch(undefined),
     text.optional().catch(undefined),
     text.optional().catch(undefined),
+    // Free disk space, in MiB.
+    z
+      .int()
+      .nonnegative()
+      .max(2 ** 32)
+      .optional()
+      .catch(undefined),
   ])
   .rest(z.unknown());
 
@@ -145,6 +152,12 @@ const announcementSchema = z
  * error of the configuration.
  */
 export function encodeAnnouncement(announcement: Announcement): Uint8Array | null {
+  // The free disk space is dropped first, because no decision about members depends on it.
+  const { diskFreeBytes, ...withoutDisk } = announcement;
+  if (diskFreeBytes !== undefined) {
+    const whole = fitting(fieldsOf(announcement, announcement.unreachable.length));
+    return whole ?? encodeAnnouncement(withoutDisk);
+  }
   for (let kept = announcement.unreachable.length; kept >= 0; kept -= 1) {
     const bytes = fitting(fieldsOf(announcement, kept));
     if (bytes !== null) return bytes;
@@ -233,9 +246,10 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     seen.settingsMark,
     seen.refusedSettings,
     seen.etcdFetched,
+    seen.diskFreeBytes && Math.min(Math.floor(seen.diskFreeBytes / 2 ** 20), 2 ** 32),
   ];
   const fields = [parentLineage, fit, end, log?.revision, given, storeUrl, older, ...known];
-  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', ''];
+  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', ''];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
   return fields.slice(0, count).map((field, at) => field ?? empty[at]);
 }
@@ -290,6 +304,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     settingsMark,
     refusedSettings,
     etcdFetched,
+    diskFreeMiB,
   ] = place;
   return {
     nodeId,
@@ -318,6 +333,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     ...(settingsMark ? { settingsMark } : {}),
     ...(refusedSettings ? { refusedSettings } : {}),
     ...(etcdFetched ? { etcdFetched } : {}),
+    ...(diskFreeMiB === undefined ? {} : { diskFreeBytes: diskFreeMiB * 2 ** 20 }),
     ...Object.fromEntries(
       signs.filter((_, bit) => (given ?? 0) & (2 ** bit)).map((sign) => [sign, true]),
     ),

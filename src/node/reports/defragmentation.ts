@@ -4,6 +4,7 @@ import type { DefragmentationOutcome } from '../../../machines/room/outcomes.ts'
 import { formatDuration } from '../../config/durations.ts';
 import { inSeries } from '../../errors/shown.ts';
 import type { DriverEntry } from '../driver.ts';
+import { skippedDefragmentations } from './disk-space.ts';
 import type { News } from './news.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot' | 'effects'>;
@@ -20,7 +21,7 @@ export function defragmentationNews(): (step: Step) => readonly News[] {
     if (event.type === 'xstate.done.actor.defragment' && defragmentation.outcome) {
       return [ended(defragmentation.outcome)];
     }
-    const warning = fragmentedWarning(context);
+    const warning = fragmentedWarning(context) ?? skippedDefragmentations(context)[0] ?? null;
     const isNew = warning !== null && told === null;
     told = warning;
     return isNew ? [{ level: 'warn', news: 'database.fragmented', sentence: warning }] : [];

@@ -169,7 +169,7 @@ function sightGauges(report: StatusReport): readonly Gauge[] {
   ];
 }
 
-function databaseGauges({ etcd: { alarms, room } }: StatusReport): readonly Gauge[] {
+function databaseGauges({ etcd: { alarms, room }, diskSpace }: StatusReport): readonly Gauge[] {
   return [
     {
       name: 'e2d_etcd_alarm',
@@ -181,6 +181,8 @@ function databaseGauges({ etcd: { alarms, room } }: StatusReport): readonly Gaug
     gauge('e2d_database_size_bytes', 'What the database takes up on disk.', room?.sizeBytes),
     gauge('e2d_database_in_use_bytes', 'How much of that is used.', room?.inUseBytes),
     gauge('e2d_database_quota_bytes', 'The size at which it is full.', room?.quotaBytes),
+    gauge('e2d_disk_free_bytes', 'Free space on the disk of the data.', diskSpace?.freeBytes),
+    gauge('e2d_disk_needed_bytes', 'Free disk space that etcd needs.', diskSpace?.neededBytes),
   ];
 }
 

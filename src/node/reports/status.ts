@@ -28,6 +28,7 @@ import { controlWarning } from './control-news.ts';
 import { corruptWarning, shutOutWarning } from './corrupt-warning.ts';
 import { fillingUp, mostlyInUse } from './database-news.ts';
 import { fragmentedWarning } from './defragmentation.ts';
+import { diskSpaceReport, lowDiskWarnings, skippedDefragmentations } from './disk-space.ts';
 import { memberReports, namesOf } from './member-reports.ts';
 import { isStuck, outlookOf, type Reported } from './outlook.ts';
 import { pauseReport } from './pause.ts';
@@ -59,6 +60,7 @@ export interface StatusInputs extends BackupInputs {
   readonly search: GossipSearch | null;
   /** Null while etcd does not tell. */
   readonly room: RoomReport | null;
+  readonly diskFreeBytes?: number | null;
   /** The last step of an installation of etcd that is under way. */
   readonly installing?: string | null;
   readonly loopDelayMs?: number;
@@ -121,6 +123,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     waitingFor: waiting,
     needsOperator: needsOperator(snapshot) || (waiting?.command ?? null) !== null,
     etcd,
+    diskSpace: diskSpaceReport(context, inputs.diskFreeBytes ?? null),
     quorum: {
       state: quorum,
       sinceMs: inputs.quorumSinceMs,
@@ -280,8 +283,9 @@ function leaderName(context: NodeContext): string | null {
 }
 
 function peerReports({ context }: NodeSnapshot): readonly PeerReport[] {
-  return context.peers.map(
-    ({ name, nodeId, liveness, status, data, peerUrl, clientUrl, clusterId, log }): PeerReport => ({
+  return context.peers.map((peer): PeerReport => {
+    const { name, nodeId, liveness, status, data, peerUrl, clientUrl, clusterId } = peer;
+    return {
       name,
       nodeId,
       liveness,
@@ -290,9 +294,10 @@ function peerReports({ context }: NodeSnapshot): readonly PeerReport[] {
       peerUrl,
       clientUrl,
       clusterId,
-      log: logReport({ log }),
-    }),
-  );
+      log: logReport(peer),
+      ...(peer.diskFreeBytes === undefined ? {} : { diskFreeBytes: peer.diskFreeBytes }),
+    };
+  });
 }
 
 function logReport({ log }: { readonly log?: PeerLog | undefined }): LogReport | null {
@@ -352,7 +357,11 @@ function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly 
     .concat([storeWarning, tlsObstacle, controlWarning])
     .map((warningOf) => warningOf(context))
     .filter((one) => one !== null);
-  return [...standing, ...room, ...twins(context), ...hang, ...claims];
+  const disk = [
+    ...skippedDefragmentations(context),
+    ...lowDiskWarnings(context, inputs.diskFreeBytes ?? null),
+  ];
+  return [...standing, ...room, ...disk, ...twins(context), ...hang, ...claims];
 }
 
 /**

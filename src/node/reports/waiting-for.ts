@@ -1,7 +1,7 @@
 import { isBoundToGoBack, stepBack } from '../../../machines/lifecycle/going-back.ts';
 import { claimantOf } from '../../../machines/node/claims.ts';
 import { clusterIsForeign } from '../../../machines/node/guards.ts';
-import { liveDataFills } from '../../../machines/node/space-readings.ts';
+import { liveDataFills, writesAreRefused } from '../../../machines/node/space-readings.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
@@ -112,9 +112,14 @@ function besideForeign({ context }: NodeSnapshot): WaitReport | null {
   return { rule: 'S22', sentence: context.fault.message, ...advice };
 }
 
-/** Explains a database that is full of live data. e2d cannot say what to delete. */
+/** Explains a full database that e2d cannot shrink, for lack of disk space or of old data. */
 function withoutSpace(snapshot: NodeSnapshot): WaitReport | null {
   const { space } = snapshot.context;
+  const lowDisk = space?.kind === 'refused' && space.refusal.rule === 'S27' ? space.refusal : null;
+  if (lowDisk !== null && writesAreRefused(snapshot.context)) {
+    const sentence = `etcd refuses writes until its full database is defragmented, but there is ${lowDisk.sentence}`;
+    return { command: null, ...lowDisk, sentence };
+  }
   return space?.kind === 'full' && liveDataFills(snapshot)
     ? { rule: 'S14', ...fullOfLiveData(space) }
     : null;

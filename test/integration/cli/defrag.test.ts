@@ -4,6 +4,7 @@ import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { fragment } from '../../support/fragment.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 
 let cluster: TestCluster;
 let flags: readonly string[];
@@ -16,6 +17,9 @@ beforeAll(async () => {
   const endpoints = createEndpointPool();
   await fragment(endpoints.at(`http://${(await cluster.leader()).endpoint}`), 30);
   endpoints.close();
+  const knowsDisks = async () =>
+    (await cluster.node(0).report()).peers.filter((peer) => peer.diskFreeBytes).length === 2;
+  await waitUntil(knowsDisks, { what: 'n1 knows the disks of its peers', withinMs: 60_000 });
 });
 afterAll(() => cluster.destroy());
 
@@ -33,6 +37,10 @@ test('shows what there is to gain, asks, and has one member after the other give
   const paused = await callE2d('defrag', '--yes', ...flags);
   expect(paused).toMatchObject({ exit: 1 });
   expect(paused.err).toMatch(/the cluster is paused by .*\n.*e2d cluster resume/);
+  expect(await callE2d('defrag', '--dry-run', ...flags)).toMatchObject({
+    exit: 1,
+    err: paused.err,
+  });
   await callE2d('cluster', 'resume', ...flags);
 
   const writer = cluster.writer();

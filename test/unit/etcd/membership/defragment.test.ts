@@ -21,7 +21,7 @@ interface Fragmented {
 }
 
 /** Three members whose databases are mostly free, while no e2d sees to it. */
-async function fragmented(): Promise<Fragmented> {
+async function fragmented(diskFreeBytes = 2 ** 37): Promise<Fragmented> {
   const run = await settledWorld();
   holdE2d(run.world);
   const { etcd, time } = run.world;
@@ -33,6 +33,12 @@ async function fragmented(): Promise<Fragmented> {
   const deps = {
     ...{ endpoint, endpoints: pool, clock: time, nodeName: 'ann@db1' },
     ...{ peers: () => [], requiredSize: 3 },
+    disks: async () =>
+      [0, 1, 2].map((at) => {
+        const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = machineAt(run.world, at)
+          .config.urls;
+        return { peerUrl, clientUrl, liveness: 'alive' as const, diskFreeBytes };
+      }),
   };
   const memberIds = [...etcd.clusters().values()].flatMap(({ members }) =>
     members.map(({ id }) => id),
@@ -59,6 +65,14 @@ test('S14: one member after the other gives space back, the leader last', async 
   for (const { laterBytes } of members) expect(laterBytes).toBeLessThan(1_000_000);
   expect(await leaderId()).not.toBe(weighed.at(-1)?.memberId);
   expect(await answerOf(run, cluster.own.get(lockKey))).toBeNull();
+});
+
+test('S27: disk space is checked again under the lock', async () => {
+  const { run, begin } = await fragmented(2 ** 20);
+  expect(await answerOf(run, begin(), 30_000)).toMatchObject({
+    members: [],
+    obstacle: { kind: 'refused', refusal: { rule: 'S27' } },
+  });
 });
 
 describe('S14: no member is defragmented', () => {
