@@ -97,6 +97,8 @@ export interface Peer {
   readonly snapshotsFail?: true;
   /** Its certificates run out, or are unfit, and a person is needed. */
   readonly certificatesEnd?: true;
+  /** Its etcd has crashed several times in the last minutes. */
+  readonly etcdCrashLoops?: true;
   /** It was started without a snapshot store, and takes no snapshots. */
   readonly hasNoStore?: true;
   /** It has no data, and the store seems to lack the newest snapshot. */

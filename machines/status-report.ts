@@ -33,6 +33,8 @@ export interface StatusReport {
   readonly members: readonly MemberReport[];
   /** The time since the members were last asked, answered or not; null while nobody asks. */
   readonly membersAgeMs: number | null;
+  /** One entry for each member whose metrics were read. Absent in reports of earlier versions. */
+  readonly memberMetrics?: readonly MemberMetricsReport[];
   /** The other nodes as gossip shows them. */
   readonly peers: readonly PeerReport[];
   /** This node's work on the cluster's snapshots; null where no store is configured. */
@@ -91,6 +93,41 @@ interface EtcdReport {
   /** Alarms that are raised in the cluster, e.g. `nospace`; null while it does not answer. */
   readonly alarms: readonly string[] | null;
   readonly room: RoomReport | null;
+  /** Absent in reports of earlier versions. */
+  readonly crashes?: CrashReport;
+  /** True if etcd rejects e2d's credentials. Absent in reports of earlier versions. */
+  readonly accessDenied?: boolean | null;
+}
+
+/** The exits of this node's etcd that e2d did not plan. */
+export interface CrashReport {
+  /** Counted since e2d started. */
+  readonly total: number;
+  /** Counted over the last 10 minutes. */
+  readonly recent: number;
+  readonly last: { readonly ageMs: number; readonly reason: string } | null;
+}
+
+/** What the metrics of a member's etcd say about the recent past. */
+export interface MemberMetricsReport {
+  readonly memberId: MemberId;
+  readonly name: string;
+  readonly slowDisk: boolean;
+  /** The length of the period that `walFsync` and `backendCommit` cover, up to 2 minutes. */
+  readonly periodMs: number;
+  readonly walFsync: SyncReport;
+  readonly backendCommit: SyncReport;
+  /** Counted over the last 10 minutes, or since that etcd started. */
+  readonly leaderChanges: number;
+}
+
+export interface SyncReport {
+  readonly count: number;
+  readonly slow: number;
+  /** Null if there was no sync. */
+  readonly meanMs: number | null;
+  /** A lower bound on the slowest sync, from the buckets of etcd's histogram. */
+  readonly slowestAboveMs: number;
 }
 
 /** The size of etcd's database, the part in use, and the quota at which etcd refuses writes. */

@@ -7,6 +7,7 @@ import { diskOf, memberMarksOf, type SecondDisk, secondDisk } from '../lifecycle
 import { snapshotsAreOurs } from './backup-guards.ts';
 import { cannotGoBack } from './claims.ts';
 import type { NodeContext } from './context.ts';
+import { crashLoopCount, recentCrashes } from './crashes.ts';
 import { ownStatus, quorumIsHeld } from './readings.ts';
 import { toldSettings } from './settings-readings.ts';
 import { liveDataFills } from './space-readings.ts';
@@ -50,6 +51,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     ...marksFor(snapshot.context),
     ...(snapshotsFail(snapshot.context) ? { snapshotsFail: true } : {}),
     ...(snapshot.context.certificates.reading?.needsCare ? { certificatesEnd: true } : {}),
+    ...(isInCrashLoop(snapshot.context) ? { etcdCrashLoops: true } : {}),
     ...(settings.snapshots === null ? { hasNoStore: true } : {}),
     ...(cannotGoBack(snapshot.context) ? { cannotGoBack: true } : {}),
     ...(snapshot.context.store === 'inDoubt' ? { storeIsInDoubt: true } : {}),
@@ -174,6 +176,12 @@ export function secondDiskSeen(context: NodeContext): SecondDisk | null {
 export function unreachableFrom({ observation }: NodeContext): readonly MemberId[] {
   if (!observation) return [];
   return observation.members.map(({ id }) => id).filter((id) => !observation.statuses[id]);
+}
+
+/** The chart has no clock, so the time of the latest check of the members stands in for now. */
+function isInCrashLoop({ crashes, observedAtMs }: NodeContext): boolean {
+  const nowMs = observedAtMs ?? crashes?.atMs.at(-1) ?? 0;
+  return recentCrashes(crashes, nowMs).length >= crashLoopCount;
 }
 
 /** Tells whether this node's snapshots fail again and again: one failure may pass by itself. */

@@ -28,6 +28,7 @@ import type { ShutdownCheck } from '../shutdown-facts.ts';
 import type { SnapshotOrigin, StoreFact } from '../snapshots/snapshot-facts.ts';
 import type { TlsListing } from '../tls-migration/listing.ts';
 import { type BackupFacts, type ChangeFacts, noBackup } from './backup-facts.ts';
+import type { Crashes } from './crashes.ts';
 import type { ChangeOutcome, TurnOutcome } from './effects.ts';
 
 /**
@@ -232,6 +233,8 @@ export interface NodeContext {
   /** The number of failed starts of etcd, in a row. */
   readonly failedStarts: number;
   readonly lastExit: EtcdExitReason | null;
+  /** Absent until the first crash. */
+  readonly crashes?: Crashes;
   readonly probe: OwnProbe | null;
   readonly observation: MembersObservation | null;
   /** The time when the members were last asked, whether they answered or not. */

@@ -2,6 +2,7 @@ import { hasGained } from '../room/defragmentation.ts';
 import { snapshotIsDue } from './backup-guards.ts';
 import { replacementPauseMs } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
+import { isCrash } from './crashes.ts';
 
 /**
  * The shortest time in which a cluster can be rebuilt from another one: quorum is missed first, and
@@ -86,9 +87,14 @@ const waits = {
   controlRetryMs: 60_000,
 } as const;
 
-/** Doubles with every failed start, up to half a minute. */
-function restartBackoffMs({ failedStarts, settings }: NodeContext): number {
-  return backoffMs(failedStarts, [waits.restartFirstMs, waits.restartMaxMs], settings.jitter);
+/** Doubles with every failed start, and with every crash in a streak, up to half a minute. */
+function restartBackoffMs({ failedStarts, crashes, lastExit, settings }: NodeContext): number {
+  const streak = isCrash(lastExit?.kind) ? (crashes?.streak ?? 0) : 0;
+  return backoffMs(
+    Math.max(failedStarts, streak),
+    [waits.restartFirstMs, waits.restartMaxMs],
+    settings.jitter,
+  );
 }
 
 /**

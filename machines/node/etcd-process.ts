@@ -259,7 +259,10 @@ export const etcd = nodeSetup.createStateConfig({
       },
       {
         target: '.backingOff',
-        actions: { type: 'takeExit', params: ({ event }) => event.reason },
+        actions: [
+          { type: 'takeExit', params: ({ event }) => event.reason },
+          { type: 'countCrash', params: ({ event }) => event },
+        ],
       },
     ],
   },

@@ -1,9 +1,11 @@
+import type { EtcdExitReason } from '../exit-facts.ts';
 import type { ClusterAnswer, Member, MembersObservation } from '../facts.ts';
 import { withLaterOrders } from '../lifecycle/cluster-record.ts';
 import { isForsaken } from '../lifecycle/going-back.ts';
 import { updateSuspicions } from '../membership/suspicions.ts';
 import { forgetOrderFault } from './certificate-updates.ts';
 import type { NodeContext, Update } from './context.ts';
+import { isCrash, withCrash } from './crashes.ts';
 import {
   etcdServes,
   isAdmittedLearner,
@@ -123,6 +125,13 @@ export function doubtSelf(_: NodeContext): Update {
 
 export function forgetEtcd(_: NodeContext): Update {
   return { pid: null, adoptedPid: null, ...nothingInSight };
+}
+
+export function countCrash(
+  { crashes }: NodeContext,
+  exit: { readonly atMs: number; readonly reason: EtcdExitReason },
+): Update {
+  return isCrash(exit.reason.kind) ? { crashes: withCrash(crashes, exit) } : {};
 }
 
 /** Takes what was ordered of our cluster while our own etcd could not tell. */

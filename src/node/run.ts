@@ -27,6 +27,7 @@ import type { Driver, DriverEntry } from './driver.ts';
 import { endLeftOver } from './end-left-over.ts';
 import { failureOf } from './failure.ts';
 import type { HttpNode } from './http-server.ts';
+import { MetricsWatch } from './metrics-watch.ts';
 import { settingsOf } from './node-settings.ts';
 import { Owned } from './owned.ts';
 import type { GossipKeysReport } from './peers/gossip-keys.ts';
@@ -133,12 +134,14 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
     inspection.note(entry);
     logStep(entry);
     control.noteStep(entry);
+    metrics.note(entry.snapshot.context);
   };
   const reach = owned.add(
     await openConnections(config, { log, snapshot: () => node.driver.snapshot }),
     (one) => one.stop(),
   );
   const host = openHost(config, { clock: systemClock, log, ...reach }, owned);
+  const metrics = owned.add(new MetricsWatch({ ...reach, clock: systemClock, log }), endWatch);
   const gossipKeys = await openGossipKeys(config, log);
   const node: ComposedNode = composeNode({
     config,
@@ -167,6 +170,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
       certificates: reach.watch?.report() ?? [],
       ...{ installing: host.installing, ...host.snapshots?.told(driver.snapshot.context) },
       diskFreeBytes: host.disk.freeBytes(),
+      memberMetrics: metrics.reports(),
       search: resources.gossip?.search() ?? null,
       ...{ room: room.room(), timers: driver.timers(), loopDelayMs: resources.loopDelayMs },
     });

@@ -134,14 +134,7 @@ export class EtcdProcess {
 
   /** Has each sync of its disk take so much longer; it must not run with `--unsafe-no-fsync`. */
   async slowDisk(delayMs: number): Promise<void> {
-    const pid = String(this.#child?.pid);
-    const delay = `inject=fdatasync,fsync:delay_enter=${delayMs * 1_000}`;
-    const traced = ['-f', '-qq', '-o', '/dev/null', '-e', 'trace=fdatasync,fsync', '-e', delay];
-    // It ends with the process that it traces.
-    spawn('strace', [...traced, '-p', pid], { stdio: 'ignore' });
-    const isTraced = async () =>
-      !/^TracerPid:\s0$/m.test(await readFile(`/proc/${pid}/status`, 'latin1'));
-    await waitUntil(isTraced, { what: `the disk of ${this.name} is slow`, withinMs: 5_000 });
+    await delaySyncs(Number(this.#child?.pid), delayMs);
   }
 
   async wipe(): Promise<void> {
@@ -151,6 +144,17 @@ export class EtcdProcess {
   log(): Promise<string> {
     return readFile(this.logFile, 'utf8');
   }
+}
+
+/** Delays each disk sync of a process, until it exits or the returned function is called. */
+export async function delaySyncs(pid: number, delayMs: number): Promise<() => void> {
+  const delay = `inject=fdatasync,fsync:delay_enter=${delayMs * 1_000}`;
+  const traced = ['-f', '-qq', '-o', '/dev/null', '-e', 'trace=fdatasync,fsync', '-e', delay];
+  const strace = spawn('strace', [...traced, '-p', String(pid)], { stdio: 'ignore' });
+  const isTraced = async () =>
+    !/^TracerPid:\s0$/m.test(await readFile(`/proc/${pid}/status`, 'latin1'));
+  await waitUntil(isTraced, { what: `strace is attached to process ${pid}`, withinMs: 30_000 });
+  return () => void strace.kill();
 }
 
 /** Tells whether strace is here and may look at other processes: it makes disks slow. */

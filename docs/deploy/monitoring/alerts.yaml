@@ -42,6 +42,24 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Disk space is low on {{ $labels.instance }}. etcd exits when the disk is full." }
+      - alert: E2dSlowDisk
+        expr: e2d_etcd_slow_disk == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "The disk of {{ $labels.instance }} is too slow for etcd. Run \"e2d status\" for the sync times." }
+      - alert: E2dEtcdCrashLoop
+        expr: e2d_etcd_recent_crashes >= 3
+        labels: { severity: warning }
+        annotations: { summary: "etcd on {{ $labels.instance }} keeps crashing. Run \"e2d status\" there for its last error." }
+      - alert: E2dFrequentElections
+        expr: max by (job, cluster) (e2d_etcd_recent_leader_changes) >= 5
+        labels: { severity: warning }
+        annotations: { summary: "The leader changed at least 5 times in 10 minutes." }
+      - alert: E2dLacksCredentials
+        expr: e2d_etcd_access_denied == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations: { summary: "etcd rejects the credentials of e2d on {{ $labels.instance }}, which cannot take backups or replace members." }
       - alert: E2dMissing
         expr: max by (job, cluster) (e2d_members_untended) > 0
         for: 5m

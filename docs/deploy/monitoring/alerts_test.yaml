@@ -58,6 +58,54 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd }
             exp_annotations: { summary: "The cluster has no quorum, and takes no writes." }
+  - name: E2dSlowDisk
+    interval: 1m
+    input_series:
+      - { series: "e2d_etcd_slow_disk{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "1x30" }
+      - { series: "e2d_etcd_slow_disk{job=\"etcd\",cluster=\"c1\",instance=\"n2\"}", values: "0x12 1x17" }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: E2dSlowDisk, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: E2dSlowDisk
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, cluster: c1, instance: n1 }
+            exp_annotations: { summary: "The disk of n1 is too slow for etcd. Run \"e2d status\" for the sync times." }
+  - name: E2dEtcdCrashLoop
+    interval: 1m
+    input_series:
+      - { series: "e2d_etcd_recent_crashes{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "2x5 3x25" }
+      - { series: "e2d_etcd_recent_crashes{job=\"etcd\",cluster=\"c1\",instance=\"n2\"}", values: "2x30" }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: E2dEtcdCrashLoop, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: E2dEtcdCrashLoop
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, cluster: c1, instance: n1 }
+            exp_annotations: { summary: "etcd on n1 keeps crashing. Run \"e2d status\" there for its last error." }
+  - name: E2dFrequentElections
+    interval: 1m
+    input_series:
+      - { series: "e2d_etcd_recent_leader_changes{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "4x5 5x25" }
+      - { series: "e2d_etcd_recent_leader_changes{job=\"etcd\",cluster=\"c1\",instance=\"n2\"}", values: "4x30" }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: E2dFrequentElections, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: E2dFrequentElections
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, cluster: c1 }
+            exp_annotations: { summary: "The leader changed at least 5 times in 10 minutes." }
+  - name: E2dLacksCredentials
+    interval: 1m
+    input_series:
+      - { series: "e2d_etcd_access_denied{job=\"etcd\",cluster=\"c1\",instance=\"n1\"}", values: "1x30" }
+      - { series: "e2d_etcd_access_denied{job=\"etcd\",cluster=\"c1\",instance=\"n2\"}", values: "0x30" }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: E2dLacksCredentials, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: E2dLacksCredentials
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, cluster: c1, instance: n1 }
+            exp_annotations: { summary: "etcd rejects the credentials of e2d on n1, which cannot take backups or replace members." }
   - name: E2dDatabaseFull
     interval: 1m
     input_series:

@@ -65,6 +65,9 @@ function clusterHealth(report: Told & Judged): ClusterHealth {
   const { requiredSize, wantedSize = requiredSize } = cluster;
   const wanted = Math.max(voters.length, Math.min(requiredSize, wantedSize));
   const lost = quorumStatus(quorum);
+  if (etcd.accessDenied && etcd.state !== 'healthy') {
+    return { verdict: 'health unknown', count: 'e2d lacks credentials for etcd' };
+  }
   if (voters.length === 0) {
     return { verdict: lost ?? 'has quorum', count: 'who its voters are cannot be asked' };
   }

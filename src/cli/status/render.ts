@@ -2,6 +2,7 @@ import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import { withoutRegions } from '../../../machines/state-path.ts';
 import type {
+  CrashReport,
   PeerReport,
   ReasonReport,
   RoomReport,
@@ -87,6 +88,7 @@ function nodeLines(report: StatusReport): string[] {
       ` (e2d ${node.version}, pid ${node.pid})`,
     ...(decision === null || isPast ? [] : [`  because: ${withRule(decision)}`]),
     `etcd${facts.join('')}`,
+    ...crashLines(etcd.crashes),
     ...(etcd.room === null ? [] : [roomInWords(etcd.room)]),
     `Quorum is ${quorumInWords(report)}${leads}`,
   ];
@@ -94,10 +96,17 @@ function nodeLines(report: StatusReport): string[] {
 
 /** The state `healthy` only means that etcd answers, which it also does without a leader. */
 function etcdCondition({ etcd, members, quorum }: StatusReport): string {
+  if (etcd.accessDenied) return 'running and denies e2d access';
   if (etcd.state !== 'healthy') return etcd.state;
   if (quorum.state === 'lost') return 'running without quorum';
   const own = members.find(({ id }) => id === etcd.memberId);
   return own === undefined || own.health === 'healthy' ? 'healthy' : 'running';
+}
+
+function crashLines(crashes: CrashReport | undefined): string[] {
+  if (!crashes?.last || crashes.recent === 0) return [];
+  const { total, last } = crashes;
+  return [`Last crash: ${ageInWords(last.ageMs)} ago (${total} since e2d started). ${last.reason}`];
 }
 
 /** `Database: 25.0 MiB, of which 19.1 MiB are in use; it is full at 8.0 GiB` */

@@ -13,6 +13,7 @@ import { EtcdFault, isForUsers, toEtcdFault } from './etcd-fault.ts';
 import { readHashKv } from './hash-kv.ts';
 import { keepAlive } from './keep-alive.ts';
 import { readRaftProgress } from './raft-progress.ts';
+import { readMetrics } from './read-metrics.ts';
 import { openSnapshot } from './snapshot-stream.ts';
 import { foundFromWire, transactionToWire } from './transaction.ts';
 import {
@@ -57,6 +58,7 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
     ...upkeepOf(connection),
     ...rolesOf(connection),
     room: (bounds) => readRoom(place.url, shown(), bounds),
+    metrics: (bounds) => readMetrics(place.url, shown(), bounds),
     transfers: (bounds) => readTransfers(place.url, shown(), bounds),
     wasSentDatabase: (bounds) => readWasSentDatabase(place.url, shown(), bounds),
     versions: (bounds) => readVersions(place.url, shown(), bounds),

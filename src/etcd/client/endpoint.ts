@@ -21,6 +21,21 @@ export interface StatusAnswer extends MemberStatus {
   readonly alarms: readonly Alarm[];
 }
 
+/** A Prometheus histogram of durations. All figures count from the start of the process. */
+export interface Histogram {
+  readonly count: number;
+  readonly sumMs: number;
+  /** For each finite bucket, the number of operations that took longer than its bound. */
+  readonly slowerThan: ReadonlyMap<number, number>;
+}
+
+export interface EtcdMetrics {
+  readonly memberId: MemberId;
+  readonly leaderChanges: number;
+  readonly walFsync: Histogram;
+  readonly backendCommit: Histogram;
+}
+
 /** Revisions and lease ids are decimal strings: they may exceed what a number holds exactly. */
 export type Revision = string;
 export type LeaseId = string;
@@ -197,6 +212,8 @@ export interface EtcdEndpoint {
 
   /** Reads the size of the database, as the member itself reports it. */
   room(options?: CallOptions): Promise<RoomReport>;
+  /** Reads the member's disk latencies and leader changes. The caller must check the member id. */
+  metrics(options?: CallOptions): Promise<EtcdMetrics>;
   /**
    * Reads how many copies of its database the member sends or receives at the moment: a
    * defragmentation would wait for their end, and hold up everything else meanwhile.

@@ -78,6 +78,8 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
     grantedTime: after((etcd, id, options) => etcd.grantedTime(id, options)),
     revokeLease: after((etcd, id, options) => etcd.revokeLease(id, options)),
     room: after((etcd, options) => etcd.room(options)),
+    // The check would time out on a slow disk, and the metrics name their member anyway.
+    metrics: (options) => open().metrics(options),
     wasSentDatabase: after((etcd, options) => etcd.wasSentDatabase(options)),
     transfers: after((etcd, options) => etcd.transfers(options)),
     compact: after((etcd, revision, options) => etcd.compact(revision, options)),

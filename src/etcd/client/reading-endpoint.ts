@@ -19,6 +19,7 @@ const onlyAsks: Readonly<Record<Method, boolean>> = {
   timeToLive: true,
   grantedTime: true,
   room: true,
+  metrics: true,
   wasSentDatabase: true,
   transfers: true,
   versions: true,

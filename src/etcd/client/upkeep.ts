@@ -4,6 +4,7 @@ import type { Connection, EndpointTls } from './connection.ts';
 import { idToWire } from './decode.ts';
 import type { CallOptions, EtcdEndpoint, ToldVersions } from './endpoint.ts';
 import { EtcdFault } from './etcd-fault.ts';
+import { sampleOf } from './read-metrics.ts';
 import { readText } from './read-text.ts';
 
 /** Reading and rewriting a whole database of 8 GiB takes a slow disk minutes. */
@@ -121,11 +122,7 @@ export async function readRoom(
   options: CallOptions = {},
 ): Promise<RoomReport> {
   const text = await readText(`${url}/metrics`, tls, options);
-  const read = (name: string) => {
-    const value = Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
-    if (Number.isFinite(value)) return value;
-    throw new EtcdFault('unexpected-answer', `${url} does not tell ${name}.`);
-  };
+  const read = (name: string) => sampleOf(text, name);
   return {
     sizeBytes: read('etcd_mvcc_db_total_size_in_bytes'),
     inUseBytes: read('etcd_mvcc_db_total_size_in_use_in_bytes'),

@@ -42,6 +42,7 @@ const signs = [
   'copiesKeys',
   'readsChanges',
   'claimsShutdown',
+  'etcdCrashLoops',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

@@ -106,6 +106,7 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
     ),
     ...sightGauges(report),
     ...databaseGauges(report),
+    ...causeGauges(report),
     gauge('e2d_safe_to_stop_one', 'Whether one more member may stop.', safeToStopOne.safe ? 1 : 0),
     gauge(
       'e2d_paused',
@@ -183,6 +184,38 @@ function databaseGauges({ etcd: { alarms, room }, diskSpace }: StatusReport): re
     gauge('e2d_database_quota_bytes', 'The size at which it is full.', room?.quotaBytes),
     gauge('e2d_disk_free_bytes', 'Free space on the disk of the data.', diskSpace?.freeBytes),
     gauge('e2d_disk_needed_bytes', 'Free disk space that etcd needs.', diskSpace?.neededBytes),
+  ];
+}
+
+/** These describe this node's own etcd only, so that an alert names the right instance. */
+function causeGauges({ etcd, memberMetrics = [] }: StatusReport): readonly Gauge[] {
+  const { crashes, accessDenied = null } = etcd;
+  const own = memberMetrics.find(({ memberId }) => memberId === etcd.memberId);
+  const meansMs = { wal_fsync: own?.walFsync.meanMs, backend_commit: own?.backendCommit.meanMs };
+  return [
+    gauge('e2d_etcd_slow_disk', 'Whether the disk is too slow.', own && Number(own.slowDisk)),
+    {
+      name: 'e2d_etcd_sync_mean_seconds',
+      help: 'Mean duration of disk syncs in the last 2 minutes.',
+      samples: Object.entries(meansMs).flatMap(([operation, meanMs]) =>
+        typeof meanMs === 'number' ? [{ labels: { operation }, value: meanMs / 1000 }] : [],
+      ),
+    },
+    gauge(
+      'e2d_etcd_recent_leader_changes',
+      'Leader changes in the last 10 minutes.',
+      own?.leaderChanges,
+    ),
+    {
+      ...gauge('e2d_etcd_crashes_total', 'Unplanned exits of etcd.', crashes?.total),
+      isCounter: true,
+    },
+    gauge('e2d_etcd_recent_crashes', 'Unplanned exits in the last 10 minutes.', crashes?.recent),
+    gauge(
+      'e2d_etcd_access_denied',
+      'Whether etcd rejects the credentials of e2d.',
+      accessDenied === null ? null : Number(accessDenied),
+    ),
   ];
 }
 

@@ -4,6 +4,8 @@ import type { RuleId } from '../../../machines/rules.ts';
 export const newsMeanings = {
   'etcd.serves': 'The etcd of this node was started, and serves its clients.',
   'leader.changed': 'Another member leads the cluster.',
+  'leader.unstable': 'The leader has changed unusually often in the last 10 minutes.',
+  'disk.slow': 'The disk of this node is too slow for etcd, according to etcd’s sync times.',
   'member.joined': 'A member was added to the cluster, or has its vote now.',
   'quorum.lost': 'This node has lost quorum: its cluster takes no writes here.',
   'quorum.back': 'This node has quorum again.',

@@ -9,6 +9,7 @@ import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import type { PendingTimer } from '../driver.ts';
+import { credentialsWarning } from './causes.ts';
 import { type Judged, verdictOf } from './health.ts';
 import { timerNameOf } from './inspect-summary.ts';
 import { keptWarning } from './kept-warning.ts';
@@ -32,6 +33,7 @@ export function outlookOf(snapshot: NodeSnapshot, reported: Reported): string {
   return (
     ownEnd(snapshot) ??
     ownWait(reported) ??
+    missingCredentials(snapshot) ??
     ownStart(snapshot, reported) ??
     roomToMake(snapshot) ??
     endOfPause(snapshot) ??
@@ -84,6 +86,12 @@ function ownWait({ waitingFor }: Reported): string | null {
   if (waitingFor === null) return null;
   const { rule, sentence } = waitingFor;
   return `wait: ${sentence}${rule === null ? '' : ` (rule ${rule})`}`;
+}
+
+/** Without credentials, whatever else e2d sees or plans is unreliable. */
+function missingCredentials({ context }: NodeSnapshot): string | null {
+  const warning = credentialsWarning(context);
+  return warning === null ? null : `an operator must act: ${warning}`;
 }
 
 function ownStart(snapshot: NodeSnapshot, { installing }: Reported): string | null {

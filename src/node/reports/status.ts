@@ -14,6 +14,7 @@ import { statePath } from '../../../machines/state-path.ts';
 import type {
   CertificateReport,
   LogReport,
+  MemberMetricsReport,
   MemberReport,
   PeerReport,
   RoomReport,
@@ -24,6 +25,13 @@ import type { Clock } from '../../clock/clock.ts';
 import { inSeries } from '../../errors/shown.ts';
 import type { PendingTimer } from '../driver.ts';
 import type { GossipSearch } from '../peers/peer-gossip.ts';
+import {
+  causeWarnings,
+  crashReport,
+  isAccessDenied,
+  isStatusDenied,
+  waitWithCause,
+} from './causes.ts';
 import { controlWarning } from './control-news.ts';
 import { corruptWarning, shutOutWarning } from './corrupt-warning.ts';
 import { fillingUp, mostlyInUse } from './database-news.ts';
@@ -43,7 +51,6 @@ import {
 import { storeWarning } from './store-warning.ts';
 import { strangersWarning } from './strangers-warning.ts';
 import { tlsObstacle, tlsProgress } from './tls-migration.ts';
-import { waitingFor } from './waiting-for.ts';
 import { witnessesNow } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */
@@ -64,6 +71,7 @@ export interface StatusInputs extends BackupInputs {
   /** The last step of an installation of etcd that is under way. */
   readonly installing?: string | null;
   readonly loopDelayMs?: number;
+  readonly memberMetrics?: readonly MemberMetricsReport[];
   readonly storeAges?: StoreAges;
   /** The running delays of the chart. */
   readonly timers?: readonly PendingTimer[];
@@ -99,13 +107,17 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     log: logReport(logFor(context)),
     alarms: status === null ? null : [...new Set(context.probe?.alarms)],
     room: roomNow(context, inputs),
+    crashes: crashReport(context, inputs.clock.nowMs()),
+    accessDenied: isAccessDenied(context),
   };
   const quorum = quorumState(snapshot);
   const known = identityOfPlan(context);
   const reports = memberReports(context, inputs.clock.nowMs());
-  const members = withOwnHealth(reports, { ...etcd, quorum });
+  const members = isStatusDenied(context)
+    ? reports.map((member) => ({ ...member, health: 'unknown' as const, silentMs: null }))
+    : withOwnHealth(reports, { ...etcd, quorum });
   const untended = untendedMembers({ members, peers, etcd });
-  const waiting = waitingFor(snapshot);
+  const waiting = waitWithCause(snapshot, inputs.memberMetrics ?? []);
   const warnings = allWarnings(snapshot, inputs, { snapshots, untended });
   const report = {
     node: {
@@ -140,6 +152,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     ...pauseReport(context, inputs.clock.nowMs()),
     leader: leaderName(context),
     members,
+    memberMetrics: inputs.memberMetrics ?? [],
     membersAgeMs: ageOf(context.observedAtMs, inputs.clock),
     peers,
     snapshots,
@@ -162,6 +175,7 @@ function allWarnings(
 ): readonly string[] {
   const all = [
     ...ownWarnings(snapshot, inputs),
+    ...causeWarnings(snapshot.context, inputs.memberMetrics ?? [], inputs.clock.nowMs()),
     ...searchWarnings(snapshot, inputs),
     ...untended.map(
       (member) =>
@@ -308,6 +322,9 @@ function logReport({ log }: { readonly log?: PeerLog | undefined }): LogReport |
 
 function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne'] {
   const { observation } = context;
+  if (isStatusDenied(context)) {
+    return { safe: false, reason: 'e2d cannot check the members without credentials' };
+  }
   if (observation === null || !quorumIsHeld(context)) {
     const witness = witnessesNow(context)[0];
     const reason =

@@ -97,6 +97,7 @@ function upkeep({ call }: Calls) {
         options,
       ),
     compact: (_revision, options) => call(write({ kind: 'compact' }, done), options),
+    metrics: () => Promise.reject(unsupported('metrics')),
     wasSentDatabase: () => Promise.reject(unsupported('wasSentDatabase')),
     transfers: () => Promise.resolve(0),
     defragment: (options) => call(defragment, options),

@@ -309,6 +309,25 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
     );
   });
 
+  test('the runbooks reset a lost root password without TLS', async () => {
+    const reset = printed('docs/runbooks.md: The root password is lost');
+    const said = await run(
+      [
+        ...threeMachines,
+        'PATH=$PATH:$E2D_ETCD_BIN_DIR',
+        // Another member is asked, to show that the new password is replicated.
+        'ask() { etcdctl --endpoints 10.0.0.5:2379 --command-timeout 30s "$@"; }',
+        'ask put key kept; ask user add root:lost; ask auth enable',
+        "until e2d status | grep 'lacks valid credentials'; do sleep 0.5; done",
+        reset.replace('passwd root', 'passwd root --interactive=false <<< new'),
+        'until ask --user root:new auth disable; do sleep 0.5; done',
+        'e2d status --wait; ask get key',
+      ],
+      join(projectFolder, 'docs/deploy'),
+    );
+    expect(said).toMatch(/^key\nkept$/m);
+  });
+
   test('the runbooks give files back to the user that e2d runs as', async () => {
     // That user may see neither the home of root nor the project.
     const serve =

@@ -54,7 +54,7 @@ describe('the live node', () => {
     await poll(health).toBe('degraded');
     expect(await text('glance')).toMatch(/^Cluster c1 — degraded \(2 voters of the 3/);
     expect(await text('glance')).toMatch(/May one more stop\?\s+No: /);
-    nodeAt(0).seePeers().seeThreeVoters();
+    nodeAt(0).seeThreeVoters();
     await poll(health).toBe('well');
     expect(await text('glance')).toMatch(/^Cluster c1 — healthy \(3 of 3 voters healthy\)/);
     expect(await text('glance')).toMatch(/May one more stop\?\s+Yes: /);

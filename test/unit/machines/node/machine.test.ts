@@ -494,7 +494,8 @@ describe('etcd', () => {
       run.elapse('restartBackoff').done('launchEtcd', { pid: 8 + start });
     }
     expect(pauses).toEqual([500, 1_000, 2_000, 4_000, 8_000, 16_000, 30_000, 30_000, 30_000]);
-    run.send(probed()).send(exited('crashed'));
+    const reason = { kind: 'crashed', sentence: 'It crashed ten minutes later.' } as const;
+    run.send(probed()).send({ type: 'etcd.exited', atMs: 600_000, reason });
     expect(run.delayOf('restartBackoff')).toBe(500);
   });
 

@@ -71,6 +71,7 @@ describe('an announcement', () => {
     ],
     ['of a node whose snapshots fail', { snapshotsFail: true }],
     ['of a node whose certificates run out', { certificatesEnd: true }],
+    ['of a node whose etcd keeps crashing', { etcdCrashLoops: true }],
     ['of a node that misses the newest snapshot', { storeIsInDoubt: true }],
     [
       'of one whose snapshots fail, with the end of its log',

@@ -1,0 +1,45 @@
+import type { EndpointTls } from './connection.ts';
+import type { CallOptions, EtcdMetrics, Histogram } from './endpoint.ts';
+import { EtcdFault } from './etcd-fault.ts';
+import { readText } from './read-text.ts';
+
+/** etcd serves its metrics without quorum, and without credentials when authentication is on. */
+export async function readMetrics(
+  url: string,
+  tls: EndpointTls | undefined,
+  options: CallOptions = {},
+): Promise<EtcdMetrics> {
+  return parseMetrics(await readText(`${url}/metrics`, tls, options));
+}
+
+export function parseMetrics(text: string): EtcdMetrics {
+  const [, memberId] = /^etcd_server_id\{server_id="([0-9a-f]+)"\}/m.exec(text) ?? [];
+  if (memberId === undefined) throw missing('etcd_server_id');
+  return {
+    memberId,
+    leaderChanges: sampleOf(text, 'etcd_server_leader_changes_seen_total'),
+    walFsync: histogramOf(text, 'etcd_disk_wal_fsync_duration_seconds'),
+    backendCommit: histogramOf(text, 'etcd_disk_backend_commit_duration_seconds'),
+  };
+}
+
+function histogramOf(text: string, name: string): Histogram {
+  const count = sampleOf(text, `${name}_count`);
+  const buckets = text.matchAll(new RegExp(`^${name}_bucket\\{le="([\\d.]+)"\\} (\\S+)$`, 'gm'));
+  const slowerThan = new Map<number, number>();
+  for (const [, bound, within] of buckets) {
+    slowerThan.set(Math.round(Number(bound) * 1_000), count - Number(within));
+  }
+  return { count, sumMs: sampleOf(text, `${name}_sum`) * 1_000, slowerThan };
+}
+
+/** Returns the value of a metric without labels, or throws `unexpected-answer`. */
+export function sampleOf(text: string, name: string): number {
+  const value = Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
+  if (Number.isFinite(value)) return value;
+  throw missing(name);
+}
+
+function missing(name: string): EtcdFault {
+  return new EtcdFault('unexpected-answer', `etcd does not report the metric ${name}.`);
+}

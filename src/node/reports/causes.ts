@@ -1,0 +1,123 @@
+import type { NodeContext } from '../../../machines/node/context.ts';
+import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/node/crashes.ts';
+import { ownStatus } from '../../../machines/node/readings.ts';
+import type { NodeSnapshot } from '../../../machines/node/step.ts';
+import { quorumOf, votersOf } from '../../../machines/quorum.ts';
+import { isSecure } from '../../../machines/schemes.ts';
+import type {
+  CrashReport,
+  MemberMetricsReport,
+  SyncReport,
+  WaitReport,
+} from '../../../machines/status-report.ts';
+import { inSeries } from '../../errors/shown.ts';
+import { electionWindowMs, slowAboveMs } from '../metrics-history.ts';
+import { withoutQuorum } from './lost-quorum.ts';
+import { wholeSeconds } from './snapshot-status.ts';
+import { waitingFor } from './waiting-for.ts';
+
+/** A rolling restart of five members hands leadership over up to four times. */
+const frequentLeaderChanges = 5;
+
+/** Returns the warnings that name a root cause, so that they come before those about symptoms. */
+export function causeWarnings(
+  context: NodeContext,
+  metrics: readonly MemberMetricsReport[],
+  nowMs: number,
+): readonly string[] {
+  const own = metrics.find(({ memberId }) => memberId === context.identity.memberId);
+  const crashingPeers = context.peers.filter(
+    ({ liveness, etcdCrashLoops }) => liveness === 'alive' && etcdCrashLoops,
+  );
+  return [
+    credentialsWarning(context),
+    crashLoopWarning(crashReport(context, nowMs)),
+    ...crashingPeers.map(
+      ({ name }) => `etcd on ${name} is in a crash loop. Run "e2d status" there for the cause`,
+    ),
+    ...metrics.map(slowDiskWarning),
+    own === undefined ? null : electionWarning(own),
+  ].filter((warning) => warning !== null);
+}
+
+/** Tells whether etcd rejected e2d's latest probe for its user; null if etcd did not answer. */
+export function isAccessDenied({ probe }: Pick<NodeContext, 'probe'>): boolean | null {
+  return probe?.linearizable === 'ok' ? probe.pauseIsHidden === true : null;
+}
+
+/** Some etcd versions do not even tell their status to a client without credentials. */
+export function isStatusDenied(context: NodeContext): boolean {
+  return isAccessDenied(context) === true && ownStatus(context) === null;
+}
+
+export function credentialsWarning(context: NodeContext): string | null {
+  if (!isAccessDenied(context)) return null;
+  const remedy = isSecure(context.settings.clientUrl)
+    ? 'Run "e2d etcd auth enable --ca-key FILE" to make the CN of its client certificate an etcd user'
+    : 'e2d authenticates only with a TLS client certificate. Run "etcdctl --user root auth disable", migrate the cluster to TLS, and run "e2d etcd auth enable"';
+  return `etcd has authentication enabled and e2d lacks valid credentials, so it cannot take backups or replace members. ${remedy}`;
+}
+
+export function crashReport({ crashes }: NodeContext, nowMs: number): CrashReport {
+  const lastMs = crashes?.atMs.at(-1);
+  return {
+    total: crashes?.total ?? 0,
+    recent: recentCrashes(crashes, nowMs).length,
+    last:
+      crashes === undefined || lastMs === undefined
+        ? null
+        : { ageMs: Math.max(0, nowMs - lastMs), reason: crashes.lastReason },
+  };
+}
+
+function crashLoopWarning({ recent, last }: CrashReport): string | null {
+  if (last === null || recent < crashLoopCount) return null;
+  return `etcd on this node is in a crash loop: it exited ${recent} times in the last ${wholeSeconds(crashWindowMs)}. Check etcd.log in the state directory, and the kernel log for out-of-memory kills`;
+}
+
+export function slowDiskWarning(member: MemberMetricsReport): string | null {
+  if (!member.slowDisk) return null;
+  const figures = [
+    slowSyncs(member.walFsync, 'WAL fsyncs', slowAboveMs.walFsync),
+    slowSyncs(member.backendCommit, 'backend commits', slowAboveMs.backendCommit),
+  ].filter((text) => text !== null);
+  return `the disk of ${member.name} is slow: within ${wholeSeconds(member.periodMs)}, ${figures.join(', and ')}. Stop other I/O on that disk, or move etcd to a faster one`;
+}
+
+function slowSyncs(syncs: SyncReport, what: string, limitMs: number): string | null {
+  const { count, slow, meanMs, slowestAboveMs } = syncs;
+  if (slow === 0) return null;
+  return `${slow} of ${count} ${what} took over ${limitMs} ms (mean ${Math.round(meanMs ?? 0)} ms, slowest over ${slowestAboveMs} ms)`;
+}
+
+export function electionWarning({ leaderChanges }: MemberMetricsReport): string | null {
+  if (leaderChanges < frequentLeaderChanges) return null;
+  return `the cluster has frequent elections: this member saw ${leaderChanges} leader changes in the last ${wholeSeconds(electionWindowMs)}. Check the members for slow disks, CPU starvation and packet loss`;
+}
+
+/**
+ * Failed reads look like a network problem or a hang. This names a slow disk instead, if a majority
+ * is reachable and the slow member is one that this node's reads depend on.
+ */
+export function waitWithCause(
+  snapshot: NodeSnapshot,
+  metrics: readonly MemberMetricsReport[],
+): WaitReport | null {
+  const { context } = snapshot;
+  const wait = waitingFor(snapshot);
+  const isForQuorum = wait?.sentence === withoutQuorum(snapshot)?.sentence;
+  if (wait === null || wait.command !== null || !isForQuorum) return wait;
+  const voters = votersOf(context.observation?.members ?? []);
+  const reachable = voters.filter(({ id }) => metrics.some(({ memberId }) => memberId === id));
+  if (reachable.length < quorumOf(voters.length)) return wait;
+  const leaderId = ownStatus(context)?.leaderId;
+  const isNeeded = ({ memberId }: MemberMetricsReport) =>
+    memberId === context.identity.memberId || memberId === leaderId;
+  const slow = metrics.filter(({ slowDisk }) => slowDisk);
+  const fast = reachable.filter(({ id }) => !slow.some(({ memberId }) => memberId === id));
+  const blamed = fast.length < quorumOf(voters.length) ? slow : slow.filter(isNeeded);
+  if (blamed.length === 0) return wait;
+  const names = inSeries(blamed.map(({ name }) => name));
+  const sentence = `reads through this node's etcd fail, most likely because of the slow disk of ${names}`;
+  return { rule: wait.rule, sentence, command: null };
+}
