@@ -18,7 +18,7 @@ const faultTests = [
   'lifecycle/!(bootstrap|single|lost-disk)',
   'pki/{life-of-certificates,missed-rotation,rotate}',
   'restore/*',
-  'restore/offline/{copy-for-version,replay-versions}',
+  'restore/offline/{check-data,copy-for-version,replay-versions}',
   'snapshots/changes/{hours,story}',
   'snapshots/store/real-servers',
   'snapshots/taking/*',

@@ -33,6 +33,16 @@ export interface LogReach extends DataOwner {
   readonly without?: readonly KnownVoter[];
 }
 
+/** The result of reading all of a member's database and WAL. */
+export type DataCheck =
+  /** `reached` is the last revision in the files, if the damage still lets it be read. */
+  | { readonly damaged: 'database'; readonly problem: string; readonly reached?: number }
+  /** `end` covers the database and the intact WAL entries after it. Its term is 0 if unknown. */
+  | { readonly damaged: 'wal'; readonly problem: string; readonly end: Required<LogEnd> }
+  | { readonly damaged: null; readonly end: Required<LogEnd> };
+
+type CheckProgress = DataCheck | 'pending' | 'failed';
+
 /** The state of the data dir as read before etcd starts. */
 export type OwnData =
   | {
@@ -64,7 +74,7 @@ export type OwnData =
       /** The member that this machine was last, where the data here is another one's. */
       readonly ranLast?: DataOwner & { readonly name?: string };
     }
-  | { readonly kind: 'unreadable'; readonly problem: string }
+  | { readonly kind: 'unreadable'; readonly problem: string; readonly check?: CheckProgress }
   /** There may be data, but it cannot be looked at now: this node can only wait (S1). */
   | {
       readonly kind: 'unknown';
@@ -83,6 +93,8 @@ export interface HostSurvey {
   readonly abandonedStart: boolean;
   /** Changes with the files of the data, and with nothing else; null where there are none. */
   readonly stamp: string | null;
+  /** Present for data that is unreadable, or that etcd has rejected. */
+  readonly check?: CheckProgress;
   /** A sentence that names another program at an address that etcd is to listen at, if any. */
   readonly occupied?: string;
   /** A sentence that names an address of this node which the machine has lost for good, if any. */

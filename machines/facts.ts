@@ -91,6 +91,8 @@ export interface Peer {
   readonly fit?: string;
   /** The end of its log, while it knows of no quorum. */
   readonly log?: PeerLog;
+  /** What is still readable of its unreadable data. Absent if nothing is. */
+  readonly salvage?: Salvage;
   /** The members as it last knew them, each as a mark of its id and address; its own first. */
   readonly memberMarks?: readonly string[];
   /** Set while the snapshots that it has to take fail, again and again. */
@@ -154,6 +156,12 @@ export interface Peer {
 export interface PeerLog extends LogEnd {
   /** True for an older copy, which lacks entries that its member once had. */
   readonly isOlder: boolean;
+}
+
+/** What a cluster can be rebuilt from, out of data that etcd cannot start on. */
+export interface Salvage extends Required<LogEnd> {
+  /** True if no damaged file explains why etcd rejects the data, so its keys may be wrong. */
+  readonly isSuspect: boolean;
 }
 
 /**

@@ -78,9 +78,13 @@ export function restartWith(flags: readonly string[], nodes = 'this node'): Reme
 }
 
 export function advise(first: Remedy, ...others: readonly Remedy[]): Advice {
-  const remedies = [first, ...others];
+  return adviceOf([first, ...others]);
+}
+
+export function adviceOf(remedies: readonly Remedy[]): Advice {
+  const [first, ...others] = remedies;
   const isBare =
-    first.kind === 'command' && others.length === 0 && first.text === runCommand(first.args).text;
+    first?.kind === 'command' && others.length === 0 && first.text === runCommand(first.args).text;
   return { command: isBare ? lineOf(first.args) : textOf(remedies), remedies };
 }
 

@@ -1,5 +1,5 @@
-import type { OwnData } from './disk-facts.ts';
-import type { ClusterId, MemberId, Peer, Successor } from './facts.ts';
+import type { DataCheck, OwnData } from './disk-facts.ts';
+import type { ClusterId, MemberId, Peer, Salvage, Successor } from './facts.ts';
 import type { Pause } from './pause-facts.ts';
 import type { Remedy } from './remedy.ts';
 import type { RuleId } from './rules.ts';
@@ -57,6 +57,8 @@ interface NodeReport {
   readonly state: string;
   /** The path that led here, e.g. `restart-existing`; null before one was chosen. */
   readonly path: string | null;
+  /** Set if the path is `restore-from-snapshot`, but the source is this node's own data. */
+  readonly fromOwnData?: true;
   /** The time that it has been in this state, whatever went on inside of it. */
   readonly sinceMs: number;
   readonly pid: number;
@@ -89,6 +91,8 @@ interface EtcdReport {
   readonly clientUrl: string;
   /** Absent in reports of earlier versions. */
   readonly data?: OwnData['kind'];
+  /** Present once unreadable data has been checked. */
+  readonly check?: DataCheck;
   readonly log: LogReport | null;
   /** Alarms that are raised in the cluster, e.g. `nospace`; null while it does not answer. */
   readonly alarms: readonly string[] | null;
@@ -231,6 +235,8 @@ export interface PeerReport {
   readonly log: LogReport | null;
   /** The free space on its disk, rounded down. Absent if it reports none. */
   readonly diskFreeBytes?: number;
+  /** What is still readable of unreadable data. Absent if nothing is. */
+  readonly salvage?: Salvage;
 }
 
 export interface CertificateReport {

@@ -3,6 +3,7 @@ import type { Identity, Peer } from '../facts.ts';
 import { isEverybodys } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { SnapshotOrigin } from '../snapshots/snapshot-facts.ts';
+import { isOwnData } from '../snapshots/snapshot-id.ts';
 import {
   ancestorsOf,
   areRivalHeirs,
@@ -36,11 +37,13 @@ export function resumeRestore(facts: LifecycleFacts): Decision | null {
   if (plan === null || plan.stage === 'launched' || plan.plan.snapshot === undefined) return null;
   const hasData = facts.data.kind === 'readable';
   if (hasData && isBoundToGoBack(facts.identity) && !isCalledBack(facts)) return null;
+  const { id } = plan.plan.snapshot;
+  const work = isOwnData(id) ? 'recover from its own data' : `restore snapshot ${id}`;
   return {
     kind: 'act',
     path: 'restore-from-snapshot',
     rule: 'S4',
-    reason: `this node has ${plan.stage} plan ${plan.plan.id} to restore snapshot ${plan.plan.snapshot.id}, and goes on with it`,
+    reason: `this node has ${plan.stage} plan ${plan.plan.id} to ${work}, and goes on with it`,
     facts: cite(facts, { planId: plan.plan.id, snapshot: plan.plan.snapshot.id }),
   };
 }
@@ -64,11 +67,13 @@ export function obeyOrder(facts: LifecycleFacts): Decision | null {
 }
 
 function restoreOnOrder(facts: LifecycleFacts, rule: 'S2' | 'S15', told: string): Decision {
+  const isOwn = facts.order?.kind === 'rebuild' && facts.order.snapshotId === null;
+  const lost = isOwn ? 'beyond the data of this node' : 'after the snapshot';
   return {
     kind: 'act',
     path: 'restore-from-snapshot',
     rule,
-    reason: `${told}, and gives up what lineage ${facts.order?.lineage ?? facts.identity.lineage} wrote after the snapshot`,
+    reason: `${told}, and gives up what lineage ${facts.order?.lineage ?? facts.identity.lineage} wrote ${lost}`,
     facts: cite(facts, { lineage: facts.identity.lineage }),
   };
 }

@@ -6,6 +6,7 @@ import { hazardBeside, misfitOnData } from '../versions/fit.ts';
 import { decideAdmission } from './admission.ts';
 import { waitForAllClusters, waitForOwnCluster } from './choose-cluster.ts';
 import { waitForShutdownClaim } from './clean-shutdown.ts';
+import { decideBrokenData, decideOnDamage } from './damaged-data.ts';
 import {
   decideRestore,
   isOrderedToRestore,
@@ -216,43 +217,6 @@ function decideAlone(facts: LifecycleFacts): Decision {
   );
 }
 
-function decideBrokenData(facts: LifecycleFacts): Decision | null {
-  const { data, identity } = facts;
-  if (data.kind !== 'unreadable') return null;
-  const others = facts.peers.filter((peer) => peer.liveness === 'alive');
-  const isAnyReadable = others.some((peer) => peer.data === 'readable' || peer.data === 'unknown');
-  if (identity.requiredSize > 1 && !isAnyReadable && others.length + 1 >= identity.requiredSize) {
-    return {
-      kind: 'ask',
-      rule: 'S2',
-      reason: `the data here cannot be read (${data.problem}), and no other node has any that can`,
-      ...advise(
-        takeAction('repair-disk', 'Repair a data directory.'),
-        runCommand(['recover'], { when: 'If none can be repaired' }),
-      ),
-      facts: cite(facts),
-    };
-  }
-  if (identity.requiredSize > 1) {
-    return {
-      kind: 'wait',
-      rule: 'S2',
-      reason: `the data here cannot be read (${data.problem}): it waits for a cluster that answers, to join it anew`,
-      facts: cite(facts),
-    };
-  }
-  return {
-    kind: 'ask',
-    rule: 'S2',
-    reason: `the data here cannot be read (${data.problem}), and there is no other node to get it from`,
-    ...advise(
-      takeAction('repair-disk', 'Repair the data directory, and restart e2d.'),
-      runCommand(['recover'], { when: 'If it cannot be repaired' }),
-    ),
-    facts: cite(facts),
-  };
-}
-
 /** S7: an acknowledged plan binds, across a restart too, until it is carried out or called off. */
 function resumePlan(facts: LifecycleFacts): Decision | null {
   const { plan } = facts.identity;
@@ -276,6 +240,8 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
     (peer) => peer.status === 'running' || (mayHaveData(peer) && !hadLeft(peer, facts.origin)),
   );
   if (holders.length === 0) return null;
+  const damaged = decideOnDamage(facts, 'this node has no data');
+  if (damaged !== null) return damaged;
   const has = `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data of a cluster that does not answer`;
   const wait = {
     kind: 'wait',

@@ -181,7 +181,8 @@ function knownLogs({ data, identity, peers }: LifecycleFacts) {
   const isOurs = ({ lostMember }: Peer) =>
     data.kind === 'readable' && data.members?.some(({ id }) => id === lostMember) === true;
   const empty = peers.filter(({ liveness, data }) => liveness === 'alive' && data === 'none');
-  const lost = [...mates.filter((peer) => peer.data === 'lost'), ...empty.filter(isOurs)].length;
+  const emptied = mates.filter((peer) => peer.data === 'lost' || peer.data === 'unreadable');
+  const lost = emptied.length + empty.filter(isOurs).length;
   return { logs, lost, newcomers: empty.filter((peer) => !peer.wasMember) };
 }
 

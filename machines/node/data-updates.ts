@@ -50,12 +50,16 @@ function stillCondemned(
 
 function dataSeen(
   { adoptedPid }: NodeContext,
-  { data }: HostSurvey,
+  { data, check }: HostSurvey,
   condemned: NodeContext['condemned'],
 ): OwnData {
   // Whatever its files look like: an etcd runs on them.
   if (adoptedPid !== null) return data.kind === 'readable' ? data : anyData;
-  return condemned === null ? data : { kind: 'unreadable', problem: condemned.problem };
+  const seen: OwnData = condemned ? { kind: 'unreadable', problem: condemned.problem } : data;
+  if (seen.kind !== 'unreadable' || check === undefined) return seen;
+  // etcd's last error often names the wrong file, so the check has precedence.
+  const isExplained = typeof check === 'object' && check.damaged !== null;
+  return { kind: 'unreadable', problem: isExplained ? check.problem : seen.problem, check };
 }
 
 export function noteUnreadable(_: NodeContext, problem: string): Update {

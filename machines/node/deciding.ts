@@ -65,7 +65,12 @@ export const deciding = nodeSetup.createStateConfig({
   // Whoever acts on what he saw changes it: the next decision looks again.
   exit: ['forgetSurvey'],
   invoke: [
-    { id: 'surveyHost', src: 'surveyHost', input: null, onError: onObserverBroken },
+    {
+      id: 'surveyHost',
+      src: 'surveyHost',
+      input: ({ context }) => (context.condemned === null ? null : { isRejected: true }),
+      onError: onObserverBroken,
+    },
     {
       id: 'surveyCluster',
       src: 'surveyCluster',

@@ -98,7 +98,8 @@ export function ofLineage(identity: Identity, record: ClusterRecord | null): Ide
  */
 export function lineageHere({ identity, data }: Pick<NodeContext, 'identity' | 'data'>) {
   const isCopy = identity.plan?.plan.snapshot?.isByHand === true;
-  return data.kind === 'readable' && !isCopy ? lineageOfNode(identity) : identity.lineage;
+  const hasData = data.kind === 'readable' || data.kind === 'unreadable';
+  return hasData && !isCopy ? lineageOfNode(identity) : identity.lineage;
 }
 
 /** Returns the identity as it is written down once such a cluster is known by its plan alone. */

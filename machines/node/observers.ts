@@ -5,8 +5,8 @@ import type { Reason } from './effects.ts';
 export interface NodeObservers {
   observePeers: null;
   observeLoop: null;
-  /** Looks at this node's disks at once, and again and again: what is missing may come (S1). */
-  surveyHost: null;
+  /** Polls this node's disks (S1). Data that etcd has rejected is also read in full, once. */
+  surveyHost: { readonly isRejected: true } | null;
   surveyCluster: Seeker;
   /** As `surveyCluster`, but now and then: our cluster may have been rebuilt without us (S15). */
   surveySuccessor: Seeker;

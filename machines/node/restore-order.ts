@@ -2,6 +2,8 @@ import type { Peer, RestoreOrder } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
 import { seatsOf } from '../membership/size.ts';
 import { isBeside, memberName, runsWithQuorum, votersOf } from '../quorum.ts';
+import { checkOf, isBeingChecked, salvageOf } from '../recovery/survivor.ts';
+import { isOwnData } from '../snapshots/snapshot-id.ts';
 import { logFor } from './announcement.ts';
 import type { NodeContext } from './context.ts';
 import { lineageHere } from './identities.ts';
@@ -60,6 +62,8 @@ function refuseApproval(
   order: RestoreOrder,
 ): string | null {
   if (data.kind === 'unknown') return `this node may have data (S1): ${data.problem}`;
+  if (data.kind === 'unreadable')
+    return 'this node has damaged data that has not been given up (S2)';
   if (data.kind !== 'none') {
     return 'this node has data, and data outranks every snapshot (S2)';
   }
@@ -120,6 +124,8 @@ function refuseRebuilding(context: NodeContext, order: RestoreOrder): string | n
   if (quorumIsHeld(context)) {
     return 'the cluster has quorum, and needs no rebuilding; "e2d restore" has it go back';
   }
+  const check = checkOf(context.data);
+  if (order.snapshotId === null && check?.damaged === 'database') return check.problem;
   const running = context.peers.filter(runsWithQuorum);
   if (running.length === 0) return refuseUnseenWrites(context, order);
   return `${running.map(({ name }) => name).join(', ')} says that the cluster has quorum`;
@@ -128,7 +134,7 @@ function refuseRebuilding(context: NodeContext, order: RestoreOrder): string | n
 /** S15: nobody gives up writes of this node that he was not shown. */
 function refuseUnseenWrites(context: NodeContext, { ownRevision }: RestoreOrder): string | null {
   if (ownRevision === undefined || context.data.kind === 'none') return null;
-  const revision = ownStatus(context)?.revision ?? logFor(context).log?.revision;
+  const revision = recoverableRevision(context);
   if (revision === undefined) {
     return 'how far the data of this node has come is not known now, and it may have more than was shown';
   }
@@ -136,9 +142,24 @@ function refuseUnseenWrites(context: NodeContext, { ownRevision }: RestoreOrder)
   return `the data of this node has come to revision ${revision}, and you were shown ${ownRevision}: run "e2d recover" again`;
 }
 
+/** Returns 0 for data that is beyond use, which therefore never blocks a restore from backup. */
+function recoverableRevision(context: NodeContext): number | undefined {
+  const { data } = context;
+  if (data.kind !== 'unreadable')
+    return ownStatus(context)?.revision ?? logFor(context).log?.revision;
+  return isBeingChecked(data) ? undefined : (salvageOf(checkOf(data))?.revision ?? 0);
+}
+
 function refuseLineage(context: NodeContext, { lineage }: RestoreOrder): string | null {
   const here = lineageHere(context);
   if (here === null) return 'this node belongs to no cluster yet';
   if (here === lineage) return null;
   return `the cluster here is of lineage ${here}, and the order gives up ${lineage}`;
+}
+
+/** Tells whether this node's path is a recovery from its own data, without a stored snapshot. */
+export function recoversFromOwnData({ path, order, identity }: NodeContext): boolean {
+  if (path !== 'restore-from-snapshot') return false;
+  if (order !== null) return order.kind === 'rebuild' && order.snapshotId === null;
+  return isOwnData(identity.plan?.plan.snapshot?.id ?? identity.parent?.snapshotId ?? '');
 }

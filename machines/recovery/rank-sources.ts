@@ -12,6 +12,11 @@ export interface Survivor {
   /** Null where nothing is known of its data; `problem` then says why. */
   readonly status: SurvivorStatus | null;
   readonly problem: string | null;
+  /**
+   * Set if etcd cannot start on its data. With `wal` the database is still a source. `unexplained`
+   * data is readable but may be wrong, so it is used only if an operator names it.
+   */
+  readonly damage?: 'total' | 'wal' | 'unexplained';
 }
 
 export interface SurvivorStatus {
@@ -115,18 +120,16 @@ export function rankSources(remains: Remains): RankedSources {
     unfit: unfitness(source, { ...remains, stored }) ?? leftHistory(source, history),
   }));
   const fit = judged.filter(({ unfit }) => unfit === null);
-  const areAtRest = fit.some(isAtRest) && !fit.some(isServing);
-  const order = byCompleteness(areAtRest ? rankOfLog : rankOf);
-  const [first] = [...fit].sort(order);
+  const [first] = mostCompleteFirst(fit);
   const highest = first === undefined ? 0 : (revisionOf(first.source) ?? 0);
   // The files of a member at rest may say less than its log holds.
   const reached = Math.max(highest, remains.reached ?? 0);
   const known = judged.map(({ source, unfit }): RankedSource => {
-    const most = isAtRest({ source }) ? highest : reached;
+    const most = isAtRest({ source }) && !isSalvaged(source) ? highest : reached;
     const lost = lossOf(source, { lineage: remains.lineage, highest: most });
     return { source, revision: revisionOf(source), unfit, lost };
   });
-  const ranked = known.filter(({ unfit }) => unfit === null).sort(order);
+  const ranked = mostCompleteFirst(known.filter(({ unfit }) => unfit === null));
   const unfathomed = survivors.filter((one) => isUnfathomed(one, remains.clusterId));
   return {
     sources: [...ranked, ...known.filter(({ unfit }) => unfit !== null)],
@@ -135,6 +138,22 @@ export function rankSources(remains: Remains): RankedSources {
     lineage: remains.lineage,
     highest: reached,
   };
+}
+
+function mostCompleteFirst<T extends Ranked>(fit: readonly T[]): readonly T[] {
+  const byRevision = fit.toSorted(byCompleteness(rankOf));
+  const lacksTerm = ({ source }: Ranked) => isSalvaged(source) && logOf(source)[0] === 0;
+  if (!fit.some(isAtRest) || fit.some(isServing) || fit.some(lacksTerm)) return byRevision;
+  const byLog = fit.toSorted(byCompleteness(rankOfLog));
+  const [head] = byLog;
+  if (head === undefined) return byLog;
+  // A snapshot's raft index does not count the changes that are stored after it. And a longer log
+  // is no reason to use a damaged disk, unless it has more writes.
+  const better = byRevision.slice(0, byRevision.indexOf(head)).find(({ source }) => {
+    const isSameHistory = logOf(source)[0] === logOf(head.source)[0];
+    return source.kind === 'snapshot' || (isSalvaged(head.source) && isSameHistory);
+  });
+  return better === undefined ? byLog : [better, ...byLog.filter((one) => one !== better)];
 }
 
 /** Returns the revisions of the lineage that a source lacks; null for none, or if not known. */
@@ -160,17 +179,21 @@ function lineageOfSnapshots({ lineage, parentLineage, ...remains }: Remains): st
 }
 
 function isUnfathomed(survivor: Survivor, clusterId: string | null): boolean {
-  const { status, hasData } = survivor;
+  const { status, hasData, damage } = survivor;
   const of = status === null ? survivor.clusterId : status.clusterId;
   const isOurs = of === null || clusterId === null || of === clusterId;
-  return hasData && isOurs && (status?.revision ?? null) === null;
+  return hasData && isOurs && damage === undefined && (status?.revision ?? null) === null;
 }
 
-function flawOfData({ status, problem }: Survivor, clusterId: string | null): string | null {
+function flawOfData(
+  { status, problem, damage }: Survivor,
+  clusterId: string | null,
+): string | null {
   if (status === null) return problem ?? 'it does not answer';
   if (clusterId !== null && status.clusterId !== clusterId) {
     return `it is of cluster ${status.clusterId}`;
   }
+  if (damage === 'unexplained') return 'etcd rejects it, although its files are readable';
   // A cluster that has served has a record of itself, at the least.
   if (status.revision !== null && status.revision <= 1) return 'it has no data yet';
   return status.isLearner ? 'it is a learner, and may have only a part of the data' : null;
@@ -212,6 +235,10 @@ function isAtRest({ source }: Ranked): boolean {
   return source.kind === 'survivor' && source.survivor.status?.isAtRest === true;
 }
 
+function isSalvaged(source: Source): boolean {
+  return source.kind === 'survivor' && source.survivor.damage !== undefined;
+}
+
 function isServing({ source }: Ranked): boolean {
   return source.kind === 'survivor' && source.survivor.status?.isAtRest === false;
 }
@@ -237,11 +264,11 @@ function rankOfLog(source: Source): readonly number[] {
 
 /**
  * Ranks sources that are equal otherwise: first the one that needs no other machine, and data
- * before a copy of it.
+ * before a copy of it. Data from a damaged disk comes last, because no checksum covers its keys.
  */
 function nearness(source: Source): number {
   if (source.kind === 'snapshot') return 0;
-  return source.survivor.isOwn ? 2 : 1;
+  return (source.survivor.isOwn ? 2 : 1) - (isSalvaged(source) ? 3 : 0);
 }
 
 function logOf(source: Source): readonly [term: number, index: number] {

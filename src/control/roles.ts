@@ -30,6 +30,7 @@ const forViewers: ReadonlySet<string> = new Set([
   'standing',
   'members',
   'obstacle',
+  'restoreDisk',
   'receipt',
   'store',
 ]);

@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs';
 import type { CertificateReading, RotationWork } from '../../machines/certificate-facts.ts';
-import type { DataOwner, HostSurvey, LogReach } from '../../machines/disk-facts.ts';
+import type { DataCheck, DataOwner, HostSurvey, LogReach } from '../../machines/disk-facts.ts';
 import type { EtcdExitReason } from '../../machines/exit-facts.ts';
 import type {
   BootstrapPlan,
@@ -157,7 +157,10 @@ export type ChoiceRequest = Pick<
 
 /** What a node sees of its host without changing anything there. A shadow's host has no more. */
 export interface HostSight
-  extends Pick<Host, 'surveyData' | 'readOwner' | 'unheard' | 'dispute' | 'shutdown' | 'disk'> {
+  extends Pick<
+    Host,
+    'surveyData' | 'checkData' | 'readOwner' | 'unheard' | 'dispute' | 'shutdown' | 'disk'
+  > {
   readonly snapshots: Pick<
     SnapshotManager,
     'areMissed' | 'scheduledAtMs' | 'read' | 'followChanges' | 'openControl'
@@ -190,6 +193,8 @@ export interface Host {
    * Looks at the disks once. Data that cannot be seen is reported as `unknown`, not as a failure.
    */
   surveyData(): Promise<HostSurvey>;
+  /** Reads all of the data to find out what is damaged. Absent on a host that cannot. */
+  checkData?(signal: AbortSignal): Promise<DataCheck>;
   /**
    * Reads from etcd's own log which member and cluster the data belongs to; null when it does not
    * say.

@@ -30,6 +30,7 @@ import { type SurveyTarget, surveyCluster$, surveyOnce$ } from '../etcd/probes/s
 import { pauseOf } from './cadence.ts';
 import { observeControl } from './control-store/observe-control.ts';
 import { dataVerdicts } from './data-verdict.ts';
+import { withCheck$ } from './disk/with-check.ts';
 import type { Observers } from './driver.ts';
 import type { NodeSight } from './resources.ts';
 import { claimOnReturn } from './shutdown/claim-on-return.ts';
@@ -61,7 +62,7 @@ export function createObservers(resources: NodeSight): Observers {
     observeLoop: () => observeLoop(resources),
     observeStore: ({ isNeeded, lineages }) =>
       isNeeded ? observeStore(resources, lineages) : NEVER,
-    surveyHost: () => surveyHost(resources),
+    surveyHost: (input) => surveyHost(resources, input !== null),
     surveyCluster: (seeker) =>
       surveyCluster(resources, seeker, pauseOf(resources.config, surveyPauseMs)),
     surveySuccessor: (seeker) =>
@@ -192,12 +193,13 @@ function survey$(
 }
 
 /** Surveys the host again and again: a disk may be mounted late, and a repair must be noticed. */
-function surveyHost(resources: NodeSight): Observable<NodeEvent> {
+function surveyHost(resources: NodeSight, isRejected: boolean): Observable<NodeEvent> {
   const { host, clock, scheduler } = resources;
   const look = () =>
     from(host.surveyData()).pipe(map((survey) => ({ ...survey, ...placeTold(resources) })));
   return repeatProbe$({ everyMs$: of(hostSurveyEveryMs), scheduler }, look).pipe(
     distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
+    switchMap((survey) => withCheck$(survey, host, isRejected)),
     map((survey) => ({ type: 'host.surveyed', atMs: clock.nowMs(), survey })),
   );
 }

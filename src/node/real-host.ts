@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import type { DataOwner, HostSurvey, LogReach } from '../../machines/disk-facts.ts';
+import type { DataCheck, DataOwner, HostSurvey, LogReach } from '../../machines/disk-facts.ts';
 import type { BootstrapPlan, ClusterRecord, EtcdLaunch, Identity } from '../../machines/facts.ts';
 import { hasDeparted } from '../../machines/lifecycle/going-back.ts';
 import { versionsOrdered } from '../../machines/settings/next-settings.ts';
@@ -168,6 +168,11 @@ export class RealHost implements Host {
     return randomBytes(6).toString('hex');
   }
 
+  async checkData(signal: AbortSignal): Promise<DataCheck> {
+    const { checkData } = await import('../etcd/data-dir/check-data.ts');
+    return checkData(join(this.#config.dataDir, 'member'), signal);
+  }
+
   async #look(): Promise<HostSurvey> {
     const survey = await withTwin(await this.#surveyDisk(), this.#config, this.#endpoints);
     const { version } = this.#etcd;
@@ -279,7 +284,8 @@ export class RealHost implements Host {
     if (order?.kind === 'rebuild' && order.snapshotId === null) {
       const binaries = await this.#etcd.programs(signal);
       const revisionsSeen = async () => (await this.snapshots?.revisionsSeen(signal)) ?? [];
-      return chooseOwnData({ ...from, binaries, revisionsSeen });
+      const memberId = (await this.readIdentity())?.memberId ?? null;
+      return chooseOwnData({ ...from, memberId, binaries, revisionsSeen });
     }
     const asking = { endpoints: this.#endpoints, clientUrl: this.#config.urls.clientAdvertise };
     const manager = storeOf(this);

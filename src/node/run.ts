@@ -269,9 +269,10 @@ function backupsOf({ config, driver, host, resources, log }: Asked): BackupParts
 function restoreMethods(
   driver: Driver,
   { receipts }: Pick<RealHost, 'receipts'>,
-  { snapshots }: NodeConfig,
+  { dataDir, snapshots }: NodeConfig,
 ): ControlMethods {
   return {
+    restoreDisk: async () => (await import('./restore/restore-disk.ts')).readRestoreDisk(dataDir),
     store: (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind),
     obstacle: ({ order }) => ({ sentence: obstacleTo(driver, order) }),
     restore: ({ order, leftBehind }) => {

@@ -1,4 +1,5 @@
 import type { MemberReport, StatusReport } from '../../machines/status-report.ts';
+import { pathText } from '../node/reports/path-text.ts';
 import type { NodeView, PlaygroundView } from './view.ts';
 
 /** The state of the playground as observed, before it is decided which node's report to rely on. */
@@ -47,7 +48,7 @@ function nodeView(
     health: member?.health ?? 'unknown',
     own: report && {
       state: report.node.state,
-      path: report.node.path,
+      path: pathText(report.node),
       sinceMs: report.node.sinceMs,
       outlook: report.next,
     },

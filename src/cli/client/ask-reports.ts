@@ -1,5 +1,6 @@
 import type { RestoreOrder } from '../../../machines/facts.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
+import type { RestoreDisk } from '../../../machines/preflight/restore.ts';
 import type { LogPosition } from '../../../machines/snapshots/snapshot-order.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { controlSocketOf } from '../../config/paths.ts';
@@ -112,6 +113,24 @@ export async function askObstacle(
   const answer = await askNode(wayTo(node), request, options).catch(() => null);
   options.signal?.throwIfAborted();
   return isObstacle(answer) ? answer.sentence : null;
+}
+
+const restoreDiskShape = {
+  fields: { dataDir: 'text', freeBytes: 'number', databaseBytes: 'number', dataVersion: maybeText },
+} satisfies Shape<RestoreDisk>;
+
+function isRestoreDisk(value: unknown): value is RestoreDisk {
+  return fits(value, restoreDiskShape);
+}
+
+/** Returns null if the node does not say, as with older versions. It checks the space later. */
+export async function askRestoreDisk(
+  node: NodeAddress,
+  options: AskOptions,
+): Promise<RestoreDisk | null> {
+  const answer = await askNode(wayTo(node), { method: 'restoreDisk' }, options).catch(() => null);
+  options.signal?.throwIfAborted();
+  return isRestoreDisk(answer) ? answer : null;
 }
 
 interface WrittenReceipt {

@@ -15,7 +15,7 @@ export const pathSentences: Readonly<Record<LifecyclePath, string>> = {
   'remove-dead-then-rejoin':
     'The node lost its disk: its own dead member is removed, and it joins in its place.',
   'restore-from-snapshot':
-    'Nobody has data and the store holds a snapshot: it is brought back as a new lineage.',
+    'The cluster starts a new lineage from a backup or, after "e2d recover", from a member’s data.',
 };
 
 export const eventSentences: Readonly<Record<NodeEvent['type'], string>> = {

@@ -1,4 +1,5 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
+import { pathText } from '../../node/reports/path-text.ts';
 import type { Chart } from '../../visualize/chart.ts';
 import { definitionHash } from '../../visualize/definition-hash.ts';
 import { clusterInWords, quorumInWords } from '../status/cluster-words.ts';
@@ -31,7 +32,8 @@ export function renderInspect(
 }
 
 function headLines(report: InspectReport, screen: Screen): readonly string[] {
-  const { node, leader, etcd, path } = report;
+  const { node, leader, etcd } = report;
+  const path = pathText({ ...node, path: report.path });
   const etcdFacts = [
     `etcd${etcd.version === null ? '' : ` ${etcd.version}`} ${etcd.state}`,
     ...(etcd.pid === null ? [] : [`pid ${etcd.pid}`]),

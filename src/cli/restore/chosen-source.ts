@@ -49,7 +49,7 @@ function proposed({ best, unfathomed }: RankedSources, withOwnData: string): Ran
   if (best === null) {
     throw refused(
       'Nothing is left that the cluster could be rebuilt from.',
-      'Bring a member or the store back; a snapshot can also be named with --source.',
+      'Bring a member or the backup store back, or name a snapshot with --source. "e2d status" lists the other options.',
     );
   }
   const { source } = best;

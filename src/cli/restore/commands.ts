@@ -11,7 +11,10 @@ const word = {
     group: 'Cluster',
     help: 'the lineage whose later writes you give up, as --dry-run shows it',
   }),
-  'dry-run': option(toggle, { group: 'Output', help: 'show what would be done, and do nothing' }),
+  'dry-run': option(toggle, {
+    group: 'Output',
+    help: 'run all checks and show the plan, but change nothing',
+  }),
   timeout: option(duration(1), {
     group: 'Output',
     help: 'how long to wait for an answer',

@@ -52,6 +52,7 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
       for (const line of lines) tell(line);
       if (verdict.kind === 'done') return report;
       if (verdict.kind === 'failed') throw failed(verdict.sentence);
+      if (verdict.kind === 'blocked') throw blocked(verdict.sentence, verdict.command);
       if (verdict.kind === 'overtaken') throw overtaken(verdict.by);
       doubt = verdict.kind === 'unsure' ? verdict.sentence : null;
       if (doubt === null) sureMs = heardMs;
@@ -76,6 +77,13 @@ function failed(sentence: string): E2dError {
   return new E2dError(`The restore came to nothing: ${sentence}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy: 'The data is where it was. Look at "e2d status", remove the cause, and try again.',
+  });
+}
+
+function blocked(sentence: string, command: string): E2dError {
+  return new E2dError(`The restore cannot continue: ${sentence.replace(/\.$/, '')}.`, {
+    code: 'E2D_RESTORE_UNFINISHED',
+    remedy: command,
   });
 }
 

@@ -1,5 +1,6 @@
 import { largest } from '../../../machines/largest.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
+import { salvageOf } from '../../../machines/recovery/survivor.ts';
 import { outcomeTold } from '../../../machines/snapshots/defects.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
@@ -9,6 +10,7 @@ import { inSeries } from '../../errors/shown.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
+import { damageLines } from './damaged-data.ts';
 import { heldData, votersAway } from './data-at-stake.ts';
 import { rangeInWords } from './receipt.ts';
 
@@ -68,19 +70,53 @@ export function renderGoingBack(parts: PreviewParts): string {
 
 /** Shows the snapshot from which a cluster without any data is to be restored. */
 export function renderApproval(parts: PreviewParts): string {
-  const rows = [
-    ['snapshot', parts.entry.id],
-    ...snapshotFacts(parts).filter(([, fact]) => fact !== '?'),
-  ];
-  const width = largest(rows.map(([name = '']) => name.length));
   const range = leftBehindOf(parts);
   return [
-    ...rows.map(([name = '', fact]) => `${name.padEnd(width)}  ${fact}`),
+    ...snapshotLines(parts),
     '',
     ...atStakeLines(parts),
     ...(range === null ? [] : [`What is known to be left behind: ${rangeInWords(range)}.`]),
     '',
   ].join('\n');
+}
+
+/** Shows the snapshot that is to replace damaged data. */
+export function renderRebuild(parts: PreviewParts): string {
+  const { report, entry } = parts;
+  const { node, etcd, cluster, peers } = report;
+  const range = leftBehindOf(parts);
+  const away = votersAway(report, entry);
+  const isOwn = entry.kind === 'e2d' && entry.record.lineage === cluster.lineage;
+  const salvageable = [{ name: node.name, salvage: salvageOf(etcd.check) }, ...peers].flatMap(
+    ({ name, salvage }) =>
+      salvage === undefined || (isOwn && salvage.revision <= entry.record.revision)
+        ? []
+        : [
+            `The database on ${name} is readable up to revision ${salvage.revision}. "e2d recover" there can keep it.`,
+          ],
+  );
+  return [
+    ...snapshotLines(parts),
+    '',
+    `The cluster is rebuilt from this snapshot, with ${node.name} as its first member.`,
+    ...(isOwn ? [] : [`Will be discarded: all writes of lineage ${cluster.lineage}.`]),
+    ...(range === null ? [] : [`Will be discarded: ${rangeInWords(range)}.`]),
+    ...salvageable,
+    ...damageLines(report),
+    ...(away.length === 0 ? [] : [`Writes that reached only ${inSeries(away)} will be lost too.`]),
+    'The damaged data is moved aside.',
+    ...expiryLines,
+    '',
+  ].join('\n');
+}
+
+function snapshotLines(parts: PreviewParts): readonly string[] {
+  const rows = [
+    ['snapshot', parts.entry.id],
+    ...snapshotFacts(parts).filter(([, fact]) => fact !== '?'),
+  ];
+  const width = largest(rows.map(([name = '']) => name.length));
+  return rows.map(([name = '', fact]) => `${name.padEnd(width)}  ${fact}`);
 }
 
 function atStakeLines({ report, entry }: PreviewParts): readonly string[] {

@@ -19,8 +19,10 @@ import { helpOf, isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { carryOut, confirmLineage, foldersOf } from './carry-out.ts';
 import { chosenSource } from './chosen-source.ts';
+import { reachedByDamaged, shownOfDamaged, withOwnCheck } from './damaged-data.ts';
 import type { LatestLineage } from './latest-lineage.ts';
 import { ownDataEnd } from './own-data-end.ts';
+import { preflightRestore } from './preflight.ts';
 import { recoverableLineage, refused } from './refusals.ts';
 import { type RecoveryView, renderIntent, renderRemains } from './render-recovery.ts';
 import { type StoredSources, storedSources } from './stored-sources.ts';
@@ -39,16 +41,15 @@ const shownSnapshots = 5;
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const { terminal } = invocation;
-    const { stateDir } = foldersOf(session);
+    const { dataDir, stateDir } = foldersOf(session);
     const timeoutMs = Number(ownFlag('timeout', invocation));
     const ask = () => askStatus(stateDir, { timeoutMs, signal: session.signal });
-    const report = await settledReport(ask, invocation, session);
-    const lineage = recoverableLineage(report);
+    const told = await settledReport(ask, invocation, session);
+    const lineage = recoverableLineage(told);
+    const report = await withOwnCheck(told, dataDir, session.signal);
     const { view, stored } = await remainsOf(report, invocation, session);
     terminal.out(renderRemains(view));
     const named = ownFlag('source', invocation);
-    const isDry = isOn('dry-run', invocation);
-    if (isDry && named === undefined) return 0;
     const withOwnData = callWith('--source this-node', invocation);
     if (named === undefined) refuseWithoutLineage(stored.latest, withOwnData);
     const source = typeof named === 'string' ? named : null;
@@ -56,15 +57,19 @@ export async function run(invocation: Invocation): Promise<number> {
     if (source === null && chosen.source.kind === 'snapshot' && stored.refusal)
       throw stored.refusal;
     terminal.out(renderIntent(chosen, view));
-    if (isDry) return 0;
     if (named === undefined) refuseWithoutStore(report, stored.problem, withOwnData);
     const latest = stored.latest.lineage ?? lineage;
     const { lost: leftBehind } = chosen;
     const snapshotId = chosen.source.kind === 'snapshot' ? chosen.source.snapshot.id : null;
-    await confirmLineage(latest, withSource(snapshotId ?? 'this-node', invocation), session);
     const successor = latest === lineage ? {} : { successor: latest };
-    const shown = snapshotId === null ? {} : ownRevisionIn(view.ranked);
+    const seen =
+      report.etcd.data === 'unreadable' ? shownOfDamaged(told) : ownRevisionIn(view.ranked);
+    const shown = snapshotId === null ? {} : seen;
     const order = { kind: 'rebuild', snapshotId, lineage, ...successor, ...shown } as const;
+    const backup = snapshotId === null ? null : stored.sourceOf(snapshotId);
+    await preflightRestore({ order, report, source: backup }, invocation, session);
+    if (isOn('dry-run', invocation)) return 0;
+    await confirmLineage(latest, withSource(snapshotId ?? 'this-node', invocation), session);
     await carryOut({ order, leftBehind }, invocation, session);
     return 0;
   });
@@ -126,8 +131,9 @@ async function remainsOf(
       askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs }),
       storedSources(sought, invocation, session, report),
     ]);
-    const { latest, reached, snapshots } = stored;
+    const { latest, snapshots } = stored;
     const isOwn = latest.lineage === cluster.lineage;
+    const reached = Math.max(stored.reached, isOwn ? reachedByDamaged(report) : 0);
     const clusterId = isOwn ? cluster.id : (cluster.successor?.clusterId ?? 'unknown');
     const lineage = latest.lineage ?? 'unknown';
     const known = { clusterId, lineage, reached, ...(parentLineage && isOwn && { parentLineage }) };

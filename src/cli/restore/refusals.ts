@@ -5,21 +5,22 @@ import { inSeries } from '../../errors/shown.ts';
 /**
  * The orders that `e2d restore` can give, depending on the state of the node: see `RestoreOrder`.
  */
-export type RestoreMode = 'approve' | 'goBack';
+export type RestoreMode = 'approve' | 'goBack' | 'rebuild';
 
 /**
- * Returns `approve` for the restore of a lost cluster, and `goBack` for a running one. Throws
- * `E2D_RESTORE_REFUSED` when neither is possible.
+ * Returns `approve` for a cluster that lost its data, `rebuild` for one whose data is damaged, and
+ * `goBack` for a running one. Throws `E2D_RESTORE_REFUSED` when none is possible.
  */
 export function restoreModeOf(report: StatusReport): RestoreMode {
   const { waitingFor, node, quorum, cluster } = report;
+  if (hasOnlyDamagedData(report)) return 'rebuild';
   if (awaitsRestore(report)) return 'approve';
   if (quorum.state === 'held' && cluster.lineage !== null) return 'goBack';
   if (quorum.witnesses.length > 0) throw onlyHere(report, 'Type "e2d restore" on one of them.');
   if (quorum.state === 'lost') {
     throw refused(
       'The cluster has lost its quorum, and cannot be asked to go back.',
-      'Bring the other members back; if they are gone for good, "e2d recover" shows what is left.',
+      'Bring the other members back; if they are gone for good, "e2d recover" shows what is left. "e2d recover --source ID" restores a snapshot without quorum.',
     );
   }
   const why = waitingFor === null ? `it is ${node.state}` : `it waits: ${waitingFor.sentence}`;
@@ -27,6 +28,12 @@ export function restoreModeOf(report: StatusReport): RestoreMode {
     `Node ${node.name} can restore nothing now: ${why}.`,
     'Look at "e2d status", and try again once it waits for your word or the cluster runs.',
   );
+}
+
+function hasOnlyDamagedData({ etcd, peers, cluster }: StatusReport): boolean {
+  const here = [etcd, ...peers.filter(({ liveness }) => liveness === 'alive')];
+  const held = here.map(({ data }) => data).filter((data) => data !== 'none');
+  return cluster.lineage !== null && held.length > 0 && held.every((data) => data === 'unreadable');
 }
 
 /**

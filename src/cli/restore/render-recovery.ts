@@ -8,6 +8,7 @@ import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { unfathomedInWords } from './chosen-source.ts';
+import { damageLines } from './damaged-data.ts';
 import type { LatestLineage } from './latest-lineage.ts';
 import { rangeInWords } from './receipt.ts';
 
@@ -48,12 +49,13 @@ export function renderRemains(view: RecoveryView): string {
     ...ranked.sources.flatMap(({ source, unfit }) =>
       unfit === null ? [] : [`${sourceName(source)} is not proposed: ${unfit}.`],
     ),
+    ...(report.etcd.check?.damaged ? [`On this node, ${report.etcd.check.problem}.`] : []),
     ...(storeProblem === null ? [] : [`The store is not in this list: ${storeProblem}`]),
     ...(movedAside.length === 0
       ? []
       : [`Nor is data that was moved aside here, and may hold more: ${movedAside.join(', ')}`]),
     '',
-    ...silentLines(silent.map(({ name, id }) => (name === '' ? id : name))),
+    ...(allAreHere(report) ? [] : silentLines(silent.map(({ name, id }) => name || id))),
     proposalInWords(ranked),
     '',
   ].join('\n');
@@ -64,6 +66,13 @@ function proposalInWords({ best, unfathomed }: RankedSources): string {
   return best === null
     ? 'Nothing is left that could be proposed.'
     : `Proposed: ${sourceName(best.source)}, the most complete source that is known.`;
+}
+
+/** Tells whether every member of the cluster is accounted for by a live node with data. */
+function allAreHere({ etcd, cluster, peers }: StatusReport): boolean {
+  const members = peers.filter((peer) => isAlive(peer) && peer.clusterId === cluster.id);
+  const holders = [etcd, ...members].filter(({ data }) => data !== 'none');
+  return holders.length >= cluster.requiredSize;
 }
 
 function isAlive({ liveness }: StatusReport['peers'][number]): boolean {
@@ -80,11 +89,15 @@ function silentLines(names: readonly string[]): readonly string[] {
   ];
 }
 
-function losing(ranked: RankedSource, { lineage, unfathomed }: RankedSources): string {
+function losing(ranked: RankedSource, { lineage, unfathomed, sources }: RankedSources): string {
   const { source, lost, unfit } = ranked;
   if (unfit !== null) return 'not proposed';
   if (isOfOtherLineage(source, lineage)) return `all that lineage ${lineage} wrote`;
-  if (unfathomed.length > 0) return lost === null ? '?' : `${rangeInWords(lost)} or more`;
+  const isAnyDamaged = sources.some(
+    ({ source: one }) => one.kind === 'survivor' && one.survivor.damage,
+  );
+  if (unfathomed.length > 0 || isAnyDamaged)
+    return lost === null ? '?' : `${rangeInWords(lost)} or more`;
   if (lost !== null) return rangeInWords(lost);
   const isOlder = source.kind === 'survivor' && source.survivor.status?.isOlder;
   return isOlder ? 'what came later: it is an older copy' : 'nothing that is known';
@@ -129,13 +142,19 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
   const { ranked, report } = view;
   const { source } = chosen;
   const others = ranked.sources.flatMap(({ source: one }) =>
-    one.kind === 'survivor' && !one.survivor.isOwn && one.survivor.status !== null
+    one.kind === 'survivor' &&
+    !one.survivor.isOwn &&
+    (one.survivor.status !== null || one.survivor.damage !== undefined)
       ? [one.survivor.name]
       : [],
   );
   return [
     `The cluster is built anew from ${sourceName(source)}, with ${report.node.name} as its first member.`,
+    ...(chosen.revision === null
+      ? []
+      : [`Will be kept: all writes up to revision ${chosen.revision}.`]),
     lossInWords(chosen, view),
+    ...damageLines(report),
     `The data of ${report.node.name} is moved aside.`,
     ...(others.length === 0
       ? []
@@ -163,7 +182,11 @@ function lossInWords(
   const others = ranked.unfathomed.filter(
     (one) => source.kind === 'snapshot' || source.survivor.name !== one.name,
   );
-  if (others.length === 0) return known ?? 'Nothing that is known is lost.';
+  const none =
+    damageLines(report).length > 0
+      ? 'No readable source has more.'
+      : 'Nothing that is known is lost.';
+  if (others.length === 0) return known ?? none;
   const unknown = `${unfathomedInWords(others)}: WHATEVER only that data holds is lost, too.`;
   return known === null ? unknown : `${known}\n${unknown}`;
 }

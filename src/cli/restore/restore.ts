@@ -1,3 +1,5 @@
+import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import { currentLineage } from '../../../machines/snapshots/lineages.ts';
 import { revisionReached } from '../../../machines/snapshots/past.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
@@ -12,10 +14,13 @@ import { momentFlags } from '../snapshot/moment-flags.ts';
 import { readBackup, seekerFor } from '../snapshot/past.ts';
 import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
 import { callOff } from './call-off.ts';
-import { carryOut, confirmLineage, nodeOf, obstacleTo, refuseInVain } from './carry-out.ts';
+import { carryOut, confirmLineage, nodeOf } from './carry-out.ts';
 import { newestListed, requestOf, shownPlan, warnOfLaterChanges } from './chosen-moment.ts';
+import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
 import { heldData, votersAway } from './data-at-stake.ts';
-import { leftBehindOf, renderApproval, renderGoingBack } from './preview.ts';
+import { latestLineage } from './latest-lineage.ts';
+import { backupSource, preflightRestore } from './preflight.ts';
+import { leftBehindOf, renderApproval, renderGoingBack, renderRebuild } from './preview.ts';
 import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
 
 interface Found {
@@ -23,12 +28,17 @@ interface Found {
   readonly mode: RestoreMode;
   /** The snapshot, with the changes after it that are wanted. */
   readonly entry: SnapshotEntry;
+  readonly source: RestoreSource;
+  /** The lineage that the cluster was last; null if that is ambiguous. */
+  readonly latest: string | null;
   readonly position: LogPosition | null;
   readonly reached: number;
   readonly isOfPast: boolean;
   readonly undoesRestore: boolean;
   readonly changedAtMs?: number;
 }
+
+const previews = { approve: renderApproval, goBack: renderGoingBack, rebuild: renderRebuild };
 
 /**
  * Approves the restore of a cluster that lost all its data, or has a running one go back. The
@@ -41,14 +51,9 @@ export async function run(invocation: Invocation): Promise<number> {
     const { report, mode, entry } = found;
     const { terminal } = invocation;
     const view = { ...found, nowMs: Date.now() };
-    terminal.out(mode === 'goBack' ? renderGoingBack(view) : renderApproval(view));
+    terminal.out(previews[mode](view));
     const lineage = report.cluster.lineage ?? lineageOf(entry);
-    const order = { kind: mode, snapshotId: entry.id, lineage };
-    if (isOn('dry-run', invocation)) {
-      const obstacle = await obstacleTo(order, invocation, session);
-      if (obstacle !== null) terminal.out(`Not now: ${obstacle}.\n`);
-      return 0;
-    }
+    const order = { kind: mode, snapshotId: entry.id, lineage, ...rebuildTerms(found) };
     const held = mode === 'approve' ? heldData(report) : null;
     if (held !== null) {
       throw refused(
@@ -56,16 +61,32 @@ export async function run(invocation: Invocation): Promise<number> {
         'Nothing was done. Bring that cluster back; if too few of it are left, "e2d recover" there goes on with them.',
       );
     }
-    await refuseInVain(order, invocation, session);
+    await preflightRestore({ order, report, source: found.source }, invocation, session);
+    if (isOn('dry-run', invocation)) return 0;
     if (givesUp(found) && lineage !== null) {
       // Whoever copies the command later means the snapshot that he saw, not the latest by then.
       const others = invocation.flags.given.filter(({ option }) => !(option in momentFlags));
       const flags = { ...invocation.flags, given: others };
-      await confirmLineage(lineage, { ...invocation, flags, args: [entry.id] }, session);
+      await confirmLineage(
+        order.successor ?? lineage,
+        { ...invocation, flags, args: [entry.id] },
+        session,
+      );
     }
     await carryOut({ order, leftBehind: leftBehindOf(view) }, invocation, session);
     return 0;
   });
+}
+
+/** S15: a rebuild names all that it gives up, as it does in `e2d recover`. */
+function rebuildTerms({
+  mode,
+  report,
+  latest,
+}: Found): Pick<RestoreOrder, 'successor' | 'ownRevision'> {
+  if (mode !== 'rebuild') return {};
+  const isSuperseded = latest !== null && latest !== report.cluster.lineage;
+  return { ...shownOfDamaged(report), ...(isSuperseded && { successor: latest }) };
 }
 
 /**
@@ -73,7 +94,7 @@ export async function run(invocation: Invocation): Promise<number> {
  * may still have the data (S2), whatever the node waits for.
  */
 function givesUp({ mode, report, entry }: Found): boolean {
-  const isAsked = mode === 'goBack' || ['S2', 'S29'].includes(report.waitingFor?.rule ?? '');
+  const isAsked = mode !== 'approve' || ['S2', 'S29'].includes(report.waitingFor?.rule ?? '');
   return isAsked || votersAway(report, entry).length > 0;
 }
 
@@ -93,7 +114,7 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
     const seeker = seekerFor(lineage, backup);
     const plan = await requirePlan(backup, { request: requestOf(invocation, backup), seeker });
     tellProblems(plan.warnings, invocation);
-    if (mode === 'approve') await warnOfLaterChanges(plan, backup, invocation);
+    if (mode !== 'goBack') await warnOfLaterChanges(plan, backup, invocation);
     const { entry } = plan;
     const { listing } = backup;
     const { entries } = listing;
@@ -102,11 +123,17 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
     if (entry.kind === 'e2d') await backup.logOf(entry);
     const storedUpTo = newestListed(lineageOf(entry) ?? '', backup);
     const position = mode === 'goBack' ? await askLogPosition(node, { timeoutMs, signal }) : null;
-    const reached = Math.max(revisionReached(listing, lineageOf(entry) ?? ''), storedUpTo);
+    const inStore = Math.max(revisionReached(listing, lineageOf(entry) ?? ''), storedUpTo);
+    const reached = Math.max(inStore, reachedByDamaged(report));
     const isOfPast = isBefore(entry, entries, lineage);
     const undoesRestore = wasReplaced(entry, entries, lineage);
-    const past = { isOfPast, undoesRestore };
-    return { report, mode, entry: shown, position, reached, ...past, ...changes };
+    const past = {
+      isOfPast,
+      undoesRestore,
+      latest: latestLineage(report.cluster, entries).lineage,
+    };
+    const source = backupSource(shown, plan.legs);
+    return { report, mode, entry: shown, source, position, reached, ...past, ...changes };
   };
   return withStore(session, invocation, findIn, report);
 }

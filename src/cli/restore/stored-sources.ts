@@ -1,3 +1,4 @@
+import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
 import { candidatesFor } from '../../../machines/snapshots/candidates.ts';
 import { revisionReached } from '../../../machines/snapshots/past.ts';
@@ -21,6 +22,7 @@ import { readBackup, seekerFor } from '../snapshot/past.ts';
 import { type StoreSession, tellProblems, withStore } from '../snapshot/session.ts';
 import { newestListed, shownPlan, warnOfLaterChanges } from './chosen-moment.ts';
 import { type LatestLineage, latestLineage } from './latest-lineage.ts';
+import { backupSource } from './preflight.ts';
 
 /** The snapshots in the store, as sources of a recovery. Those that cannot be used say why. */
 export interface StoredSources {
@@ -34,6 +36,8 @@ export interface StoredSources {
   readonly refusal?: E2dError;
   /** Finds a snapshot by its id, or by the beginning of it. Throws `E2D_SNAPSHOT_UNKNOWN`. */
   readonly find: (text: string) => StoredSource;
+  /** Describes a snapshot that is listed or found, for the preflight. */
+  readonly sourceOf: (id: string) => RestoreSource;
 }
 
 export interface SoughtFor {
@@ -101,7 +105,12 @@ async function plannedSources(
   const sourcesWith = (plan: RestorePlan | Refusal, entry: SnapshotEntry | null) => {
     const isBase = ({ id }: SnapshotEntry) => plan.kind === 'plan' && id === plan.entry.id;
     const entries = listing.entries.map((one) => (isBase(one) ? (entry ?? one) : one));
-    return sourcesOf({ ...listing, entries }, sought, keyIds);
+    const sources = sourcesOf({ ...listing, entries }, sought, keyIds);
+    const sourceOf = (id: string) =>
+      plan.kind === 'plan' && id === entry?.id
+        ? backupSource(entry, plan.legs)
+        : sources.sourceOf(id);
+    return { ...sources, sourceOf };
   };
   const sources = sourcesWith(best, shown);
   const reached = Math.max(sources.reached, refusal ? newestListed(lineage ?? '', backup) : 0);
@@ -118,24 +127,21 @@ async function plannedSources(
   tellProblems(plan.warnings, invocation);
   await warnOfLaterChanges(plan, backup, invocation);
   const { shown: chosen } = await shownPlan(plan, backup);
-  return { ...sources, reached, find: () => sourcesWith(plan, chosen).find(chosen.id) };
+  const { find, sourceOf } = sourcesWith(plan, chosen);
+  return { ...sources, reached, find: () => find(chosen.id), sourceOf };
 }
 
 const asSource = { optionFor: (point: RestorePoint) => `--source ${nameOfPoint(point)}` };
 
 function withoutStore(problem: string, { cluster }: SoughtFor): StoredSources {
-  return {
-    snapshots: [],
-    latest: latestLineage(cluster, []),
-    reached: 0,
-    problem,
-    find: (text) => {
-      throw new E2dError(`Snapshot "${text}" cannot be looked up: ${problem}.`, {
-        code: 'E2D_SNAPSHOT_UNKNOWN',
-        remedy: 'Give the --snapshot-backup-url of the nodes, or remove what keeps it from view.',
-      });
-    },
+  const find = (text: string) => {
+    throw new E2dError(`Snapshot "${text}" cannot be looked up: ${problem}.`, {
+      code: 'E2D_SNAPSHOT_UNKNOWN',
+      remedy: 'Give the --snapshot-backup-url of the nodes, or remove what keeps it from view.',
+    });
   };
+  const latest = latestLineage(cluster, []);
+  return { snapshots: [], latest, reached: 0, problem, find, sourceOf: find };
 }
 
 export function sourcesOf(
@@ -168,6 +174,7 @@ export function sourcesOf(
     reached: revisionReached({ entries, unknown }, lineage),
     problem: null,
     find: (text) => source(findEntry(entries, text)),
+    sourceOf: (id) => backupSource(findEntry(entries, id)),
   };
 }
 

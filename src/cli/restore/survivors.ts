@@ -1,5 +1,6 @@
 import type { Survivor, SurvivorStatus } from '../../../machines/recovery/rank-sources.ts';
-import type { LogReport, StatusReport } from '../../../machines/status-report.ts';
+import { salvageOf, survivorOf } from '../../../machines/recovery/survivor.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 
@@ -9,16 +10,15 @@ import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
  */
 export function survivorsIn(report: StatusReport): readonly Candidate[] {
   const { node, etcd, cluster, peers, members } = report;
-  const own = { ...etcd, name: node.name, isOwn: true, clusterId: cluster.id };
-  const others = peers.filter(mayLive).map((peer) => ({ ...peer, isOwn: false }));
-  const heard = [own, ...others].map(({ name, isOwn, clientUrl, clusterId, data, log }) => ({
-    ...{ name, isOwn, clientUrl, clusterId, hasData: data !== 'none', isHeard: true },
-    atRest: log && clusterId !== null ? statusAtRest(clusterId, log) : null,
-  }));
+  const own = { ...etcd, name: node.name, clusterId: cluster.id, salvage: salvageOf(etcd.check) };
+  const heard = [
+    survivorOf(own, true),
+    ...peers.filter(mayLive).map((one) => survivorOf(one, false)),
+  ].map((survivor) => ({ ...survivor, isHeard: true }));
   const unheard = members.flatMap(({ name, clientUrl }) => {
     if (clientUrl === null || heard.some((one) => one.clientUrl === clientUrl)) return [];
-    const known = { clusterId: cluster.id, hasData: true, isHeard: false, atRest: null };
-    return [{ name, isOwn: false, clientUrl, ...known }];
+    const known = { clusterId: cluster.id, hasData: true, isHeard: false };
+    return [{ name, isOwn: false, clientUrl, ...known, status: null, problem: null }];
   });
   return [...heard, ...unheard];
 }
@@ -27,18 +27,10 @@ function mayLive({ liveness }: StatusReport['peers'][number]): boolean {
   return liveness === 'alive' || liveness === 'suspect';
 }
 
-interface Candidate extends Omit<Survivor, 'status' | 'problem'> {
+/** A node as its e2d reports it, with the status of its data files. */
+interface Candidate extends Survivor {
   /** False where its e2d is not heard: it survives only if its etcd answers. */
   readonly isHeard: boolean;
-  /**
-   * The latest term, index and revision in its data files, as its e2d reports them; null when they
-   * are not known.
-   */
-  readonly atRest: SurvivorStatus | null;
-}
-
-function statusAtRest(clusterId: string, { term, ...log }: LogReport): SurvivorStatus {
-  return { clusterId, raftTerm: term, ...log, dbSizeBytes: null, isAtRest: true };
 }
 
 /**
@@ -61,7 +53,9 @@ export async function askSurvivors(
   },
 ): Promise<readonly Survivor[]> {
   const asked = await Promise.all(
-    candidates.map(async ({ atRest, isHeard, ...candidate }): Promise<Survivor | null> => {
+    candidates.map(async ({ isHeard, ...candidate }): Promise<Survivor | null> => {
+      if (candidate.damage !== undefined) return candidate;
+      const { status: atRest } = candidate;
       try {
         const told = await pool.at(candidate.clientUrl).status({ signal, timeoutMs });
         const { clusterId, raftTerm, raftAppliedIndex, revision, dbSizeBytes } = told;

@@ -24,6 +24,8 @@ export type Verdict =
   | { readonly kind: 'overtaken'; readonly by: readonly string[] }
   /** This node has left the restore, and the others may carry it out all the same. */
   | { readonly kind: 'unsure'; readonly sentence: string }
+  /** The restore cannot continue until an operator acts. */
+  | { readonly kind: 'blocked'; readonly sentence: string; readonly command: string }
   | { readonly kind: 'failed'; readonly sentence: string };
 
 export interface WatchNews {
@@ -32,6 +34,9 @@ export interface WatchNews {
 }
 
 const goesOn: Verdict = { kind: 'goesOn' };
+
+/** A new etcd has no quorum at first, so a remedy outside of these states may not be needed. */
+const operatorStates = /awaitingOperator|awaitingDisk|etcd\.obstructed|faltering/;
 
 /** Follows a restore by the reports of a node. `note` has to get each of them, in order. */
 export class RestoreWatch {
@@ -139,6 +144,8 @@ export class RestoreWatch {
       const sentence = `e2d has ended (${this.#fault ?? node.state})`;
       return { kind: this.#hasBegun ? 'unsure' : 'failed', sentence };
     }
+    const stuck = this.#stuck(report);
+    if (stuck !== null) return stuck;
     // A lost cluster stays lost until it is restored: that is tried again by itself.
     if (kind === 'approve' || !this.#hasBegun || isNew) return goesOn;
     const isBack =
@@ -154,6 +161,22 @@ export class RestoreWatch {
       return { kind: 'unsure', sentence };
     }
     return { kind: 'failed', sentence: this.#fault ?? 'the order was withdrawn' };
+  }
+
+  /** Ends the watch if the node has stopped working on the request, and waits for an operator. */
+  #stuck({ node, cluster, decision, waitingFor }: InspectReport): Verdict | null {
+    if (!this.#isTaken || this.#rebuilders.length > 0) return null;
+    const { kind, lineage } = this.#watched;
+    // A node with unusable data does not go back to running etcd when its rebuild fails.
+    const waitsAgain = node.state.startsWith('active.deciding.') && decision?.kind !== 'act';
+    const isDropped = kind === 'rebuild' && cluster.lineage === lineage && decision?.rule !== 'S1';
+    if (waitsAgain && isDropped && decision !== null && this.#fault !== null) {
+      return { kind: 'failed', sentence: this.#fault };
+    }
+    if (!waitingFor?.command || !operatorStates.test(node.state)) return null;
+    const cause =
+      this.#fault === null || waitingFor.sentence.includes(this.#fault) ? '' : `${this.#fault}; `;
+    return { kind: 'blocked', sentence: cause + waitingFor.sentence, command: waitingFor.command };
   }
 }
 

@@ -11,6 +11,7 @@ import type {
 } from '../../../machines/status-report.ts';
 import { harmlessLines } from '../../errors/shown.ts';
 import { verdictOf } from '../../node/reports/health.ts';
+import { pathText } from '../../node/reports/path-text.ts';
 import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
@@ -71,7 +72,7 @@ function warningLines({ warnings, waitingFor, next }: StatusReport): string[] {
 
 function nodeLines(report: StatusReport): string[] {
   const { node, decision, etcd, leader, quorum } = report;
-  const path = node.path === null ? '' : `, by ${node.path}`;
+  const path = node.path === null ? '' : `, by ${pathText(node)}`;
   const place = node.address === undefined ? '' : ` at ${node.address}`;
   const facts = [
     etcd.version === null ? '' : ` ${etcd.version}`,

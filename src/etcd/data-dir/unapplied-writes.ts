@@ -9,8 +9,15 @@ export interface LoggedRequest {
   readonly isWrite: boolean;
 }
 
+export interface LoggedEntry {
+  readonly term: number;
+  readonly index: number;
+  /** Null for an entry that changes nothing for clients. */
+  readonly request: LoggedRequest | null;
+}
+
 /** The fields of an entry {Type = 1, Term = 2, Index = 3, Data = 4}. */
-const entryFields = { type: 1, index: 3, data: 4 } as const;
+const entryFields = { type: 1, term: 2, index: 3, data: 4 } as const;
 /** The fields of a request that write keys: put, delete, transaction. */
 const writes = [4, 5, 6];
 /**
@@ -30,7 +37,7 @@ export async function readRequestsAfter(
 ): Promise<readonly LoggedRequest[]> {
   const names = await walNamesIn(directory);
   const from = names.findLastIndex((name) => firstIndexOf(name) <= index + 1);
-  let entries: { readonly index: number; readonly request: LoggedRequest | null }[] = [];
+  let entries: LoggedEntry[] = [];
   for (const name of names.slice(Math.max(0, from))) {
     const bytes = await readWritten(join(directory, name));
     for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) {
@@ -58,14 +65,16 @@ function firstIndexOf(name: string): number {
   return Number.parseInt(name.slice(17, 33), 16);
 }
 
-function entryIn(record: Buffer) {
+export function entryIn(record: Buffer): LoggedEntry {
   const fields = readFields(record);
+  const term = Number(fields.get(entryFields.term) ?? 0);
   const index = Number(fields.get(entryFields.index) ?? 0);
   const bytes = fields.get(entryFields.data);
   const isNormal = Number(fields.get(entryFields.type) ?? 0) === 0;
-  if (!isNormal || !Buffer.isBuffer(bytes) || bytes.length === 0) return { index, request: null };
+  if (!isNormal || !Buffer.isBuffer(bytes) || bytes.length === 0)
+    return { term, index, request: null };
   const asked = [...readFields(bytes).keys()];
-  if (asked.some(ofMembers)) return { index, request: null };
+  if (asked.some(ofMembers)) return { term, index, request: null };
   const isWrite = asked.some((field) => writes.includes(field));
-  return { index, request: { index, bytes, isWrite } };
+  return { term, index, request: { index, bytes, isWrite } };
 }

@@ -120,13 +120,13 @@ const rules: readonly Rule[] = [
   {
     kind: 'corrupt-data',
     pattern:
-      /invalid database|failed to open database|raised in go\.etcd\.io\/bbolt|freepages: |page \d+ already freed|invalid page type|assertion failed: Page/i,
+      /invalid database|failed to recover v3 backend|failed to open database|raised in go\.etcd\.io\/bbolt|freepages: |page \d+ already freed|invalid page type|assertion failed: Page/i,
     sentence: 'The database of this member (member/snap/db) is damaged and etcd cannot open it.',
   },
   {
     kind: 'corrupt-data',
     pattern:
-      /crc mismatch|max entry size limit exceeded|cannot use none as id|: wal: |: snap: |failed to recover v3 backend|unexpected committed entry index/,
+      /crc mismatch|max entry size limit exceeded|cannot use none as id|: wal: |: snap: |unexpected committed entry index/,
     sentence: 'The log of this member (member/wal) is damaged and etcd cannot use it.',
   },
   {

@@ -12,6 +12,8 @@ import { isEverybodys } from '../../../machines/quorum.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
+import { stampOf } from '../../etcd/data-dir/data-stamp.ts';
+import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
 import { readDatabaseMembers, readRemovedMembers } from '../../etcd/data-dir/database-members.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readLoggedAddresses } from '../../etcd/data-dir/logged-addresses.ts';
@@ -36,6 +38,8 @@ interface DataContent {
   readonly reach: LogReach | null;
   readonly listed: Pick<Readable, 'members' | 'listedAt'>;
   readonly removed: readonly MemberId[];
+  /** The damage that makes the WAL look shorter than it was; null if there is none. */
+  readonly walDamage: string | null;
 }
 
 /**
@@ -64,11 +68,15 @@ export function diskSurvey(
       const { without: _, lineage: __, ...member } = reach;
       return { ...survey, data: { ...known, lost: { ...member, rememberedIn } } };
     }
+    if (data.kind === 'unreadable') return { ...survey, data: { ...data, check: 'pending' } };
     if (data.kind !== 'readable') return survey;
     if (end?.stamp !== stamp) {
       end = { stamp, ...(await readContent(dataDir, data.member, place)) };
     }
-    const { logEnd, reach, listed, removed } = end;
+    const { logEnd, reach, listed, removed, walDamage } = end;
+    if (walDamage !== null) {
+      return { ...survey, data: { kind: 'unreadable', problem: walDamage, check: 'pending' } };
+    }
     const marked = (await readMark(place))?.reach ?? null;
     const seen = withAbsentees({ ...data, ...listed }, marked);
     const known = logEnd === null ? seen : withReach({ ...seen, logEnd }, reach);
@@ -122,6 +130,7 @@ async function readContent(
   own: DataOwner | null,
   place: MarkPlace,
 ): Promise<Omit<DataContent, 'stamp'>> {
+  const applied = await readDatabaseEnd(databaseIn(dataDir)).catch(() => null);
   const logEnd = await readDataEnd(join(dataDir, 'member')).catch((error) => {
     // The disk's trouble passes (S1). Whether a log is whole, etcd alone can say.
     if (error instanceof Error && 'code' in error) throw error;
@@ -131,7 +140,23 @@ async function readContent(
   const removed = await readRemovedMembers(databaseIn(dataDir)).catch(() => []);
   const isOlder = (logEnd?.index ?? 0) < (reach?.index ?? 0);
   const logged = isOlder ? none : await readLoggedAddresses(walIn(dataDir)).catch(() => none);
-  return { logEnd, reach, listed: await listedIn(dataDir, own, { reach, logged }), removed };
+  const listed = await listedIn(dataDir, own, { reach, logged });
+  const isShort = isOlder || (logEnd?.index ?? 0) < (applied?.index ?? 0);
+  const walDamage = isShort ? await findWalDamage(dataDir) : null;
+  return { logEnd, reach, listed, removed, walDamage };
+}
+
+/**
+ * Tells a damaged WAL from an older copy. This is not left to etcd, which takes zeroed sectors for
+ * the end of the WAL and erases all entries after them.
+ */
+async function findWalDamage(dataDir: string): Promise<string | null> {
+  const { checkWal, walProblem } = await import('../../etcd/data-dir/check-wal.ts');
+  const before = await stampOf(join(dataDir, 'member'));
+  const { defect } = await checkWal(walIn(dataDir), Number.POSITIVE_INFINITY);
+  // Files that a running etcd writes to can look damaged.
+  const isStable = (await stampOf(join(dataDir, 'member'))) === before;
+  return defect !== null && isStable ? walProblem(defect) : null;
 }
 
 const none: Newer['logged'] = new Map();

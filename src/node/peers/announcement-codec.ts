@@ -6,6 +6,7 @@ import type {
   PinnedSnapshot,
   PlanStage,
   PlanVote,
+  Salvage,
 } from '../../../machines/facts.ts';
 import type { Announcement } from '../../../machines/node/announcement.ts';
 import { namePattern } from '../../errors/shown.ts';
@@ -93,6 +94,14 @@ const voteSchema = z.union([
 /** Term and index of the last entry, and whether it is an older copy. */
 const logSchema = z.tuple([z.int().nonnegative(), z.int().nonnegative(), z.literal([0, 1])]);
 
+/** Term, index and revision of what is left of damaged data, and whether it is suspect. */
+const salvageSchema = z.tuple([
+  z.int().nonnegative(),
+  z.int().nonnegative(),
+  z.int().nonnegative(),
+  z.literal([0, 1]),
+]);
+
 /** Marks of eight characters, one after the other. */
 const marks = z
   .string()
@@ -140,6 +149,7 @@ const announcementSchema = z
       .max(2 ** 32)
       .optional()
       .catch(undefined),
+    salvageSchema.optional().catch(undefined),
   ])
   .rest(z.unknown());
 
@@ -177,8 +187,8 @@ export function encodeAnnouncement(announcement: Announcement): Uint8Array | nul
   if (storeUrl !== undefined) return encodeAnnouncement(withoutUrl);
   const { memberMarks, ...withoutMarks } = announcement;
   if (memberMarks !== undefined) return encodeAnnouncement(withoutMarks);
-  const { fit, log, ...withoutFit } = announcement;
-  if (fit !== undefined || log !== undefined) return encodeAnnouncement(withoutFit);
+  const { fit, log, salvage, ...withoutFit } = announcement;
+  if ((fit ?? log ?? salvage) !== undefined) return encodeAnnouncement(withoutFit);
   const { settingsMark, ...withoutSettings } = announcement;
   if (settingsMark !== undefined) return encodeAnnouncement(withoutSettings);
   const { parentLineage, ...rest } = announcement;
@@ -235,7 +245,7 @@ function fieldsOf(a: Announcement, unreachableKept: number): unknown[] {
 
 /** Returns the optional fields. An absent one is left empty where another one follows. */
 function appendedFields(announcement: Announcement): readonly unknown[] {
-  const { parentLineage, fit, log, storeUrl, kin, ...seen } = announcement;
+  const { parentLineage, fit, log, storeUrl, kin, salvage, ...seen } = announcement;
   const end = log && [log.term, log.index, log.isOlder ? 1 : 0];
   const bits = signs.map((sign, bit) => (announcement[sign] ? 2 ** bit : 0));
   const given = bits.reduce((sum, bit) => sum + bit, 0) || undefined;
@@ -248,9 +258,10 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     seen.refusedSettings,
     seen.etcdFetched,
     seen.diskFreeBytes && Math.min(Math.floor(seen.diskFreeBytes / 2 ** 20), 2 ** 32),
+    salvage && [salvage.term, salvage.index, salvage.revision, salvage.isSuspect ? 1 : 0],
   ];
   const fields = [parentLineage, fit, end, log?.revision, given, storeUrl, older, ...known];
-  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', ''];
+  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', 0];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
   return fields.slice(0, count).map((field, at) => field ?? empty[at]);
 }
@@ -306,6 +317,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     refusedSettings,
     etcdFetched,
     diskFreeMiB,
+    salvage,
   ] = place;
   return {
     nodeId,
@@ -335,6 +347,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     ...(refusedSettings ? { refusedSettings } : {}),
     ...(etcdFetched ? { etcdFetched } : {}),
     ...(diskFreeMiB === undefined ? {} : { diskFreeBytes: diskFreeMiB * 2 ** 20 }),
+    ...(salvage ? { salvage: decodeSalvage(salvage) } : {}),
     ...Object.fromEntries(
       signs.filter((_, bit) => (given ?? 0) & (2 ** bit)).map((sign) => [sign, true]),
     ),
@@ -347,6 +360,10 @@ function decodeLog(
 ): PeerLog {
   const log = { term, index, isOlder: isOlder === 1 };
   return revision == null ? log : { ...log, revision };
+}
+
+function decodeSalvage([term, index, revision, suspect]: z.infer<typeof salvageSchema>): Salvage {
+  return { term, index, revision, isSuspect: suspect === 1 };
 }
 
 function decodeVote(

@@ -1,11 +1,13 @@
 import type { Peer } from '../../../machines/facts.ts';
 import { isBesideReported } from '../../../machines/membership/untended.ts';
+import { logFor } from '../../../machines/node/announcement.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { lineageHere } from '../../../machines/node/identities.ts';
 import { ownStatus } from '../../../machines/node/readings.ts';
 import { refuseOrder } from '../../../machines/node/restore-order.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
+import { adviseOnDamage } from '../../../machines/recovery/damage-advice.ts';
 import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
 import { inSeries } from '../../errors/shown.ts';
@@ -19,7 +21,19 @@ import { witnessesNow } from './witnesses.ts';
 export function withoutQuorum(snapshot: NodeSnapshot): WaitReport | null {
   if (!snapshot.matches({ active: { running: { quorum: 'lost' } } })) return null;
   const { context } = snapshot;
-  return atOldAddress(context) ?? besideQuorum(context) ?? withoutMajority(context);
+  return (
+    atOldAddress(context) ??
+    besideQuorum(context) ??
+    amongDamaged(context) ??
+    withoutMajority(context)
+  );
+}
+
+/** Explains a loss of quorum that damaged data on other members has made permanent. */
+function amongDamaged(context: NodeContext): WaitReport | null {
+  const found = mayRebuild(context) ? adviseOnDamage({ ...context, ...logFor(context) }) : null;
+  if (found === null || !found.isPermanent) return null;
+  return { rule: 'S10', sentence: found.reason, command: null, ...found.advice };
 }
 
 /**
@@ -73,6 +87,7 @@ export function quorumForGood(
   const command = wait?.command ?? null;
   if (wait === null || command === null) return null;
   const { context } = snapshot;
+  if (amongDamaged(context) !== null) return { ...wait, command };
   const seen = votersSeen(context);
   const listed = context.data.kind === 'readable' ? (context.data.members ?? []) : [];
   const { length: voters } = seen ?? listed;
@@ -172,6 +187,7 @@ export function othersInWords(context: NodeContext): string {
   const groups = [
     [comingBack(context), 'here with data'],
     [withoutData(context), 'here without data'],
+    [context.peers.filter(isDamaged), 'here with damaged data'],
     [context.peers.filter(isRemoved), 'here and removed from the cluster'],
     [context.peers.filter(isCopy), 'here with a copy of a disk, which is not started'],
     [away, 'away'],
@@ -233,6 +249,10 @@ function comingBack({ peers, identity }: NodeContext): readonly Peer[] {
       !isCopy(peer) &&
       !isRemoved(peer),
   );
+}
+
+function isDamaged({ liveness, data }: Peer): boolean {
+  return liveness === 'alive' && data === 'unreadable';
 }
 
 function isCopy({ liveness, mayBeCopy }: Peer): boolean {

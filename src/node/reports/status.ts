@@ -5,11 +5,13 @@ import { logFor, needsOperator } from '../../../machines/node/announcement.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { identityOfPlan } from '../../../machines/node/identities.ts';
 import { etcdTrustsOthers, ownStatus, quorumIsHeld } from '../../../machines/node/readings.ts';
+import { recoversFromOwnData } from '../../../machines/node/restore-order.ts';
 import { restartsUnderWay, versionToCopyFor } from '../../../machines/node/settings-readings.ts';
 import { writesAreRefused } from '../../../machines/node/space-readings.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { healthyVoters, leaderStatus, quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import { successorKnown } from '../../../machines/recovery/successor.ts';
+import { checkOf } from '../../../machines/recovery/survivor.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type {
   CertificateReport,
@@ -97,6 +99,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const backup = snapshotReport(snapshot, inputs.clock, inputs);
   const snapshots = backup && { ...backup, ...inputs.storeAges };
   const peers = peerReports(snapshot);
+  const check = checkOf(context.data);
   const etcd = {
     state: etcdState(snapshot),
     version: status?.version ?? (context.etcdVersion || null),
@@ -104,6 +107,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     memberId: status?.memberId ?? identity.memberId,
     clientUrl: context.settings.clientUrl,
     data: context.data.kind,
+    ...(check && { check }),
     log: logReport(logFor(context)),
     alarms: status === null ? null : [...new Set(context.probe?.alarms)],
     room: roomNow(context, inputs),
@@ -126,6 +130,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
       ...(inputs.search !== null && { address: inputs.search.own }),
       state: statePath(snapshot.value),
       path: context.path,
+      ...(recoversFromOwnData(context) && { fromOwnData: true as const }),
       sinceMs: inputs.stateSinceMs,
       pid: inputs.processId,
       version: context.settings.e2dVersion,
@@ -309,6 +314,7 @@ function peerReports({ context }: NodeSnapshot): readonly PeerReport[] {
       clientUrl,
       clusterId,
       log: logReport(peer),
+      ...(peer.salvage && { salvage: peer.salvage }),
       ...(peer.diskFreeBytes === undefined ? {} : { diskFreeBytes: peer.diskFreeBytes }),
     };
   });

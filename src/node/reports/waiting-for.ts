@@ -52,7 +52,11 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
     const isDropped = order?.kind === 'goBack' && identity.plan === null;
     const next = isDropped ? 'the order is dropped' : 'is tried again';
     const sentence = `a step of the restore failed, and ${next}: ${fault?.message ?? 'nothing is known of why'}`;
-    return { rule: 'S4', sentence, command: null };
+    // Other requests are dropped after a failure, so their cause does not keep the node waiting.
+    const isRetried = order === null || order.kind === 'approve';
+    const free = takeAction('repair-disk', 'Free disk space. The restore continues automatically.');
+    const isFull = isRetried && fault?.code === 'E2D_DISK_FULL';
+    return { rule: 'S4', sentence, command: null, ...(isFull && advise(free)) };
   }
   const isFetching = (['choosing', 'fetchingAhead'] as const).some((step) =>
     snapshot.matches({ active: { restoringFromSnapshot: step } }),

@@ -84,26 +84,33 @@ function admit(
 /** S15: makes a snapshot of this node's own data, from which the cluster is rebuilt. */
 export async function chooseOwnData({
   dataDir,
+  memberId,
   binaries,
   staging,
   revisionsSeen,
   signal,
 }: OwnDataParts): Promise<ChosenSnapshot> {
   const member = join(dataDir, 'member');
-  const { memberId } = await readOwner(join(member, 'wal')).catch(noData);
+  // A damaged WAL may no longer name its member.
+  const owner = await readOwner(join(member, 'wal')).catch(() => null);
   const { size } = await stat(join(member, 'snap', 'db')).catch(noData);
   await staging.requireRoom(2 * size);
   const file = join(staging.folder, 'survived');
   await collectSurvivingData({ member, file, workDir: staging.folder, binaries, signal });
   const sha256 = await hashOf(file, signal);
   await staging.keep(file, sha256);
-  const choice = await staging.admit({ id: ownDataId(memberId), sha256 }, { signal });
+  const choice = await staging.admit(
+    { id: ownDataId(owner?.memberId ?? memberId ?? '0'), sha256 },
+    { signal },
+  );
   const raised = jumpsBeyond(await revisionsSeen(), choice);
   return { choice: { ...choice, ...raised }, passedOver: [] };
 }
 
 interface OwnDataParts extends Pick<ChoosingParts, 'staging' | 'signal'> {
   readonly dataDir: string;
+  /** The member id in this node's identity. */
+  readonly memberId: string | null;
   readonly binaries: EtcdBinaries;
   /** The data may be of before an earlier restore: returns what is known of later revisions. */
   readonly revisionsSeen: () => Promise<readonly number[]>;

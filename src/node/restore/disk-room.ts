@@ -16,6 +16,12 @@ export function contentBytesOf(entry: SnapshotEntry): number {
   return entry.kind === 'e2d' ? entry.record.content.sizeBytes : entry.storedBytes;
 }
 
+/** Returns the disk space for a snapshot's content and the database that is made from it. */
+export function restoreBytes(entry: SnapshotEntry, { withChanges = false } = {}): number {
+  const contentBytes = contentBytesOf(entry);
+  return withChanges ? roomForChanges(contentBytes) : 2 * contentBytes;
+}
+
 /** etcd allots its log beforehand, and is given a part of the changes in it. */
 const logBytes = 256 * 2 ** 20;
 

@@ -9,7 +9,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
 import { syncFolder } from '../../files/sync-folder.ts';
-import { contentBytesOf, requireRoom, roomForChanges } from './disk-room.ts';
+import { requireRoom, restoreBytes } from './disk-room.ts';
 import { type Mate, membersOf } from './living-mates.ts';
 import { readRestored } from './offline/read-restored.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
@@ -108,8 +108,7 @@ export class RestoreStaging {
    * Checks the room for a snapshot's content and the database that is made of it, as `requireRoom`.
    */
   async requireRoomFor(entry: SnapshotEntry, { withChanges = false } = {}): Promise<void> {
-    const contentBytes = contentBytesOf(entry);
-    await this.requireRoom(withChanges ? roomForChanges(contentBytes) : 2 * contentBytes);
+    await this.requireRoom(restoreBytes(entry, { withChanges }));
   }
 
   /** Throws `E2D_DISK_FULL` unless the disk has room for so many bytes, and a tenth more. */

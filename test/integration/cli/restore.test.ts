@@ -44,6 +44,7 @@ class ScriptedNode {
   refusal: string | null = null;
   /** What it says to whoever asks before ordering. */
   obstacle: string | null = null;
+  freeBytes = 2 ** 40;
   /** What inspections show after the order, one after the other, the last one for good. */
   after: readonly Partial<InspectReport>[] = [];
   readonly orders: ControlParameters['order'][] = [];
@@ -59,6 +60,12 @@ class ScriptedNode {
       standing: () => node.position ?? Promise.reject(new Error('etcd does not answer')),
       inspect: () => node.#inspect(),
       obstacle: () => ({ sentence: node.obstacle }),
+      restoreDisk: () => ({
+        dataDir: '/data',
+        freeBytes: node.freeBytes,
+        databaseBytes: 1,
+        dataVersion: null,
+      }),
       restore: ({ order, leftBehind }) => {
         node.leftBehind = leftBehind;
         return node.#take(order);
@@ -343,6 +350,43 @@ describe('e2d recover', () => {
     expect(found.out).toContain('The store is not in this list: no --snapshot-backup-url is given');
     expect(found.err).toContain('The data of this node cannot be taken: no answer');
     expect(node.orders).toEqual([]);
+  });
+});
+
+describe.each(['restore', 'recover'])('S27: the preflight of e2d %s', (command) => {
+  const call = async (...flags: readonly string[]) =>
+    e2d(command, ...(command === 'restore' ? ['latest'] : []), ...flags, await store());
+
+  beforeEach(() => {
+    if (command === 'restore') return;
+    const etcd = { ...whole.etcd, clientUrl: 'http://127.0.0.1:1', data: 'none' } as const;
+    const quorum = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
+    node.status = { ...whole, etcd, quorum, peers: [], members: [] };
+  });
+
+  async function expectBlocked(cause: string): Promise<void> {
+    for (const flags of [['--dry-run'], ['--yes', '--lineage=l-1']]) {
+      const { exit, out, err } = await call(...flags);
+      expect(exit).not.toBe(0);
+      expect(out + err).toContain(cause);
+    }
+    expect(node.orders).toEqual([]);
+  }
+
+  test('finds a lack of disk space', async () => {
+    expect(await call('--dry-run')).toMatchObject({ exit: 0 });
+    node.freeBytes = 1;
+    await expectBlocked('Not enough disk space in /data');
+  });
+
+  test('finds a snapshot of a newer etcd', async () => {
+    node.status = { ...node.status, etcd: { ...node.status.etcd, version: '3.5.30' } };
+    await expectBlocked('3.5.30');
+  });
+
+  test('finds what the node would refuse', async () => {
+    node.obstacle = 'this node is bound by plan p already';
+    await expectBlocked(node.obstacle);
   });
 });
 

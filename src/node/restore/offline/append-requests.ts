@@ -1,5 +1,6 @@
 import { type FileHandle, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { crc32c } from '../../../etcd/data-dir/crc32c.ts';
 import { type Field, message } from '../../../etcd/data-dir/protobuf.ts';
 import {
   readFields,
@@ -162,19 +163,4 @@ function headOf(record: Buffer, padding: number): Buffer {
   head.writeUInt32LE(record.length, 0);
   head.writeUInt32LE(padding === 0 ? 0 : (0x80 | padding) * 2 ** 24, 4);
   return head;
-}
-
-/** CRC-32C, by Castagnoli's polynomial: Node has only the other one. */
-const table = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let value = byte;
-  for (let bit = 0; bit < 8; bit += 1) value = (value >>> 1) ^ (value & 1 ? 0x82f63b78 : 0);
-  return value;
-});
-
-function crc32c(bytes: Uint8Array, before: number): number {
-  let crc = ~before;
-  for (let at = 0; at < bytes.length; at += 1) {
-    crc = (crc >>> 8) ^ (table[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0);
-  }
-  return ~crc >>> 0;
 }

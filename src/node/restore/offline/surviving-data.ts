@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { E2dError, textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
+import { checkWal } from '../../../etcd/data-dir/check-wal.ts';
 import { stampOf } from '../../../etcd/data-dir/data-stamp.ts';
 import { readDatabaseEnd } from '../../../etcd/data-dir/database-end.ts';
-import { type LoggedRequest, readRequestsAfter } from '../../../etcd/data-dir/unapplied-writes.ts';
+import type { LoggedRequest } from '../../../etcd/data-dir/unapplied-writes.ts';
 import { appendRequests } from './append-requests.ts';
 import { restoreScratch, startScratchEtcd } from './scratch-etcd.ts';
 import { makeScratchFolder } from './scratch-folder.ts';
@@ -26,10 +27,10 @@ const attempts = 10;
 const pauseMs = 500;
 
 /**
- * S15: makes one database of all that a member's files hold, to the last entry of its log. The
- * files are only read, and etcd may run on them. It cannot be asked instead: started without quorum
- * it serves nobody, and it never shows what is not committed, though clients may have been told
- * that it was written.
+ * S15: makes one database of all that a member's files hold, to the last intact entry of its log.
+ * The files are only read, and etcd may run on them. It cannot be asked instead: started without
+ * quorum it serves nobody, and it never shows what is not committed, though clients may have been
+ * told that it was written.
  */
 export async function collectSurvivingData(request: SurvivingDataRequest): Promise<void> {
   const { file, workDir, binaries, signal } = request;
@@ -80,7 +81,11 @@ async function copyAtRest(
     try {
       await copyFile(join(member, 'snap', 'db'), copy, constants.COPYFILE_FICLONE);
       const { index } = await readDatabaseEnd(copy);
-      const unapplied = await readRequestsAfter(join(member, 'wal'), index);
+      const { defect, entries, hasGap } = await checkWal(join(member, 'wal'), index, signal);
+      if (hasGap && defect === null) {
+        throw new Error(`its log does not go on after entry ${index}, where its database ends`);
+      }
+      const unapplied = entries.flatMap(({ request }) => request ?? []);
       if ((await stampOf(member)) === before) return unapplied;
     } catch (cause) {
       if ((await stampOf(member)) !== before) continue;

@@ -238,7 +238,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     if (first === undefined || second === undefined) throw new Error('there are sources');
     const whatever =
       'How much data m2 has is not known: WHATEVER only that data holds is lost, too.';
-    expect(renderIntent(first, inDoubt)).toContain(`first member.\n${whatever}\n`);
+    expect(renderIntent(first, inDoubt)).toContain(`up to revision 4711.\n${whatever}\n`);
     expect(renderIntent(second, inDoubt)).toContain(`4651 to 4711 (61).\n${whatever}\n`);
   });
 

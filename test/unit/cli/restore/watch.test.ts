@@ -9,7 +9,7 @@ import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { steps } from '../../../../src/node/reports/restore-steps.ts';
 import type { ChartState } from '../../../../src/visualize/chart.ts';
 import { readChart } from '../../../../src/visualize/read-chart.ts';
-import { identity, peer, settings, status } from '../../../support/builders.ts';
+import { hostSurvey, identity, peer, settings, status } from '../../../support/builders.ts';
 import { healthyProbe, prepared, probed } from '../../../support/chart-run.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
 
@@ -251,6 +251,34 @@ describe('other orders', () => {
     expect(news(run, watch).verdict).toEqual({ kind: 'goesOn' });
     run.elapse('restoreRetry').send(probed({ linearizable: silent }));
     expect(news(run, watch).verdict).toMatchObject({ kind: 'failed' });
+  });
+
+  test('a rebuilding has failed when a node with damaged data waits again', () => {
+    const data = { kind: 'unreadable', problem: 'torn' } as const;
+    const run = new InspectedRun(undefined, own).done(
+      'prepare',
+      prepared({ identity: identity('a', member), data, store: 'snapshot' }),
+    );
+    const watch = watchOf(run, 'rebuild');
+    order(run, 'rebuild').fails('chooseSnapshot', { code: 'x', message: 'no answer' });
+    run.elapse('restoreRetry');
+    run.send({ type: 'host.surveyed', atMs: 1, survey: hostSurvey({ data }) });
+    expect(news(run, watch).verdict).toEqual({ kind: 'failed', sentence: 'no answer' });
+  });
+
+  test('an approved restore that lacks disk space needs an operator at once', () => {
+    const lone = settings('a', { ...own, restorePolicy: 'manual' });
+    const run = new InspectedRun(undefined, lone).done(
+      'prepare',
+      prepared({ identity: identity('a', { requiredSize: 1 }), store: 'snapshot' }),
+    );
+    const watch = watchOf(run, 'approve');
+    order(run, 'approve').fails('chooseSnapshot', { code: 'E2D_DISK_FULL', message: 'no space' });
+    expect(news(run, watch).verdict).toMatchObject({
+      kind: 'blocked',
+      sentence: expect.stringContaining('no space'),
+      command: expect.stringContaining('Free disk space'),
+    });
   });
 
   test('a rebuilding goes on while its etcd is started', () => {

@@ -316,7 +316,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'unreadable data, and a peer with data that may be good',
-    { data: unreadable, peers: [peer('b', { data: 'readable' }), peer('c')] },
+    { data: unreadable, peers: [peer('b', { data: 'readable' })] },
     'wait S2',
   ],
   ['unreadable data, alone by design', { data: unreadable, identity: alone }, 'ask S2'],

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
+import type { HostSurvey } from '../../../../machines/disk-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { refuseOrder } from '../../../../machines/node/restore-order.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
 } from '../../../../src/node/peers/announcement-codec.ts';
-import { identity } from '../../../support/builders.ts';
+import { hostSurvey, identity } from '../../../support/builders.ts';
 import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 
 const silent = { code: 'deadline', message: 'no answer' };
@@ -41,4 +42,42 @@ test('S15: an order gives up no writes of this node that the operator was not sh
   run.send(probed()).send(probed({ status: silent, linearizable: silent }));
   expect(refusal(7)).toContain('is not known now');
   expect(refuseOrder(run.context, order), 'he was told so').toBeNull();
+});
+
+/** A node whose etcd has just refused to start, with the result of the check of its files. */
+function rejected(check: NonNullable<HostSurvey['check']>): ChartRun {
+  const member = { memberId: 'ma', clusterId: 'c1', lineage: 'l1' };
+  const data = { kind: 'readable', member: null, logEnd } as const;
+  const reason = { kind: 'corrupt-data', sentence: 'The WAL is damaged.' } as const;
+  const run = new ChartRun()
+    .done('prepare', prepared({ identity: identity('a', member), data }))
+    .done('launchEtcd', { pid: 7 });
+  run.host = hostSurvey({ data, stamp: 's', check });
+  return run.send({ type: 'etcd.exited', atMs: 1, reason });
+}
+
+const fromBackup = { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1', ownRevision: 0 } as const;
+
+test('a damaged database is named as such, is no source, and does not block the backup', () => {
+  const problem = 'the database is damaged';
+  const { context } = rejected({ damaged: 'database', problem });
+  expect(context.data).toMatchObject({ kind: 'unreadable', problem });
+  expect(refuseOrder(context, fromBackup)).toBeNull();
+  expect(refuseOrder(context, { ...fromBackup, snapshotId: null })).toBe(problem);
+});
+
+test('S15: the database behind a damaged WAL is announced, and is not given up unseen', () => {
+  const { context, snapshot } = rejected({ damaged: 'wal', problem: 'x', end: logEnd });
+  const told = announcementOf(snapshot);
+  expect(told).toMatchObject({ data: 'unreadable', salvage: logEnd });
+  expect(told.log, 'older versions would count it as a vote').toBeUndefined();
+  expect(decodeAnnouncement(encodeAnnouncement(told) ?? new Uint8Array())).toEqual(told);
+  expect(refuseOrder(context, fromBackup)).toContain('has come to revision 7');
+  expect(refuseOrder(context, { ...fromBackup, ownRevision: 7 })).toBeNull();
+});
+
+test('S1: data counts as unknown while it is being checked', () => {
+  const { context, snapshot } = rejected('pending');
+  expect(announcementOf(snapshot).data).toBe('unknown');
+  expect(refuseOrder(context, fromBackup)).toContain('is not known now');
 });

@@ -125,6 +125,28 @@ describe('the most complete source', () => {
     expect(ranked.best?.lost).toBeNull();
   });
 
+  test('is a backup whose changes go further than the log of a member at rest', () => {
+    const behind = survivor('a', { isAtRest: true, index: 1_000, revision: 900 });
+    const ranked = rank([behind], [snapshot('s', { raftIndex: 950, revision: 2_000 })]);
+    expect(namesOf(ranked)).toEqual(['s', 'a']);
+    expect(ranked.sources[1]?.lost).toEqual({ from: 901, to: 2_000 });
+  });
+
+  test('is never data that etcd cannot open, and such data does not hold up the backup', () => {
+    const broken = { ...silent('a'), damage: 'total' } as const;
+    const rejected = { ...survivor('b', { isAtRest: true }), damage: 'unexplained' } as const;
+    expect(rank([broken, rejected], [snapshot('s')]).best?.source.kind).toBe('snapshot');
+  });
+
+  test.each([4, 0])(
+    'is a database with a damaged WAL only if it has more (term %i)',
+    (raftTerm) => {
+      const salvaged = { ...survivor('a', { isAtRest: true, raftTerm }), damage: 'wal' } as const;
+      expect(namesOf(rank([salvaged], [snapshot('s', { revision: 899 })]))).toEqual(['a', 's']);
+      expect(namesOf(rank([salvaged], [snapshot('s', { revision: 900 })]))).toEqual(['s', 'a']);
+    },
+  );
+
   test('S15: is no learner that had only begun to join, but a snapshot of the lineage before', () => {
     const begun = [
       survivor('a', { revision: 1, isAtRest: true }),

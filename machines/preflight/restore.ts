@@ -1,0 +1,61 @@
+import { misfitOnData, stepBetween } from '../versions/fit.ts';
+import { checkDiskSpace } from './disk-space.ts';
+import { blocker, type Finding, warning } from './finding.ts';
+
+/** The disk of the node that carries out a restore. */
+export interface RestoreDisk {
+  readonly dataDir: string;
+  /** Includes the leftovers of earlier restores, which the node removes first. */
+  readonly freeBytes: number;
+  readonly databaseBytes: number;
+  /** The version of etcd that the node's own data needs; null if unknown. */
+  readonly dataVersion: string | null;
+}
+
+export interface RestoreSource {
+  /** As it is named in a sentence: `Snapshot ID`. */
+  readonly name: string;
+  /** The disk space that it takes to prepare the new data directory. */
+  readonly neededBytes: number;
+  /** The version of etcd that wrote it; null if unknown. */
+  readonly etcdVersion: string | null;
+}
+
+/** S27: checks a restore or a recovery. Quorum is not checked, because both must work without. */
+export function checkRestore(
+  source: RestoreSource,
+  etcdVersion: string | null,
+  disk: RestoreDisk | null,
+): readonly Finding[] {
+  const demand = { bytes: source.neededBytes, operation: 'the restore' };
+  return [
+    ...checkVersion(source, etcdVersion),
+    ...(disk === null
+      ? []
+      : checkDiskSpace({ ...demand, directory: disk.dataDir }, disk.freeBytes)),
+  ];
+}
+
+function checkVersion(
+  { name, etcdVersion: written }: RestoreSource,
+  installed: string | null,
+): readonly Finding[] {
+  if (written === null || installed === null) return [];
+  if (stepBetween(written, installed) < 0) {
+    return [
+      blocker(
+        `${name} was written by etcd ${written}, which the installed etcd ${installed} cannot read.`,
+        `Restart e2d with --etcd-version ${written.split('.', 2).join('.')}, or choose another source.`,
+        'E2D_SNAPSHOT_NEWER',
+      ),
+    ];
+  }
+  // A restore writes a new WAL and member list, and may be the only way to get the data back.
+  if (misfitOnData(installed, written) === null) return [];
+  return [
+    warning(
+      `${name} was written by etcd ${written}. A direct upgrade to etcd ${installed} is unsupported or has a known bug.`,
+      'Check the keys after the restore, or restore with the older etcd and upgrade afterwards.',
+    ),
+  ];
+}

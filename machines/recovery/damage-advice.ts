@@ -1,0 +1,184 @@
+import type { OwnData } from '../disk-facts.ts';
+import type { Identity, Peer, PeerLog } from '../facts.ts';
+import { lineageOfNode } from '../lifecycle/ancestry.ts';
+import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
+import { quorumOf, runsWithQuorum } from '../quorum.ts';
+import {
+  type Advice,
+  adviceOf,
+  type Remedy,
+  resetNodes,
+  runCommand,
+  takeAction,
+} from '../remedy.ts';
+import type { StoreFact } from '../snapshots/snapshot-facts.ts';
+import { rankSources, type Survivor } from './rank-sources.ts';
+import { checkOf, isBeingChecked, type ReportedData, salvageOf, survivorOf } from './survivor.ts';
+
+export interface DamageFacts {
+  readonly data: OwnData;
+  readonly identity: Identity;
+  readonly peers: readonly Peer[];
+  readonly store: StoreFact;
+  /** The end of this node's log, if its data is intact. */
+  readonly log?: PeerLog | undefined;
+}
+
+export interface DamageAdvice {
+  readonly reason: string;
+  /** Null while facts are still being collected. */
+  readonly advice: Advice | null;
+  /** True if quorum cannot return even when all missing machines do. */
+  readonly isPermanent: boolean;
+}
+
+type Node = ReportedData &
+  Pick<Peer, 'lineage' | 'wasRemoved' | 'mayBeCopy' | 'wasMember'> & { readonly isOwn: boolean };
+
+/** The best way to continue with the nodes that are here. */
+interface WayOut {
+  readonly reason: string;
+  readonly remedy: (when?: string) => readonly Remedy[];
+}
+
+/**
+ * S28: advises on a cluster that has no quorum because data is damaged. Returns null if no data is
+ * damaged, or if the other nodes that are here can form a quorum and replace the damaged members.
+ */
+export function adviseOnDamage(facts: DamageFacts): DamageAdvice | null {
+  const nodes = nodesOf(facts);
+  const damaged = nodes.filter(({ data }) => data === 'unreadable');
+  const unknown = nodes.filter(({ data }) => data === 'unknown');
+  const intact = nodes.filter(
+    (one) => one.data === 'readable' && !one.wasRemoved && !one.mayBeCopy,
+  );
+  const size = facts.identity.requiredSize;
+  const lacking = quorumOf(size) - intact.length - unknown.length;
+  if (damaged.length === 0 || lacking <= 0 || facts.peers.some(runsWithQuorum)) return null;
+  const cause = causeOf(damaged, size);
+  const unread = isBeingChecked(facts.data) ? nodes.slice(0, 1) : unknown;
+  const way = unread.length > 0 ? null : wayOut(nodes, facts);
+  if (way === null) {
+    const subject = unread.length > 0 ? `The data on ${namesOf(unread)}` : 'The backup store';
+    return { reason: `${cause}${subject} has not been read yet`, advice: null, isPermanent: false };
+  }
+  // A node without data or history may be a spare, so it does not account for a member.
+  const members = nodes.filter((one) => one.data !== 'none' || one.wasMember);
+  const start = takeAction(
+    'start-members',
+    'Start any member that is down. It may have more data.',
+  );
+  const remedies =
+    members.length >= size ? way.remedy() : [start, ...way.remedy('If none can be started')];
+  return {
+    reason: `${cause}${way.reason}`,
+    advice: adviceOf(remedies),
+    isPermanent: size - nodes.length < lacking,
+  };
+}
+
+/** Returns this node, followed by the live peers of its cluster. */
+function nodesOf({ data, identity, peers, log }: DamageFacts): readonly Node[] {
+  const own = {
+    name: identity.name,
+    clientUrl: '',
+    clusterId: identity.clusterId,
+    lineage: lineageOfNode(identity),
+    data: dataClaim(data, identity),
+    log: log ?? null,
+    salvage: salvageOf(checkOf(data)),
+    isOwn: true,
+  };
+  const others = peers
+    .filter(({ liveness }) => liveness === 'alive')
+    .filter(({ clusterId }) => !clusterId || !own.clusterId || clusterId === own.clusterId);
+  return [own, ...others.map((peer) => ({ ...peer, isOwn: false }))];
+}
+
+function causeOf(damaged: readonly Node[], size: number): string {
+  if (size === 1 && damaged.every(({ isOwn }) => isOwn)) return '';
+  return `Quorum is lost, and the data on ${namesOf(damaged)} is damaged. `;
+}
+
+/** Returns null until the backup store has been read, if the answer depends on it. */
+function wayOut(nodes: readonly Node[], { store }: DamageFacts): WayOut | null {
+  // "e2d recover" needs the node's lineage. Intact data is never passed over for lack of one.
+  const able = nodes.filter(({ lineage, data }) => lineage !== null || data === 'readable');
+  const survivors = able.map((node) => survivorOf(node, node.isOwn));
+  const best = bestOf(survivors);
+  if (best !== undefined) {
+    const reason =
+      best.damage === undefined
+        ? `The data on ${best.name} is intact`
+        : `The database on ${best.name} is readable`;
+    return { reason, remedy: (when) => [recoverOn(best, when)] };
+  }
+  if (store === 'unread') return null;
+  const on = nodes.filter(({ data }) => data !== 'none').map(({ name }) => name);
+  const reset = (when: string) => resetNodes({ when, on });
+  const [host] = able;
+  if (store === 'none' || store === 'empty') return withoutBackup(survivors, reset);
+  const restore = (when?: string) =>
+    host === undefined
+      ? reset(`${when ? `${when}, then to` : 'To'} restore the backup`)
+      : recoverOn(host, when);
+  if (store !== 'unreadable') {
+    const reason = 'No usable data is left here, but there is a backup';
+    return { reason, remedy: (when) => [restore(when)] };
+  }
+  const repair = takeAction('repair-backup-store', 'Make the backup store readable.');
+  return {
+    reason: 'No usable data is left here, and the backup store cannot be read',
+    remedy: () => [repair, ...withoutBackup(survivors, reset).remedy('If the backup is lost too')],
+  };
+}
+
+/** A node whose data is not known yet may have the most, and can read its own files. */
+function bestOf(survivors: readonly Survivor[]): Survivor | undefined {
+  const { sources, unfathomed } = rankSources({
+    survivors,
+    snapshots: [],
+    clusterId: null,
+    lineage: '',
+  });
+  const [best] = sources.flatMap(({ source, unfit }) =>
+    source.kind === 'survivor' && unfit === null ? [source.survivor] : [],
+  );
+  return unfathomed.find(({ status }) => status === null) ?? best;
+}
+
+function withoutBackup(survivors: readonly Survivor[], reset: (when: string) => Remedy): WayOut {
+  const [suspect] = survivors
+    .filter(({ damage }) => damage === 'unexplained')
+    .toSorted((a, b) => (b.status?.revision ?? 0) - (a.status?.revision ?? 0));
+  if (suspect !== undefined) {
+    return {
+      reason: `There is no backup. etcd rejects the data on ${suspect.name}, but its database is readable up to revision ${suspect.status?.revision}`,
+      remedy: (when) => [recoverOn(suspect, when, ['--source', 'this-node'])],
+    };
+  }
+  const repair = takeAction(
+    'repair-disk',
+    'If you have a copy of a data directory, stop e2d and put it back. For a snapshot file, run "e2d snapshot restore FILE".',
+  );
+  return {
+    reason: 'There is no backup. Only the damaged files are left, and e2d keeps them',
+    remedy: (when = 'Otherwise') => [repair, reset(`${when}, to start an empty cluster`)],
+  };
+}
+
+function recoverOn(
+  { name, isOwn }: Pick<Survivor, 'name' | 'isOwn'>,
+  when: string | undefined,
+  flags: readonly string[] = [],
+): Remedy {
+  return runCommand(['recover', ...flags], {
+    ...(when && { when }),
+    ...(!isOwn && { on: [name] }),
+  });
+}
+
+function namesOf(nodes: readonly Node[]): string {
+  const names = nodes.map(({ name }) => name).sort();
+  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}

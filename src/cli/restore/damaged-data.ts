@@ -1,0 +1,57 @@
+import { join } from 'node:path';
+import type { RestoreOrder } from '../../../machines/facts.ts';
+import { salvageOf } from '../../../machines/recovery/survivor.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { inSeries } from '../../errors/shown.ts';
+import { checkData } from '../../etcd/data-dir/check-data.ts';
+import { stampOf } from '../../etcd/data-dir/data-stamp.ts';
+import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
+
+/**
+ * Checks this node's files if its daemon has not. A running etcd notices damage only when it reads
+ * the damaged part, and the daemon checks only after that.
+ */
+export async function withOwnCheck(
+  report: StatusReport,
+  dataDir: string,
+  signal: AbortSignal,
+): Promise<StatusReport> {
+  const { etcd } = report;
+  const isRejected = etcd.data === 'unreadable';
+  if (etcd.check !== undefined || !(isRejected || etcd.data === 'readable')) return report;
+  const member = join(dataDir, 'member');
+  try {
+    const before = await stampOf(member);
+    // With only --state-dir, the default data directory may belong to another node.
+    if ((await readOwner(join(member, 'wal'))).memberId !== etcd.memberId) return report;
+    const check = await checkData(member, signal);
+    const isDamaged = (isRejected || check.damaged !== null) && (await stampOf(member)) === before;
+    return isDamaged ? { ...report, etcd: { ...etcd, data: 'unreadable', check } } : report;
+  } catch {
+    // The caller may be allowed to ask the node, but not to read its files.
+    signal.throwIfAborted();
+    return report;
+  }
+}
+
+/** Returns how much of this node's damaged data was shown, for the daemon to compare. */
+export function shownOfDamaged({ etcd }: StatusReport): Pick<RestoreOrder, 'ownRevision'> {
+  return etcd.check === undefined ? {} : { ownRevision: salvageOf(etcd.check)?.revision ?? 0 };
+}
+
+/** Returns the last revision that is known to be in this node's damaged data, or 0. */
+export function reachedByDamaged({ etcd: { check } }: StatusReport): number {
+  return (check?.damaged === 'database' ? check.reached : check?.end.revision) ?? 0;
+}
+
+/** Warns that damaged data may hold more than can be read. Empty if no data is damaged. */
+export function damageLines({ node, etcd, peers }: StatusReport): readonly string[] {
+  const names = [{ name: node.name, data: etcd.data }, ...peers]
+    .filter(({ data }) => data === 'unreadable')
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    `The data on ${inSeries(names)} is damaged. Later writes that only it holds will be lost.`,
+    'Their number is unknown.',
+  ];
+}

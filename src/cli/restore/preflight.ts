@@ -1,0 +1,64 @@
+import type { RestoreOrder } from '../../../machines/facts.ts';
+import { blocker } from '../../../machines/preflight/finding.ts';
+import {
+  checkRestore,
+  type RestoreDisk,
+  type RestoreSource,
+} from '../../../machines/preflight/restore.ts';
+import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { restoreBytes } from '../../node/restore/disk-room.ts';
+import { enforcePreflight } from '../../preflight/enforce.ts';
+import { askRestoreDisk } from '../client/ask-reports.ts';
+import type { Invocation } from '../command.ts';
+import { ownFlag } from '../own-flags.ts';
+import type { Session } from '../session.ts';
+import { nodeOf, obstacleTo } from './carry-out.ts';
+
+interface Intended {
+  readonly order: RestoreOrder;
+  readonly report: StatusReport;
+  /** Null for the node's own data. */
+  readonly source: RestoreSource | null;
+}
+
+/** S27: throws if a restore or a recovery cannot succeed. A dry run calls this too. */
+export async function preflightRestore(
+  { order, report, source }: Intended,
+  invocation: Invocation,
+  session: Session,
+): Promise<void> {
+  const options = { timeoutMs: Number(ownFlag('timeout', invocation)), signal: session.signal };
+  const disk = await askRestoreDisk(await nodeOf(invocation, session), options);
+  const obstacle = await obstacleTo(order, invocation, session);
+  const refusal = blocker(
+    `The node would refuse this request: ${obstacle}.`,
+    'Nothing was changed. "e2d status" shows what the node is waiting for.',
+    'E2D_RESTORE_REFUSED',
+  );
+  const findings = checkRestore(source ?? ownData(disk), report.etcd.version, disk);
+  enforcePreflight(obstacle === null ? findings : [refusal, ...findings], invocation.terminal.err);
+}
+
+export function backupSource(entry: SnapshotEntry, legs: RestorePlan['legs'] = []): RestoreSource {
+  const version =
+    entry.kind === 'e2d'
+      ? entry.record.etcdVersion
+      : entry.kind === 'single'
+        ? ''
+        : entry.etcdVersion;
+  return {
+    name: `Snapshot ${entry.id}`,
+    neededBytes: restoreBytes(entry, { withChanges: legs.length > 0 }),
+    etcdVersion: /^\d+\.\d+/.test(version) ? version : null,
+  };
+}
+
+function ownData(disk: RestoreDisk | null): RestoreSource {
+  return {
+    name: 'The data of this node',
+    neededBytes: 2 * (disk?.databaseBytes ?? 0),
+    etcdVersion: disk?.dataVersion ?? null,
+  };
+}

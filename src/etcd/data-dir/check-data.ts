@@ -1,0 +1,53 @@
+import { join } from 'node:path';
+import type { DataCheck } from '../../../machines/disk-facts.ts';
+import { textOf } from '../../errors/e2d-error.ts';
+import { findDatabaseDefect } from './check-database.ts';
+import { checkWal, walProblem } from './check-wal.ts';
+import { readDataEnd } from './data-end.ts';
+import { type DatabaseEnd, readDatabaseEnd } from './database-end.ts';
+
+/** These errors describe the file. Any other system error says nothing about the data (S1). */
+const codesOfDamage = new Set(['EIO', 'EISDIR', 'ENOTDIR', 'ERR_OUT_OF_RANGE']);
+
+/**
+ * Reads all of a member's database and WAL, and finds out what a cluster could be rebuilt from.
+ * The daemon and the CLI both use this. Rejects if the files cannot be accessed.
+ */
+export async function checkData(member: string, signal: AbortSignal): Promise<DataCheck> {
+  const database = await checkDatabase(join(member, 'snap', 'db'), signal).catch(defectOf);
+  if (typeof database === 'string') return damagedDatabase(member, database);
+  const wal = await checkWal(join(member, 'wal'), database.index, signal).catch((error) => ({
+    defect: defectOf(error),
+    entries: [],
+    hasGap: false,
+    term: 0,
+  }));
+  const writes = wal.entries.filter(({ request }) => request?.isWrite).length;
+  const index = database.index + wal.entries.length;
+  const end = { term: wal.term, index, revision: database.revision + writes };
+  if (wal.defect !== null) return { damaged: 'wal', problem: walProblem(wal.defect), end };
+  return wal.hasGap
+    ? damagedDatabase(member, `it ends at entry ${database.index}, before the WAL begins`)
+    : { damaged: null, end };
+}
+
+async function checkDatabase(path: string, signal: AbortSignal): Promise<DatabaseEnd | string> {
+  return (await findDatabaseDefect(path, signal)) ?? readDatabaseEnd(path);
+}
+
+function defectOf(error: unknown): string {
+  const isUnrelated =
+    error instanceof Error && 'code' in error && !codesOfDamage.has(`${error.code}`);
+  if (isUnrelated) throw error;
+  return textOf(error);
+}
+
+async function damagedDatabase(member: string, defect: string): Promise<DataCheck> {
+  // The newest pages may still be readable, and show how much is at stake.
+  const end = await readDataEnd(member).catch(() => null);
+  return {
+    damaged: 'database',
+    problem: `the database (member/snap/db) is damaged: ${defect}`,
+    ...(end?.revision !== undefined && { reached: end.revision }),
+  };
+}

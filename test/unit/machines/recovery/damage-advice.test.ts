@@ -1,0 +1,116 @@
+import { describe, expect, test } from 'vitest';
+import type { DataCheck, OwnData } from '../../../../machines/disk-facts.ts';
+import type { Peer } from '../../../../machines/facts.ts';
+import { decide } from '../../../../machines/lifecycle/decide.ts';
+import type { LifecycleFacts } from '../../../../machines/lifecycle/lifecycle-facts.ts';
+import { adviseOnDamage } from '../../../../machines/recovery/damage-advice.ts';
+import { identity, lifecycleFacts, peer } from '../../../support/builders.ts';
+
+const ofCluster = { clusterId: 'c1', lineage: 'l1' };
+const end = (revision: number) => ({ term: 2, index: revision + 10, revision });
+const own = (check: DataCheck | 'pending'): OwnData => ({
+  kind: 'unreadable',
+  problem: 'x',
+  check,
+});
+const database = own({ damaged: 'database', problem: 'page 7 is invalid' });
+const wal = (revision: number) => own({ damaged: 'wal', problem: 'x', end: end(revision) });
+
+const broken = (name: string) => peer(name, { ...ofCluster, data: 'unreadable' });
+const salvageable = (name: string, revision: number, isSuspect = false): Peer => ({
+  ...broken(name),
+  salvage: { ...end(revision), isSuspect },
+});
+const intact = (name: string, revision = 50) =>
+  peer(name, { ...ofCluster, data: 'readable', log: { ...end(revision), isOlder: false } });
+
+const factsOf = (changes: Partial<LifecycleFacts>) =>
+  lifecycleFacts({
+    identity: identity('a', { ...ofCluster, memberId: 'ma' }),
+    data: database,
+    store: 'snapshot',
+    ...changes,
+  });
+
+/** The decision's kind, followed by each remedy and the nodes that it is for. */
+function advised(changes: Partial<LifecycleFacts>): string {
+  const decision = decide(factsOf(changes));
+  const remedies = ('remedies' in decision && decision.remedies) || [];
+  const texts = remedies.map((remedy) => {
+    const what = remedy.kind === 'command' ? remedy.args.join(' ') : remedy.action;
+    return remedy.on === undefined ? what : `${what} on ${remedy.on.join(' ')}`;
+  });
+  return [decision.kind, ...texts].join(', ');
+}
+
+describe('S28: advice on damaged data', () => {
+  const all = [broken('b'), broken('c')];
+  const alone = identity('a', { ...ofCluster, memberId: 'ma', requiredSize: 1 });
+
+  test.each<[string, Partial<LifecycleFacts>, string]>([
+    ['the others can form a quorum', { peers: [intact('b'), intact('c')] }, 'wait'],
+    ['the third may return', { peers: [intact('b')] }, 'wait, start-members, recover on b'],
+    ['one member is intact', { peers: [broken('b'), intact('c')] }, 'ask, recover on c'],
+    ['the intact one is down', { peers: [broken('b')] }, 'ask, start-members, recover'],
+    ['all are damaged', { peers: all }, 'ask, recover'],
+    ['a cluster of one', { identity: alone }, 'ask, recover'],
+    ['the store is not read yet', { peers: all, store: 'unread' }, 'wait'],
+    ['there is no backup', { peers: all, store: 'none' }, 'ask, repair-disk, reset on a b c'],
+    [
+      'the store is unreadable',
+      { peers: all, store: 'unreadable' },
+      'ask, repair-backup-store, repair-disk, reset on a b c',
+    ],
+    ['only the WAL is damaged', { data: wal(50), peers: all, store: 'none' }, 'ask, recover'],
+    [
+      'a database with a damaged WAL has the most',
+      { data: wal(40), peers: [salvageable('b', 60), intact('c', 50)] },
+      'ask, recover on b',
+    ],
+    [
+      'an intact member has as many writes',
+      {
+        data: own({ damaged: 'wal', problem: 'x', end: { ...end(50), index: 99 } }),
+        peers: [broken('b'), intact('c', 50)],
+      },
+      'ask, recover on c',
+    ],
+    [
+      'etcd rejects readable files, and there is a backup',
+      { peers: [salvageable('b', 60, true), broken('c')] },
+      'ask, recover',
+    ],
+    [
+      'etcd rejects readable files, and there is no backup',
+      { peers: [salvageable('b', 60, true), broken('c')], store: 'empty' },
+      'ask, recover --source this-node on b',
+    ],
+    ['its own check is running', { data: own('pending'), peers: all }, 'wait'],
+    ['a peer’s data is unknown', { peers: [broken('b'), peer('c', { data: 'unknown' })] }, 'wait'],
+    [
+      'a new machine stands by',
+      { data: { kind: 'none' }, identity: identity('a'), peers: all },
+      'wait, start-members, recover on b',
+    ],
+    [
+      'the identity is lost too',
+      { identity: identity('a', { requiredSize: 1 }) },
+      'ask, reset on a',
+    ],
+  ])('%s', (_, changes, expected) => {
+    expect(advised(changes)).toBe(expected);
+  });
+
+  test('the intact member is told to recover, without reading the store', () => {
+    const facts = factsOf({
+      data: { kind: 'readable', member: null },
+      peers: all,
+      store: 'unread',
+    });
+    expect(adviseOnDamage({ ...facts, log: { ...end(50), isOlder: false } })).toMatchObject({
+      reason: 'Quorum is lost, and the data on b and c is damaged. The data on a is intact',
+      advice: { command: 'e2d recover' },
+      isPermanent: true,
+    });
+  });
+});
