@@ -10,6 +10,9 @@ const rooms = [
   'pki',
 ];
 
+/** A workaround for gRPC that both the daemon and e2db need. */
+const sharedWithDaemon = '^src/e2db/ip-server-name[.]ts$';
+
 module.exports = {
   forbidden: [
     { name: 'no-circular', severity: 'error', from: {}, to: { circular: true } },
@@ -31,7 +34,7 @@ module.exports = {
       comment: 'What rooms share is a type in machines/ or a port given by src/node.',
       severity: 'error',
       from: { path: `^src/(${rooms.join('|')})/` },
-      to: { path: `^src/(?!$1/|errors/|clock/|files/|preflight/)` },
+      to: { path: `^src/(?!$1/|errors/|clock/|files/|preflight/)`, pathNot: sharedWithDaemon },
     },
     {
       name: 'preflight-is-a-leaf',
@@ -99,7 +102,7 @@ module.exports = {
       name: 'e2db-only-in-its-commands',
       severity: 'error',
       from: { pathNot: '^(src/(e2db|cli/db)|test|bench)/' },
-      to: { path: '^src/e2db/' },
+      to: { path: '^src/e2db/', pathNot: sharedWithDaemon },
     },
     {
       name: 'cac-only-in-cli',

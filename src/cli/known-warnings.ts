@@ -1,23 +1,19 @@
 type Emit = typeof process.emitWarning;
 
 /**
- * Wraps `emit` so that it drops warnings about which nobody who runs e2d can do anything. All
- * others are emitted.
- * - That a TLS server name is an IP address: gRPC takes the host that it dials for the name, and
- *   can only be given another one, which the certificate would then have to hold in place of the
- *   address. A check of our own beside it would do, but etcd3 hands none on. A Node that leaves
- *   such a name out will check the address all the same: gRPC names it as the host, too.
- * - That the loader of the bundle's files is new in Node 20: it is the one that Node uses anyway.
- * - That no machine of Google is asked for credentials: an error says so, and how to give some.
- * - For how long AWS's SDK supports this version of Node: that concerns the developers of e2d.
+ * Wraps `emit` so that it drops three notices that do not concern operators. A deprecation warning
+ * is never dropped, because the next Node.js may turn it into an error: fix its cause instead.
+ * - Node.js 20 calls the loader of the bundle experimental. It is the default loader of Node.js.
+ * - Google's library finds no metadata server. e2d reports that as an error with a remedy.
+ * - Future releases of the AWS SDK need a newer Node.js. e2d bundles a fixed release.
  */
 export function withoutKnownWarnings(emit: Emit): Emit {
-  return (...said: unknown[]) => {
-    const [text] = said;
+  return (...args: unknown[]) => {
+    const [text, type] = args;
     const isKnown =
-      typeof text === 'string' &&
-      /^NodeVersionSupportWarning|vm\.USE_MAIN_CONTEXT_DEFAULT_LOADER/.test(text);
-    if (isKnown || said.includes('DEP0123') || said.includes('MetadataLookupWarning')) return;
-    Reflect.apply(emit, process, said);
+      type === 'MetadataLookupWarning' ||
+      (type === 'ExperimentalWarning' && `${text}`.includes('USE_MAIN_CONTEXT_DEFAULT_LOADER')) ||
+      (type === undefined && `${text}`.startsWith('NodeVersionSupportWarning'));
+    if (!isKnown) Reflect.apply(emit, process, args);
   };
 }

@@ -1,5 +1,6 @@
 import { Etcd3, type ICompare, type IOptions, type IRequestOp, type IResponseOp } from 'etcd3';
 import { E2dbError } from './errors.ts';
+import { withoutIpServerName } from './ip-server-name.ts';
 import { fromBytes, toBytes } from './keys.ts';
 
 /** A key of etcd with its value. */
@@ -74,12 +75,13 @@ export function dial(
   const isPlace = typeof etcd === 'string' || Array.isArray(etcd);
   const given = (isPlace ? { hosts: etcd } : etcd) as IOptions;
   const once = { execute: async <T>(call: (context: never) => T) => call(undefined as never) };
-  return new Etcd3({
+  const client = new Etcd3({
     defaultCallOptions: ({ isStream }) => (isStream ? {} : { deadline: Date.now() + timeoutMs }),
     ...given,
     grpcOptions: { ...grpcOptions, ...given.grpcOptions },
     faultHandling: { host: () => once as never, global: once as never },
   });
+  return withoutIpServerName(client);
 }
 
 export function checkToWire(check: Check): ICompare {

@@ -157,7 +157,7 @@ export class Connection {
     return undefined;
   }
 
-  #dial({ Etcd3, noRetries }: Etcd3Vendor): Etcd3 {
+  #dial({ Etcd3, noRetries, withoutIpServerName }: Etcd3Vendor): Etcd3 {
     this.#shown = shownNow(this.#options);
     this.#dials += 1;
     this.#heardAtMs = performance.now();
@@ -174,7 +174,7 @@ export class Connection {
       grpcOptions,
       faultHandling: { host: () => noRetries, global: noRetries },
     });
-    return this.#client;
+    return withoutIpServerName(this.#client);
   }
 
   #redialWhenSilent(client: Etcd3): void {

@@ -100,13 +100,9 @@ export class GuardedCluster {
       };`;
     const preload = `data:text/javascript,${encodeURIComponent(code)}`;
     const words = ['etcd', 'auth', 'enable', ...this.ownFlags(node)];
-    const child = spawn(
-      process.execPath,
-      ['--no-deprecation', '--import', preload, main, ...words],
-      {
-        stdio: ['ignore', 'inherit', 'pipe'],
-      },
-    );
+    const child = spawn(process.execPath, ['--import', preload, main, ...words], {
+      stdio: ['ignore', 'inherit', 'pipe'],
+    });
     let told = '';
     child.stderr.on('data', (chunk) => {
       told += chunk;
