@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { etcdUnit } from '../../src/cli/release/etcd-unit.ts';
 import { findCommand, readCall } from '../../src/cli/run-cli.ts';
 import { longestGapMs } from '../../src/config/cron.ts';
 import { options } from '../../src/config/options.ts';
@@ -75,6 +76,32 @@ describe('the units', () => {
       .replace('StateDirectory=e2d ', 'StateDirectory=e2d/%i ')
       .replace('--config /etc/e2d.yaml', '--cluster-name %i');
     expect(readProjectFile('docs/deploy/e2d@.service')).toBe(named);
+  });
+
+  test('that wait for etcd do not delay boot, and still stop at shutdown', () => {
+    const released = etcdUnit({
+      name: 'n1',
+      dataDir: '/data',
+      program: '/bin/true',
+      args: [],
+      variables: [],
+      uid: 1,
+      gid: 1,
+    });
+    const units = [released, ...readFiles(/\.service$/).map((unit) => unit.text)];
+    const waiting = units.filter((unit) => unit.includes('\nType=notify\n'));
+    expect(waiting.length).toBeGreaterThanOrEqual(3);
+    for (const unit of waiting) {
+      expect(unit.split('\n')).toEqual(
+        expect.arrayContaining([
+          'DefaultDependencies=no',
+          'Requires=sysinit.target',
+          'After=sysinit.target basic.target',
+          'Conflicts=shutdown.target',
+          'Before=shutdown.target',
+        ]),
+      );
+    }
   });
 
   const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;

@@ -27,6 +27,13 @@ export function etcdUnit(etcd: RunningAs): string {
 Description=etcd (member ${name.replaceAll('%', '%%')})
 Wants=network-online.target
 After=network-online.target
+# With default dependencies, multi-user.target would wait until etcd serves, so a node that waits
+# for its peers would never finish booting. The next lines restore all other default dependencies.
+DefaultDependencies=no
+Requires=sysinit.target
+After=sysinit.target basic.target
+Conflicts=shutdown.target
+Before=shutdown.target
 StartLimitIntervalSec=0
 
 [Service]

@@ -101,7 +101,25 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
       { what: 'systemd knows what the node waits for', withinMs: 30_000 },
     );
     expect(said.split('\n')).toContain('activating');
-    await machine.run('systemctl stop e2d@events');
+  });
+
+  test('lets boot finish while a node waits, but not a unit that is ordered after it', async () => {
+    const units = '/run/systemd/system';
+    // Like multi-user.target, but without the other services of this machine.
+    await machine.run(`cat > ${units}/boot.target`, '[Unit]\nWants=e2d@events.service\n');
+    await machine.run(
+      `cat > ${units}/client.service`,
+      '[Unit]\nAfter=e2d@events.service\n[Service]\nExecStart=/bin/true\n',
+    );
+    await machine.run('systemctl daemon-reload; systemctl start --no-block client boot.target');
+    await waitUntil(() => machine.run('systemctl is-active boot.target').catch(() => null), {
+      what: 'the target is reached',
+      withinMs: 30_000,
+    });
+    const jobs = await machine.run('systemctl list-jobs --no-legend');
+    expect(jobs).toMatch(/e2d@events\.service +start +running/);
+    expect(jobs).toMatch(/client\.service +start +waiting/);
+    await machine.run('systemctl stop client e2d@events');
   });
 
   test('S16: a crash of e2d, and a watchdog that ends it, leave etcd alone', async () => {
