@@ -2,6 +2,7 @@ import {
   AutoScalingClient,
   DescribeAutoScalingInstancesCommand,
   paginateDescribeAutoScalingGroups,
+  paginateDescribeWarmPool,
 } from '@aws-sdk/client-auto-scaling';
 import {
   EC2Client,
@@ -50,8 +51,8 @@ export function byTags(argument: string): FindPeers {
 }
 
 /**
- * Finds the instances of the auto-scaling group that this one is in, whatever the group is about to
- * do with them: in `Standby`, or while a hook holds up their end, they serve on.
+ * Finds the instances of this instance's Auto Scaling group in every lifecycle state. An instance
+ * in `Standby` or held by a hook still serves, and one in the warm pool may still have its data.
  */
 export function byAutoScalingGroup(): FindPeers {
   return async (signal) => {
@@ -59,8 +60,7 @@ export function byAutoScalingGroup(): FindPeers {
     const [groups, ec2] = [new AutoScalingClient(options), new EC2Client(options)];
     return inClients([groups, ec2], signal, async (within) => {
       const own = await fromMetadata('instance-id');
-      const members = await membersBeside(own, groups, within);
-      return addressesOf(ec2, [withIds(members)], within);
+      return addressesOf(ec2, [await groupFilter(own, groups, within)], within);
     });
   };
 }
@@ -70,11 +70,12 @@ function withIds(instances: readonly string[]): Filter {
   return { Name: 'instance-id', Values: [...instances] };
 }
 
-async function membersBeside(
+/** Returns the EC2 filter that selects the group of an instance. */
+async function groupFilter(
   instanceId: string,
   client: AutoScalingClient,
   abortSignal: AbortSignal,
-): Promise<string[]> {
+): Promise<Filter> {
   const ask = new DescribeAutoScalingInstancesCommand({ InstanceIds: [instanceId] });
   const { AutoScalingInstances: own = [] } = await client.send(ask, { abortSignal });
   const group = own[0]?.AutoScalingGroupName;
@@ -85,13 +86,38 @@ async function membersBeside(
     });
   }
   const ids: string[] = [];
+  let hasWarmPool = false;
   const wanted = { AutoScalingGroupNames: [group] };
   for await (const page of paginateDescribeAutoScalingGroups({ client }, wanted, { abortSignal })) {
-    for (const { Instances: instances = [] } of page.AutoScalingGroups ?? []) {
+    for (const { Instances: instances = [], WarmPoolConfiguration } of page.AutoScalingGroups ??
+      []) {
       ids.push(...instances.flatMap(({ InstanceId: id }) => id ?? []));
+      hasWarmPool ||= WarmPoolConfiguration !== undefined;
     }
   }
-  return ids.length === 0 ? [instanceId] : ids;
+  const warm = hasWarmPool ? await warmPoolOf(group, client, abortSignal) : [];
+  // Roles set up for earlier versions lack that permission. The group tags its instances too.
+  if (warm === null) return { Name: 'tag:aws:autoscaling:groupName', Values: [group] };
+  return withIds([...new Set([instanceId, ...ids, ...warm])]);
+}
+
+/** A group does not list the instances in its warm pool. Null if AWS denies the request. */
+async function warmPoolOf(
+  group: string,
+  client: AutoScalingClient,
+  abortSignal: AbortSignal,
+): Promise<readonly string[] | null> {
+  const ids: string[] = [];
+  const wanted = { AutoScalingGroupName: group };
+  try {
+    for await (const page of paginateDescribeWarmPool({ client }, wanted, { abortSignal })) {
+      ids.push(...(page.Instances ?? []).flatMap(({ InstanceId: id }) => id ?? []));
+    }
+    return ids;
+  } catch (error) {
+    if (error instanceof Error && error.name === 'AccessDenied') return null;
+    throw error;
+  }
 }
 
 async function addressesOf(
@@ -183,7 +209,8 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 function explained(problem: unknown): E2dError {
   if (problem instanceof E2dError) return problem;
   const reason = reasonOf(problem);
-  const [, remedy = 'It is asked again.'] = remedies.find(([what]) => what.test(reason)) ?? [];
+  const [, remedy = 'e2d retries automatically.'] =
+    remedies.find(([what]) => what.test(reason)) ?? [];
   return new E2dError(`AWS does not tell (${reason}).`, { code: 'E2D_DISCOVERY', remedy });
 }
 

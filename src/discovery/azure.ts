@@ -1,13 +1,16 @@
 import { z } from 'zod';
 import { askService } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
-import { hasAll, parseLabels } from './labels.ts';
+import { type Label, parseLabels } from './labels.ts';
 
 /** Where Azure answers: the metadata service of this machine, and the Resource Manager. */
 export interface AzurePlaces {
   readonly metadata: string;
   readonly management: string;
 }
+
+/** The status of a token request if the machine has no managed identity, or no default one. */
+const noIdentityStatus = 400;
 
 const tokenSchema = z.object({ access_token: z.string() });
 const machineSchema = z.object({ subscriptionId: z.string() });
@@ -16,7 +19,7 @@ const machineSchema = z.object({ subscriptionId: z.string() });
 const pageSchema = z.object({
   value: z.array(
     z.object({
-      tags: z.record(z.string(), z.string()).optional(),
+      tags: z.record(z.string(), z.string()).nullish(),
       properties: z.object({
         ipConfigurations: z
           .array(z.object({ properties: z.object({ privateIPAddress: z.string().optional() }) }))
@@ -24,7 +27,7 @@ const pageSchema = z.object({
       }),
     }),
   ),
-  nextLink: z.string().optional(),
+  nextLink: z.string().nullish(),
 });
 
 /**
@@ -37,18 +40,21 @@ export function byInterfaceTags(
 ): FindPeers {
   const tags = parseLabels(argument);
   return async (signal) => {
-    const here = <T>(path: string, schema: z.ZodType<T>) =>
+    const here = <T>(path: string, schema: z.ZodType<T>, deniedStatus?: number) =>
       askService(`${metadata}/metadata/${path}`, {
         service: 'The metadata service of Azure',
         schema,
         headers: { metadata: 'true' },
-        whenDenied: 'Give this machine a managed identity.',
+        whenDenied:
+          'Give this machine a system-assigned managed identity, or exactly one user-assigned identity.',
+        deniedStatus,
         signal,
       });
     const resource = encodeURIComponent('https://management.azure.com/');
     const { access_token: token } = await here(
       `identity/oauth2/token?api-version=2018-02-01&resource=${resource}`,
       tokenSchema,
+      noIdentityStatus,
     );
     const { subscriptionId } = await here('instance/compute?api-version=2021-02-01', machineSchema);
     const found: string[] = [];
@@ -64,13 +70,22 @@ export function byInterfaceTags(
         whenDenied: 'Give the managed identity of this machine the role Reader.',
         signal,
       });
-      for (const { tags: its = {}, properties } of page.value) {
-        if (!hasAll(tags, its)) continue;
+      for (const { tags: its, properties } of page.value) {
+        if (!hasAllTags(tags, its ?? {})) continue;
         const [first] = properties.ipConfigurations ?? [];
         if (first?.properties.privateIPAddress) found.push(first.properties.privateIPAddress);
       }
-      url = page.nextLink;
+      url = page.nextLink || undefined;
     }
     return found;
   };
+}
+
+/** Azure ignores case in tag names, but not in tag values. */
+function hasAllTags(wanted: readonly Label[], tags: Readonly<Record<string, string>>): boolean {
+  const values = new Map(Object.entries(tags).map(([name, value]) => [name.toLowerCase(), value]));
+  return wanted.every(({ key, value }) => {
+    const found = values.get(key.toLowerCase());
+    return value === undefined ? found !== undefined : found === value;
+  });
 }

@@ -12,6 +12,9 @@ export interface DigitalOceanPlaces {
 /** What the own tags begin with by which droplets find one another where none is named. */
 const ownPrefix = 'e2d';
 
+/** A token may send 5,000 requests an hour. At this interval, five nodes use about a third. */
+const intervalMs = 10_000;
+
 const dropletSchema = z.object({ tags: z.array(z.string()).optional() });
 
 /** The part of DigitalOcean's list of droplets that matters here. */
@@ -77,6 +80,7 @@ function pageAt(url: string, token: string | null, signal: AbortSignal) {
     schema: pageSchema,
     headers: { authorization: `Bearer ${token ?? ''}` },
     whenDenied: 'Give a token that may read droplets, with --do-access-token.',
+    intervalMs,
     signal,
   });
 }

@@ -10,6 +10,16 @@ export interface GooglePlaces {
   readonly compute: string;
 }
 
+/** The status of a token request if the instance has no service account. */
+const noServiceAccountStatus = 404;
+
+const errorSchema = z.object({
+  error: z.object({
+    errors: z.array(z.object({ reason: z.string().optional() })).default([]),
+    details: z.array(z.object({ reason: z.string().optional() })).default([]),
+  }),
+});
+
 const tokenSchema = z.object({ access_token: z.string() });
 
 /** The part of an aggregated list of instances that matters here. */
@@ -37,17 +47,19 @@ export function byInstanceLabels(argument: string, { metadata, compute }: Google
     .map(({ key, value }) => `labels.${key}${value === undefined ? ':*' : `="${value}"`}`)
     .join(' AND ');
   return async (signal) => {
-    const here = <T>(what: string, schema: z.ZodType<T>) =>
+    const here = <T>(what: string, schema: z.ZodType<T>, deniedStatus?: number) =>
       askService(`${metadata}/computeMetadata/v1/${what}`, {
         service: 'The metadata server of Google Cloud',
         schema,
         headers: { 'metadata-flavor': 'Google' },
         whenDenied: 'Give this instance a service account.',
+        deniedStatus,
         signal,
       });
     const { access_token: token } = await here(
       'instance/service-accounts/default/token',
       tokenSchema,
+      noServiceAccountStatus,
     );
     const { projectId } = await here(
       'project/?recursive=true',
@@ -64,6 +76,7 @@ export function byInstanceLabels(argument: string, { metadata, compute }: Google
           headers: { authorization: `Bearer ${token}` },
           whenDenied:
             'Give the service account of this instance the role Compute Viewer, and the instance the scope compute.readonly.',
+          isRateLimitError,
           signal,
         },
       );
@@ -79,10 +92,16 @@ export function byInstanceLabels(argument: string, { metadata, compute }: Google
   };
 }
 
+/** Compute Engine answers 403 both for a missing permission and for an exceeded rate limit. */
+function isRateLimitError(body: unknown): boolean {
+  const { errors = [], details = [] } = errorSchema.safeParse(body).data?.error ?? {};
+  return [...errors, ...details].some(({ reason = '' }) => /rate_?limit_?exceeded/i.test(reason));
+}
+
 /** Whoever is in a zone that does not answer would be missing from the list (S1). */
 function halfAnswer(zone: string): E2dError {
   return new E2dError(`Compute Engine cannot tell of the instances in ${zone} now.`, {
     code: 'E2D_DISCOVERY',
-    remedy: 'It is asked again.',
+    remedy: 'e2d retries automatically.',
   });
 }

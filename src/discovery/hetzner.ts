@@ -4,6 +4,12 @@ import type { FindPeers } from './find-peers.ts';
 
 const service = 'https://api.hetzner.cloud';
 
+/**
+ * A project may send 3,600 requests an hour, including those of other tools. At this interval, five
+ * nodes use about a third of them.
+ */
+const intervalMs = 15_000;
+
 /** The part of Hetzner Cloud's list of servers that matters here. */
 const pageSchema = z.object({
   servers: z.array(
@@ -39,6 +45,7 @@ export function byServerLabels(
           schema: pageSchema,
           headers: { authorization: `Bearer ${token ?? ''}` },
           whenDenied: 'Give e2d a token that may read servers, in the variable HCLOUD_TOKEN.',
+          intervalMs,
           signal,
         },
       );

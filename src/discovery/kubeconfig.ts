@@ -76,11 +76,19 @@ export async function readKubeconfig(
     contentOf(cluster['certificate-authority-data'], cluster['certificate-authority']),
     contentOf(user['client-certificate-data'], user['client-certificate']),
     contentOf(user['client-key-data'], user['client-key']),
-    contentOf(undefined, user.tokenFile),
+    // As in kubectl, the file wins over `token` whenever it can be read.
+    contentOf(undefined, user.tokenFile).catch((error: unknown) => {
+      if (user.token === undefined) throw error;
+      return undefined;
+    }),
   ]);
   return {
-    ...{ url: cluster.server.replace(/\/$/, ''), namespace: context.namespace ?? 'default' },
-    ...{ ca, cert, key, token: user.token ?? token?.trim() },
+    url: cluster.server.replace(/\/$/, ''),
+    namespace: context.namespace ?? 'default',
+    ca,
+    cert,
+    key,
+    token: token?.trim() || user.token,
   };
 }
 

@@ -11,9 +11,3 @@ export function parseLabels(argument: string): readonly Label[] {
     return value === undefined ? { key } : { key, value };
   });
 }
-
-export function hasAll(labels: readonly Label[], found: Readonly<Record<string, string>>): boolean {
-  return labels.every(({ key, value }) =>
-    value === undefined ? Object.hasOwn(found, key) : found[key] === value,
-  );
-}

@@ -201,6 +201,54 @@ const refusedByGroups = (status: number, code: string, message: string) => ({
     <Message>${message}</Message></Error><RequestId>0f4a</RequestId></ErrorResponse>`,
 });
 
+describe('a group with a warm pool', () => {
+  const result = (action: string, content: string) => ({
+    body: `<${action}Response ${autoScaling}><${action}Result>${content}</${action}Result></${action}Response>`,
+  });
+  const listed = (id: string) =>
+    `<Instances><member><InstanceId>${id}</InstanceId></member></Instances>`;
+  const name = '<AutoScalingGroupName>etcd</AutoScalingGroupName>';
+
+  /** Returns the name and values of the filter with which EC2 is asked. */
+  async function filterAfter(DescribeWarmPool: Answer): Promise<string[]> {
+    const filter: string[] = [];
+    const pool = '<WarmPoolConfiguration><PoolState>Stopped</PoolState></WarmPoolConfiguration>';
+    const group = `<AutoScalingGroups><member>${name}${listed('i-1')}${pool}</member></AutoScalingGroups>`;
+    const own = `<AutoScalingInstances><member>${name}</member></AutoScalingInstances>`;
+    await serveAws({
+      DescribeAutoScalingInstances: () => result('DescribeAutoScalingInstances', own),
+      DescribeAutoScalingGroups: () => result('DescribeAutoScalingGroups', group),
+      DescribeWarmPool,
+      DescribeInstances: (form) => {
+        for (const [field, value] of form) if (field.startsWith('Filter.')) filter.push(value);
+        return { body: instances(['10.0.0.1']) };
+      },
+    });
+    await byAutoScalingGroup()(bounds());
+    return filter;
+  }
+
+  test('S1: includes the instances of the pool, from all pages', async () => {
+    const filter = await filterAfter((form) =>
+      result(
+        'DescribeWarmPool',
+        form.has('NextToken') ? listed('i-3') : `${listed('i-2')}<NextToken>more</NextToken>`,
+      ),
+    );
+    expect(filter).toEqual(['instance-id', 'i-1', 'i-2', 'i-3']);
+  });
+
+  test('is found by its tag if the role may not list the pool', async () => {
+    const filter = await filterAfter(() => refusedByGroups(403, 'AccessDenied', 'Denied.'));
+    expect(filter).toEqual(['tag:aws:autoscaling:groupName', 'etcd']);
+  });
+
+  test('S1: is not reported without its pool after any other error', async () => {
+    const invalid = () => refusedByGroups(400, 'InvalidNextToken', 'Invalid.');
+    await expect(filterAfter(invalid)).rejects.toThrow('InvalidNextToken');
+  });
+});
+
 describe('is told in a sentence, and asked again until it is over:', () => {
   const isOver = async ({ told, watch }: ReturnType<typeof follow>, sentence: RegExp) => {
     await expect.poll(() => told.length, { timeout: 15_000 }).toBeGreaterThan(0);

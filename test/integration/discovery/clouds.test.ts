@@ -1,27 +1,37 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { byInterfaceTags } from '../../../src/discovery/azure.ts';
 import { byInstanceLabels } from '../../../src/discovery/google.ts';
 import { byServerLabels } from '../../../src/discovery/hetzner.ts';
+import { textWithRemedy } from '../../../src/errors/e2d-error.ts';
 
 const bounds = () => AbortSignal.timeout(10_000);
 
-type Answer = { readonly status?: number; readonly body: unknown };
+interface Answer {
+  readonly status?: number;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body: unknown;
+}
+
+/** Rate limits are kept by address, so no two mocks may share one. */
+let mocks = 0;
 
 /** Serves a cloud's API as its reference shows it, and returns the address. */
 async function serve(answer: (url: URL, request: IncomingMessage) => Answer): Promise<string> {
   const server = createServer((request, response) => {
     const url = new URL(request.url ?? '', `http://${request.headers.host}`);
-    const { status = 200, body } = answer(url, request);
-    response.writeHead(status, { 'content-type': 'application/json' });
+    const { status = 200, headers, body } = answer(url, request);
+    response.writeHead(status, { 'content-type': 'application/json', ...headers });
     response.end(JSON.stringify(body));
   });
-  server.listen(0, '127.0.0.1');
+  mocks += 1;
+  const host = `127.0.0.${mocks}`;
+  server.listen(0, host);
   await once(server, 'listening');
   onTestFinished(() => void server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `http://${host}:${(server.address() as AddressInfo).port}`;
 }
 
 test('servers of Hetzner are found by labels, page after page, by their private addresses, also those that are off', async () => {
@@ -108,4 +118,88 @@ test('an answer that is none, and one that says to come later, are failures', as
   const find = byServerLabels('role=etcd', 't0ken', url);
   await expect(find(bounds())).rejects.toThrow('something else than it documents');
   await expect(find(bounds())).rejects.toThrow('answers 429');
+});
+
+test('Azure ignores case in tag names, but not in tag values', async () => {
+  const network = (privateIPAddress: string, tags: Record<string, string> | null) => ({
+    tags,
+    properties: { ipConfigurations: [{ properties: { privateIPAddress } }] },
+  });
+  const value = [
+    network('10.2.0.4', { ROLE: 'etcd', env: 'prod' }),
+    network('10.2.0.5', { Role: 'ETCD', Env: 'prod' }),
+    network('10.2.0.6', null),
+  ];
+  const url = await serve(({ pathname }) => ({
+    body: pathname.startsWith('/metadata/')
+      ? { access_token: 'eyJ', subscriptionId: 's1' }
+      : { value, nextLink: null },
+  }));
+  const find = byInterfaceTags('Role=etcd,Env', { metadata: url, management: url });
+  expect(await find(bounds())).toEqual(['10.2.0.4']);
+});
+
+test('an Azure machine without a managed identity gets a remedy', async () => {
+  const body = { error: 'invalid_request', error_description: 'Identity not found' };
+  const url = await serve(() => ({ status: 400, body }));
+  const find = byInterfaceTags('role=etcd', { metadata: url, management: url });
+  await expect(find(bounds())).rejects.toMatchObject({
+    remedy: expect.stringContaining('managed identity'),
+  });
+});
+
+test('a Google instance without a service account gets a remedy', async () => {
+  const url = await serve(() => ({ status: 404, body: 'Not Found' }));
+  const find = byInstanceLabels('role=etcd', { metadata: url, compute: url });
+  await expect(find(bounds())).rejects.toMatchObject({
+    remedy: expect.stringContaining('service account'),
+  });
+});
+
+test.for([
+  [{ errors: [{ domain: 'usageLimits', reason: 'rateLimitExceeded' }] }, /rate limit.* retries/],
+  [{ details: [{ links: [] }, { reason: 'RATE_LIMIT_EXCEEDED' }] }, /rate limit.* retries/],
+  [{ errors: [{ domain: 'global', reason: 'forbidden' }] }, /403\. Give .* Compute Viewer/],
+] as const)('a 403 from Compute Engine is explained by its reason: %j', async ([error, text]) => {
+  const url = await serve(({ pathname }) =>
+    pathname.startsWith('/computeMetadata/')
+      ? { body: { access_token: 'ya29.x', projectId: 'p1' } }
+      : { status: 403, body: { error: { code: 403, ...error } } },
+  );
+  const find = byInstanceLabels('role=etcd', { metadata: url, compute: url });
+  expect(await find(bounds()).catch(textWithRemedy)).toMatch(text);
+});
+
+const noServers = { body: { servers: [], meta: { pagination: { next_page: null } } } };
+
+/** Stops the monotonic clock, which then moves only with `vi.advanceTimersByTime`. */
+function stopClock(): void {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+}
+
+test.for([429, 503])('no request is sent before the Retry-After of a %i', async (status) => {
+  stopClock();
+  const answers: Answer[] = [{ status, headers: { 'retry-after': '120' }, body: {} }, noServers];
+  const url = await serve(() => answers.shift() ?? { body: {} });
+  const find = () => byServerLabels('role=etcd', 't0ken', url)(bounds());
+  await expect(find()).rejects.toThrow(`answers ${status}`);
+  vi.advanceTimersByTime(119_000);
+  await expect(find()).rejects.toThrow('Retry-After');
+  expect(answers).toHaveLength(1);
+  vi.advanceTimersByTime(1_000);
+  expect(await find()).toEqual([]);
+});
+
+test('Hetzner gets one request every 15 seconds after the first twelve', async () => {
+  stopClock();
+  const answer = vi.fn(() => noServers);
+  const find = byServerLabels('role=etcd', 't0ken', await serve(answer));
+  for (let request = 0; request < 12; request += 1) await find(bounds());
+  vi.advanceTimersByTime(14_000);
+  await expect(find(AbortSignal.timeout(500))).rejects.toMatchObject({ name: 'TimeoutError' });
+  expect(answer).toHaveBeenCalledTimes(12);
+  vi.advanceTimersByTime(1_000);
+  await find(bounds());
+  expect(answer).toHaveBeenCalledTimes(13);
 });

@@ -112,6 +112,28 @@ users: [{ name: u, user: { token: a-token } }]
   );
 });
 
+test.for([
+  { file: 'a-token\n', token: 'expired' },
+  { file: '', token: 'a-token' },
+  { file: null, token: 'a-token' },
+])('a readable tokenFile wins over token in a kubeconfig: %j', async ({ file, token }) => {
+  const port = await serve({
+    '/api/v1/namespaces/default/pods?labelSelector=app=etcd': [{ status: { podIP: '10.3.0.2' } }],
+  });
+  if (file !== null) writeFileSync(join(folder, 'token'), file);
+  writeFileSync(join(folder, 'ca.crt'), authority.certificate);
+  const KUBECONFIG = join(folder, 'config');
+  writeFileSync(
+    KUBECONFIG,
+    `current-context: here
+contexts: [{ name: here, context: { cluster: c, user: u } }]
+clusters: [{ name: c, cluster: { server: "https://127.0.0.1:${port}", certificate-authority: ca.crt } }]
+users: [{ name: u, user: { token: ${token}, tokenFile: token } }]
+`,
+  );
+  expect(await byPodLabels('app=etcd', { env: { KUBECONFIG } })(bounds())).toEqual(['10.3.0.2']);
+});
+
 test('nodes that share a folder find one another there, until one has not written for a week', async () => {
   const share = join(folder, 'share');
   await expect(byFolder(share, '10.0.0.1:7980')(bounds())).rejects.toThrow('there is no folder');
