@@ -44,6 +44,13 @@ describe.skipIf(!isInstalled)(`mutual TLS to IP addresses on ${runtime}`, () => 
 
   afterAll(() => cluster.destroy());
 
+  /** The flags with which a command reaches the etcd of the first node. */
+  function etcdFlags(): readonly string[] {
+    const { host } = cluster.node(0);
+    const flags = cluster.tls?.flagsFor(host) ?? [];
+    return ['--host', host, ...flags.toSpliced(flags.indexOf('--ca-key'), 2)];
+  }
+
   async function e2d(...args: readonly string[]): Promise<string> {
     const { code, stdout, stderr } = await cluster.node(0).run(...args);
     expect(code, stderr).toBe(0);
@@ -52,7 +59,7 @@ describe.skipIf(!isInstalled)(`mutual TLS to IP addresses on ${runtime}`, () => 
   }
 
   test('e2db writes, and the CLI reads its table', async () => {
-    const { host, endpoint } = cluster.node(0);
+    const { endpoint } = cluster.node(0);
     const { ca = '', certificate = '', key = '' } = cluster.tls?.client ?? {};
     const args = ['--input-type=module', '--eval', application, `https://${endpoint}`];
     const output = await promisify(execFile)(runtime, [...args, ca, certificate, key], {
@@ -60,12 +67,11 @@ describe.skipIf(!isInstalled)(`mutual TLS to IP addresses on ${runtime}`, () => 
       timeout: 120_000,
     });
     expect(output).toEqual({ stdout: 'Ada\n', stderr: '' });
-    const flags = ['--host', host, ...(cluster.tls?.flagsFor(host) ?? [])];
-    expect(await e2d('db', 'rows', 'shop', 'people', ...flags)).toContain('Ada');
+    expect(await e2d('db', 'rows', 'shop', 'people', ...etcdFlags())).toContain('Ada');
   });
 
   test('a snapshot is saved and passes a restore test', async () => {
-    await e2d('snapshot', 'save');
+    await e2d('snapshot', 'save', ...etcdFlags());
     await e2d('snapshot', 'verify', 'latest', '--restore');
   });
 
