@@ -1,5 +1,6 @@
 import type { ClusterId } from '../../../machines/facts.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
+import { isSecure } from '../../../machines/schemes.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
@@ -64,7 +65,9 @@ export async function throughQuorum<T>(
       faults.push(fault.problem);
     }
     if (report === null && clusterId === null) throw nobodyHere(own.url);
-    const answers = faults.filter((fault) => !isAccessFault(fault));
+    // Without the CA no handshake can succeed, so even a timeout says nothing about quorum.
+    const lacksCa = isSecure(own.url) && session.values['ca-cert'] === undefined;
+    const answers = lacksCa ? [] : faults.filter((fault) => !isAccessFault(fault));
     throw answers.length === 0 ? withoutAccess(faults[0]) : withoutQuorum(answers[0]);
   });
 }

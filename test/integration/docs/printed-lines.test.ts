@@ -310,7 +310,10 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
   });
 
   test('the runbooks reset a lost root password without TLS', async () => {
-    const reset = printed('docs/runbooks.md: The root password is lost');
+    // The service runs as root here, and nobody types the password.
+    const reset = printed('docs/runbooks.md: The root password is lost')
+      .replace('e2d:e2d', 'root:root')
+      .replace('passwd root', 'passwd root --interactive=false <<< new');
     const said = await run(
       [
         ...threeMachines,
@@ -319,7 +322,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
         'ask() { etcdctl --endpoints 10.0.0.5:2379 --command-timeout 30s "$@"; }',
         'ask put key kept; ask user add root:lost; ask auth enable',
         "until e2d status | grep 'lacks valid credentials'; do sleep 0.5; done",
-        reset.replace('passwd root', 'passwd root --interactive=false <<< new'),
+        reset,
         'until ask --user root:new auth disable; do sleep 0.5; done',
         'e2d status --wait; ask get key',
       ],
