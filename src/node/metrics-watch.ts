@@ -106,8 +106,8 @@ export class MetricsWatch {
 function isTroubled(before: NodeContext, now: NodeContext): boolean {
   if (now.probe === null) return false;
   const hasNewTerm = ownStatus(before)?.raftTerm !== ownStatus(now)?.raftTerm;
-  const hasNewSilence = Object.keys(now.silentSinceMs).some((id) => !(id in before.silentSinceMs));
-  return !quorumIsHeld(now) || hasNewTerm || hasNewSilence;
+  const unreachable = ({ silentSinceMs }: NodeContext) => Object.keys(silentSinceMs).join();
+  return !quorumIsHeld(now) || hasNewTerm || unreachable(before) !== unreachable(now);
 }
 
 function targetsOf({ identity, settings, observation, pid }: NodeContext): readonly Target[] {

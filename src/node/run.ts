@@ -189,11 +189,15 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
   };
   owned.add(control, (one) => one.hangUp());
   await control.serve(config, methods, overHttp({ config, driver, host, resources, log }));
+  return runToEnd(driver, stop, () => lastThrown);
+}
+
+async function runToEnd(driver: Driver, stop: StopSignals, lastThrown: () => unknown) {
   whenAborted(stop.orderly, () => driver.send({ type: 'operator.stop.requested' }));
   whenAborted(stop.hurry, () => driver.send({ type: 'operator.hurry.requested' }));
   driver.start();
   const last = await driver.ended;
-  if (last.matches('failed')) throw failureOf(last, lastThrown);
+  if (last.matches('failed')) throw failureOf(last, lastThrown());
   return 0;
 }
 

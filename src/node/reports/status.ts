@@ -99,21 +99,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const backup = snapshotReport(snapshot, inputs.clock, inputs);
   const snapshots = backup && { ...backup, ...inputs.storeAges };
   const peers = peerReports(snapshot);
-  const check = checkOf(context.data);
-  const etcd = {
-    state: etcdState(snapshot),
-    version: status?.version ?? (context.etcdVersion || null),
-    pid: context.pid,
-    memberId: status?.memberId ?? identity.memberId,
-    clientUrl: context.settings.clientUrl,
-    data: context.data.kind,
-    ...(check && { check }),
-    log: logReport(logFor(context)),
-    alarms: status === null ? null : [...new Set(context.probe?.alarms)],
-    room: roomNow(context, inputs),
-    crashes: crashReport(context, inputs.clock.nowMs()),
-    accessDenied: isAccessDenied(context),
-  };
+  const etcd = etcdReport(snapshot, inputs);
   const quorum = quorumState(snapshot);
   const known = identityOfPlan(context);
   const reports = memberReports(context, inputs.clock.nowMs());
@@ -270,6 +256,26 @@ function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
         ? [`this node cannot do as was ordered of every etcd: ${fault.message}`]
         : [`the certificates are not as they should be: ${fault.message}`]),
   ];
+}
+
+function etcdReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport['etcd'] {
+  const { context } = snapshot;
+  const status = ownStatus(context);
+  const check = checkOf(context.data);
+  return {
+    state: etcdState(snapshot),
+    version: status?.version ?? (context.etcdVersion || null),
+    pid: context.pid,
+    memberId: status?.memberId ?? context.identity.memberId,
+    clientUrl: context.settings.clientUrl,
+    data: context.data.kind,
+    ...(check && { check }),
+    log: logReport(logFor(context)),
+    alarms: status === null ? null : [...new Set(context.probe?.alarms)],
+    room: roomNow(context, inputs),
+    crashes: crashReport(context, inputs.clock.nowMs()),
+    accessDenied: isAccessDenied(context),
+  };
 }
 
 function etcdState(snapshot: NodeSnapshot): string {

@@ -65,7 +65,9 @@ describe('status names the root cause', () => {
 
   test('of frequent elections', async () => {
     const node = cluster.node(1);
-    await reportWhen(node, 'metrics', ({ memberMetrics }) => memberMetrics?.length === 3);
+    await reportWhen(node, 'its own metrics', ({ memberMetrics = [] }) =>
+      memberMetrics.some(({ name }) => name === node.name),
+    );
     const moveLeader = async () => {
       const [leader, follower] = [await cluster.leader(), await cluster.follower()];
       const { etcd } = await follower.report();
