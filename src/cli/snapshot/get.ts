@@ -7,6 +7,7 @@ import { badConfig } from '../../config/bad-config.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
+import { contentBytesOf, requireSpaceForFile } from '../../node/restore/disk-room.ts';
 import { fetchPlan } from '../../node/restore/fetch-plan.ts';
 import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { type FetchRequest, fetchSnapshot } from '../../node/snapshots/fetch-snapshot.ts';
@@ -106,7 +107,9 @@ async function getStored({
     );
   }
   const entry = findEntry(backup.listing.entries, name, lineage);
-  const { storedBytes, storedSha256 } = await fetchStored(entry, snapshots, requestFor(entry));
+  const request = requestFor(entry);
+  await requireSpaceForFile(request.to, entry.storedBytes);
+  const { storedBytes, storedSha256 } = await fetchStored(entry, snapshots, request);
   return { id: entry.id, sizeBytes: storedBytes, sha256: storedSha256, hasTrailer: null };
 }
 
@@ -124,6 +127,7 @@ async function getPlanned({
   const query = { request: requestOf(invocation, backup), seeker: seekerFor(lineage, backup) };
   return followPlan(backup, query, async (plan) => {
     const request = requestFor(plan.entry);
+    await requireSpaceForFile(request.to, contentBytesOf(plan.entry));
     const id = nameOfPlan(plan);
     tellProblems(plan.warnings, invocation);
     await warnOfLaterChanges(plan, backup, invocation);

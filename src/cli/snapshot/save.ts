@@ -7,6 +7,7 @@ import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
+import { requireSpaceForFile } from '../../node/restore/disk-room.ts';
 import { sourceOf } from '../../node/snapshots/source-of.ts';
 import { takeInto } from '../../node/snapshots/take-into.ts';
 import type { SnapshotKey } from '../../snapshots/formats/snapshot-key.ts';
@@ -151,12 +152,17 @@ export async function saveIntoFile(
   if (isMeantAsFolder && !isFolder) throw noFolder(given);
   const name = backupName(systemClock.wallTime());
   const path = isFolder ? join(given, name) : given;
+  const compression = path.endsWith('.gz') ? 'gzip' : 'none';
+  // The size of a compressed file cannot be known in advance.
+  if (compression === 'none') {
+    await requireSpaceForFile(path, (await etcd.status({ signal })).dbSizeBytes);
+  }
   const progress = byteProgress(terminal);
   const begunMs = systemClock.nowMs();
   const saved = await saveToFile({
     source: sourceOf(etcd),
     path,
-    compression: path.endsWith('.gz') ? 'gzip' : 'none',
+    compression,
     signal,
     onProgress: (passing) => progress.show(described(passing)),
   }).finally(() => progress.end());

@@ -3,8 +3,10 @@ import type { WrittenSegment } from '../../snapshots/chain/store-segment.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
 import type { SegmentFiles } from './segment-files.ts';
 
-/** The most that waits on the disk: some hours of a busy cluster, and no danger to a disk. */
+/** The most that waits on the disk: some hours of a busy cluster. */
 const mostBytes = 1024 ** 3;
+/** S19: the spool usually shares its disk with etcd, which exits when that disk is full. */
+const mostBytesOnLowDisk = 32 * 1024 ** 2;
 
 /**
  * The segments that are complete on this node's disk and not in the store yet. They are scratch: a
@@ -40,7 +42,8 @@ export class ChangeSpool {
   }
 
   get isFull(): boolean {
-    return this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= mostBytes;
+    const limit = this.files.isDiskLow?.() ? mostBytesOnLowDisk : mostBytes;
+    return this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= limit;
   }
 
   put(segment: WrittenSegment): void {

@@ -1,5 +1,6 @@
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { neededFreeBytes } from '../../../machines/room/disk-space.ts';
 import { pointBefore } from '../../snapshots/chain/read-chain.ts';
 import type { ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';
 import { SegmentWriter } from '../../snapshots/chain/segment-writer.ts';
@@ -16,19 +17,25 @@ export interface SegmentFiles {
   begin(start: ChainStart, hash: RunningHash): Promise<OpenFile>;
   store(objects: ObjectStore, segment: WrittenSegment, bounds: Bounds): Promise<void>;
   remove(path: string): Promise<void>;
+  /** Tells whether disk space was low when the latest segment began. */
+  isDiskLow?(): boolean;
   readonly pointBefore: typeof pointBefore;
 }
 
 export function segmentFilesIn(stateDir: string): SegmentFiles {
   const folder = join(stateDir, 'changes');
   let count = 0;
+  let isDiskLow = false;
   return {
+    isDiskLow: () => isDiskLow,
     clear: () => rm(folder, { recursive: true, force: true }),
     async begin(start, hash) {
       // Not its parent: a state dir that is gone may be a disk that is not mounted.
       await mkdir(folder, { mode: 0o700 }).catch((problem: NodeJS.ErrnoException) => {
         if (problem.code !== 'EEXIST') throw problem;
       });
+      const disk = await statfs(folder).catch(() => null);
+      isDiskLow = disk !== null && disk.blocks > 0 && disk.bavail * disk.bsize < neededFreeBytes(0);
       count += 1;
       return SegmentWriter.create(join(folder, `${count}.gz`), start, hash);
     },

@@ -11,6 +11,7 @@ import {
 import { isEverybodys } from '../../../machines/quorum.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
+import { shellWord } from '../../errors/shown.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { stampOf } from '../../etcd/data-dir/data-stamp.ts';
 import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
@@ -95,7 +96,7 @@ export function diskSurvey(
     return unseen({
       kind: 'unknown',
       problem: `the etcd at ${before.peerUrl} had its data in ${before.dataDir}, where it still is, and ${dataDir} is empty`,
-      remedy: `start e2d with --data-dir ${before.dataDir}${isSame ? '' : '; if that is another node of this machine, start that one first'}; to leave that data behind on purpose, remove ${before.rememberedIn}`,
+      remedy: `start e2d with --data-dir ${before.dataDir}${isSame ? '' : '; if that is another node of this machine, start that one first'}; to discard that data and its cluster, run "e2d reset --data-dir ${shellWord(before.dataDir)}"; to stay in the cluster without that data, remove ${before.rememberedIn}`,
     });
   }
 

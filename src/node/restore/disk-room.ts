@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import type { SpaceDemand } from '../../../machines/preflight/disk-space.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { probeDiskSpace } from '../../preflight/disk-space.ts';
@@ -6,6 +7,12 @@ import { enforcePreflight } from '../../preflight/enforce.ts';
 /** Throws `E2D_DISK_FULL` unless the disk has enough free space. */
 export async function requireRoom(demand: SpaceDemand): Promise<void> {
   enforcePreflight(await probeDiskSpace(demand));
+}
+
+/** The same for a snapshot file. A missing directory is reported when the file is created. */
+export async function requireSpaceForFile(path: string, bytes: number): Promise<void> {
+  const demand = { directory: dirname(path), bytes, operation: 'the snapshot file' };
+  enforcePreflight(await probeDiskSpace(demand).catch(() => []));
 }
 
 /**

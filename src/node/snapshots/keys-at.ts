@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
 import { readKeysAt } from '../../etcd/data-dir/database-keys.ts';
 import type { Bounds } from '../../snapshots/store/object-store.ts';
+import { contentBytesOf, requireSpaceForFile } from '../restore/disk-room.ts';
 import type { BackupReader } from './backup-reader.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
@@ -23,6 +24,7 @@ export async function inSnapshot<T>(
   const folder = await mkdtemp(join(tmpdir(), 'e2d-keys-'));
   try {
     const file = join(folder, 'content');
+    await requireSpaceForFile(file, contentBytesOf(entry));
     await fetchSnapshot(entry, snapshots, { to: file, signal, isScratch: true });
     return await read(file, entry.kind === 'e2d' ? entry.record.revision : Infinity);
   } finally {

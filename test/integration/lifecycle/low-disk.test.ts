@@ -116,6 +116,11 @@ rootTest('S28: a full database on a low disk waits for disk space, and says so',
   await until('the node has measured its disk', async () =>
     /low disk space on this node: 1\d MiB/.test(await warningsOf(node)),
   );
+  const file = join(node.dataDir, 'member.db');
+  disk.leaveFree(10 * mebibyte);
+  const saved = await callE2d('snapshot', 'save', '--output', file, '--data-dir', node.dataDir);
+  expect(saved.err).toContain('Not enough disk space');
+  disk.leaveFree(15 * mebibyte);
   const writeAll = async () => {
     for (;;) await write();
   };

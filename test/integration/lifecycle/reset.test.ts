@@ -1,5 +1,5 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -22,68 +22,41 @@ function filesIn(folder: string): readonly string[] {
     .sort();
 }
 
-test('S8: a node whose directories were deleted starts a new cluster after a reset', async () => {
-  const cluster = new TestCluster({ size: 1 });
-  onTestFinished(() => cluster.destroy());
-  const node = cluster.node(0);
-  const reset = (...flags: string[]) => node.runWithMarkers('reset', ...flags);
-  const before = await cluster.startHealthy();
-  const lineage = await markedLineage(node, 1);
-  const confirmed = ['--yes', '--lineage', lineage];
-
-  expect((await reset(...confirmed)).stderr).toContain('e2d is running');
-  await node.killE2d();
-  const besideEtcd = await reset(...confirmed);
-  expect(besideEtcd.stderr).toContain('etcd is running');
-  await node.killEtcd();
-
-  await node.loseDisk();
-  node.start();
-  await expect
-    .poll(async () => (await node.report()).waitingFor?.rule, { timeout: 60_000 })
-    .toBe('S8');
-  await node.stop();
-  await node.loseDisk();
-
-  const unconfirmed = await reset('--yes');
-  expect(unconfirmed.stdout).toContain('The cluster may still exist');
-  expect(unconfirmed.stderr).toContain(`--yes --lineage ${lineage}`);
-  const done = await reset(...confirmed, '--json');
-  expect(JSON.parse(done.stdout)).toMatchObject({ done: true, lineage, data: null });
-  expect(existsSync(node.dataDir)).toBe(false);
-
-  node.start();
-  expect((await cluster.isHealthy()).clusterId).not.toBe(before.clusterId);
-});
-
 test('a reset keeps the data and the backups, and the next start restores them', async () => {
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
   const node = cluster.node(0);
   const store = join(cluster.folder, 'store');
+  mkdirSync(store);
   const backups = ['--snapshot-backup-url', `file://${store}`];
   node.start(...backups);
   await cluster.isHealthy();
   const lineage = await markedLineage(node, 1);
   await node.gateway.put('/kept', 'yes', 30_000);
   expect((await node.run('snapshot', 'save')).code).toBe(0);
-  await node.stop();
+  const reset = () => node.runWithMarkers('reset', '--yes', '--lineage', lineage);
+  expect((await reset()).stderr).toContain('e2d is running');
+  await node.killE2d();
+  expect((await reset()).stderr).toContain('etcd is running');
+  await node.killEtcd();
   const stored = filesIn(store);
 
-  const done = await node.runWithMarkers('reset', '--yes', '--lineage', lineage);
+  const done = await reset();
   expect(done.stdout).toContain('it restores the latest one');
   expect(done.code).toBe(0);
   expect(await node.movedAside()).toEqual([expect.stringMatching(/\.reset$/)]);
   expect(filesIn(store)).toEqual(stored);
   const records = readdirSync(join(node.dataDir, 'e2d')).filter((name) => name.endsWith('.json'));
-  expect(records.filter((name) => name !== 'moved-aside.json')).toEqual([]);
+  // Any other record may influence the next start, so the reset must remove it.
+  const harmless = ['kept-etcd.json', 'moved-aside.json'];
+  expect(records.filter((name) => !harmless.includes(name))).toEqual([]);
 
   node.start(...backups);
   await cluster.isHealthy(cluster.nodes, 120_000);
   expect(await node.gateway.list('/kept')).toHaveLength(1);
 });
 
-test('a member of a running cluster can be reset only after "e2d node leave"', async () => {
+test('S8: a member can be reset once it has left, or once its cluster is stopped', async () => {
   const cluster = new TestCluster({ size: 3, tls: {}, defaultTimeouts: true });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
@@ -93,6 +66,7 @@ test('a member of a running cluster can be reset only after "e2d node leave"', a
       (flag, at, all) => flag !== '--ca-key' && all[at - 1] !== '--ca-key',
     );
   const confirmed = ['--yes', '--lineage', await markedLineage(n3, 3)];
+  await markedLineage(n1, 3);
   await n3.stop();
 
   const withoutTls = await n3.runWithMarkers('reset', ...confirmed);
@@ -108,4 +82,24 @@ test('a member of a running cluster can be reset only after "e2d node leave"', a
   await cluster.isHealthy([n1, cluster.node(1)]);
   const done = await n3.runWithMarkers('reset', ...confirmed, '--json', ...tlsOf(n3));
   expect(JSON.parse(done.stdout)).toMatchObject({ done: true, cluster: 'left', warnings: [] });
+
+  // The test cluster is deleted, and one of its paths is reused for a cluster of one.
+  for (const node of cluster.nodes) await node.killBoth();
+  await n1.loseDisk();
+  const next = new TestCluster({ size: 1, places: [] });
+  onTestFinished(() => next.destroy());
+  const alone = next.addNode({ folder: dirname(n1.dataDir) });
+  alone.start();
+  await waitUntil(async () => (await alone.report()).waitingFor?.command?.includes('e2d reset'), {
+    what: 'the node waits for a reset',
+    withinMs: 60_000,
+    explain: () => next.explain(),
+  });
+  await alone.stop();
+  await alone.loseDisk();
+  const reset = await alone.runWithMarkers('reset', ...confirmed);
+  expect(reset.stdout).toContain('The cluster may still exist');
+  expect(reset.code).toBe(0);
+  expect(existsSync(alone.dataDir)).toBe(false);
+  await next.startHealthy();
 });
