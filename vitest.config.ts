@@ -14,6 +14,7 @@ const statelessTests = [
 const faultTests = [
   '{adoption,docs,linearizability,packaging,recovery,shadow}/*',
   'cli/snapshot-restore',
+  'e2db/failover',
   'inspect-page/{for-everybody,recorded-logs}',
   'lifecycle/!(bootstrap|single|lost-disk)',
   'pki/{life-of-certificates,missed-rotation,rotate}',

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Commit, type Engine, type Epoch, jitter, type Outcome } from './engine.ts';
+import type { Commit, Engine, Epoch, Outcome } from './engine.ts';
 import { Changed, E2dbError } from './errors.ts';
 import type { Write } from './etcd.ts';
+import { jitter, retry } from './retry.ts';
 import { RowStore } from './row-store.ts';
 import {
   clearing,
@@ -14,6 +15,12 @@ import {
 } from './schema.ts';
 import type { Secrets } from './secrets.ts';
 import { describeTable, type Table, tableOf } from './table.ts';
+
+/** A new schema, and the writes that are committed with it. */
+interface SchemaChange {
+  readonly schema: Schema;
+  readonly writes?: readonly Write[];
+}
 
 /**
  * The schema as this program last saw it. Nobody writes by tables that are no longer so: every
@@ -76,36 +83,36 @@ export class Catalogue {
     this.#take(schemaFrom(pair), pair?.modRevision ?? 0);
   }
 
-  /** Commits what does not depend on any table. */
-  async commit(commit: Commit): Promise<Outcome> {
-    for (;;) {
-      const outcome = await this.engine.commit(commit, this.check);
-      if (outcome !== 'outdated') return outcome;
-      await this.look();
-    }
+  /**
+   * Commits what `prepare` returns for the current schema, at most once. Every write goes through
+   * here. `prepare` runs again after a schema change, and after an attempt that is known not to
+   * have been applied. It can return undefined to commit nothing.
+   */
+  commit(prepare: () => Commit): Promise<Outcome>;
+  commit(prepare: () => Commit | undefined): Promise<Outcome | undefined>;
+  commit(prepare: () => Commit | undefined): Promise<Outcome | undefined> {
+    return retry(this.#patienceMs, async () => {
+      for (let attempt = 0; ; attempt += 1) {
+        const commit = prepare();
+        const outcome = commit && (await this.engine.commit(commit, this.check));
+        if (outcome !== 'outdated') return outcome;
+        if (attempt > 0) await jitter(attempt);
+        await this.look();
+      }
+    });
   }
 
-  /** Writes another schema, and what goes with it; false when it has changed meanwhile. */
-  async replace(schema: Schema, writes: readonly Write[] = []): Promise<boolean> {
-    const put = { put: this.key, value: JSON.stringify(schema) };
-    const outcome = await this.engine.commit({ checks: [], writes: [...writes, put] }, this.check);
-    if (outcome === 'outdated' || 'failed' in outcome) {
-      await this.look();
-      return false;
-    }
-    this.#take(schema, outcome.revision);
-    return true;
-  }
-
-  /** Changes the schema, whatever others do to it at the same time. */
-  async change(
-    next: (schema: Schema) => { readonly schema: Schema; readonly writes?: readonly Write[] },
-  ): Promise<void> {
-    for (let attempt = 0; ; attempt += 1) {
-      const { schema, writes } = next(this.#schema);
-      if (await this.replace(schema, writes)) return;
-      await jitter(attempt);
-    }
+  /** Changes the schema atomically. `next` can return undefined to leave it as it is. */
+  async change(next: (schema: Schema) => SchemaChange | undefined): Promise<void> {
+    let written = this.#schema;
+    const outcome = await this.commit(() => {
+      const change = next(this.#schema);
+      if (change === undefined) return undefined;
+      written = change.schema;
+      const put = { put: this.key, value: JSON.stringify(written) };
+      return { checks: [], writes: [...(change.writes ?? []), put] };
+    });
+    if (outcome !== undefined && 'revision' in outcome) this.#take(written, outcome.revision);
   }
 
   /** Throws when a table, in which nothing was found at a revision, was not there at all then. */

@@ -16,6 +16,7 @@ import type { Engine } from './engine.ts';
 import { E2dbError } from './errors.ts';
 import type { Event } from './etcd.ts';
 import { afterAll } from './keys.ts';
+import { isTransient } from './retry.ts';
 import type { RowStore } from './row-store.ts';
 
 /**
@@ -175,9 +176,8 @@ function untilItWorks<T>() {
   return retry<T>({
     resetOnSuccess: true,
     delay(problem, count) {
-      const isPassing =
-        problem instanceof E2dbError && ['unavailable', 'outcome-unknown'].includes(problem.code);
-      return isPassing ? timer(Math.min(1_000, 20 * 2 ** count)) : throwError(() => problem);
+      if (!isTransient(problem)) return throwError(() => problem);
+      return timer(Math.min(1_000, 20 * 2 ** count));
     },
   });
 }

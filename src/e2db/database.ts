@@ -1,18 +1,19 @@
 import type { IOptions } from 'etcd3';
 import { Catalogue, catalogueOfAll } from './catalogue.ts';
 import type { Columns } from './columns.ts';
-import { Engine, jitter } from './engine.ts';
+import { Engine } from './engine.ts';
 import { Changed, E2dbError } from './errors.ts';
 import type { Check } from './etcd.ts';
 import { Lease } from './lease.ts';
 import { type LockOptions, takeLock } from './lock.ts';
 import { reconcile } from './migrate.ts';
 import { inPortions, type Scope } from './query.ts';
+import { jitter } from './retry.ts';
 import type { RowStore } from './row-store.ts';
 import { clearing } from './schema.ts';
 import { type EncryptionKeys, Secrets } from './secrets.ts';
 import { Counter, type Sequence } from './sequence.ts';
-import { openStore, type Store } from './store.ts';
+import { defaultPatienceMs, defaultTimeoutMs, openStore, type Store } from './store.ts';
 import { isName, type Table } from './table.ts';
 import { TableHandle } from './table-handle.ts';
 import { Unit } from './unit.ts';
@@ -22,16 +23,19 @@ export type Tables = { readonly [name: string]: Table };
 
 /** What a program says of its database. */
 export interface OpenOptions<T extends Tables> {
-  /** The URL of etcd, those of several members, or options of the package `etcd3`. */
+  /** The client URLs of the members, or options of `etcd3`. e2db fails over between them. */
   readonly etcd: string | readonly string[] | IOptions;
   /** What keeps applications apart that share a cluster. Its keys begin `/e2db/NAMESPACE/`. */
   readonly namespace: string;
   readonly tables: T;
   /** For tables with encrypted columns. */
   readonly encryption?: EncryptionKeys;
-  /** The longest that one request may take; 5 seconds unless given. */
+  /**
+   * Timeout of one request to one member. Default: 5 seconds, or with several members a third of
+   * `patienceMs` if that is less.
+   */
   readonly timeoutMs?: number;
-  /** How long to try again, on failures and on conflicts; 15 seconds unless given. */
+  /** How long to retry after a member failure or a conflict. Default: 15 seconds. */
   readonly patienceMs?: number;
 }
 
@@ -92,7 +96,7 @@ export class DatabaseItself<T extends Tables> {
 
   /** Returns a lease, which lives as long as this program does. Rows can be given it. */
   async lease(options: { readonly ttlSeconds: number }): Promise<Lease> {
-    return Lease.open(this.#catalogue.engine.store, options.ttlSeconds);
+    return Lease.open(this.#catalogue.engine, options.ttlSeconds);
   }
 
   /** Returns the sequence of that name, which counts for the whole cluster. */
@@ -131,7 +135,7 @@ export class DatabaseItself<T extends Tables> {
     return count;
   }
 
-  /** Ends the connection to etcd. */
+  /** Closes the connections to etcd, and completes all watches and live queries. */
   close(): void {
     this.#catalogue.engine.store.close();
   }
@@ -216,7 +220,9 @@ function checked(name: string): string {
 
 /** Connects to etcd, and brings the schema there to the tables that are declared. */
 export async function open<const T extends Tables>(options: OpenOptions<T>): Promise<Database<T>> {
-  return openOn(openStore(options.etcd, options.timeoutMs ?? 5_000), options);
+  const { etcd, patienceMs = defaultPatienceMs } = options;
+  const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(etcd, patienceMs);
+  return openOn(openStore(etcd, timeoutMs), options);
 }
 
 /** The same on any way to etcd. Closes it when the database cannot be opened. */
@@ -224,7 +230,7 @@ export async function openOn<const T extends Tables>(
   store: Store,
   options: Omit<OpenOptions<T>, 'etcd'>,
 ): Promise<Database<T>> {
-  const { tables, encryption, patienceMs = 15_000 } = options;
+  const { tables, encryption, patienceMs = defaultPatienceMs } = options;
   try {
     const engine = new Engine(store, `/e2db/${checked(options.namespace)}/`, patienceMs);
     const secrets = encryption && new Secrets(encryption);

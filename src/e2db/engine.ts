@@ -1,8 +1,16 @@
-import { randomInt, randomUUID } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
+import { randomUUID } from 'node:crypto';
 import { filter, firstValueFrom, mergeMap, timeout } from 'rxjs';
-import { E2dbError } from './errors.ts';
-import type { Answer, Check, Pair, Read, Request, Write } from './etcd.ts';
+import { E2dbError, hasCode } from './errors.ts';
+import {
+  type Answer,
+  type Check,
+  isOverQuota,
+  type Pair,
+  type Read,
+  type Request,
+  type Write,
+} from './etcd.ts';
+import { retryIdempotent } from './retry.ts';
 import { endOf } from './row-store.ts';
 import { emptySchema } from './schema.ts';
 import type { Store } from './store.ts';
@@ -50,7 +58,7 @@ export class Engine {
   readonly store: Store;
   /** `/e2db/NAMESPACE/`. */
   readonly root: string;
-  readonly #patienceMs: number;
+  readonly patienceMs: number;
   /** Keeps the numbers of its commits apart from those of others. */
   readonly #name = randomUUID();
   #commitCount = 0;
@@ -59,7 +67,7 @@ export class Engine {
   constructor(store: Store, root: string, patienceMs: number) {
     this.store = store;
     this.root = root;
-    this.#patienceMs = patienceMs;
+    this.patienceMs = patienceMs;
   }
 
   /** A revision that etcd has reached, and not long ago. */
@@ -72,9 +80,14 @@ export class Engine {
     return this.#send({ checks: [], success: reads });
   }
 
+  /** Sends a request that is safe to apply twice, until a member answers or patience runs out. */
+  resend<T>(request: () => Promise<T>): Promise<T> {
+    return retryIdempotent(this.patienceMs, request);
+  }
+
   /**
-   * Throws `outcome-unknown` only when nobody can tell any more. `epoch` is a check that all
-   * commits have in common.
+   * Makes one attempt to commit. `unavailable` means that it was not applied and never will be.
+   * `outcome-unknown` means that this could not be found out. All commits check the same `epoch`.
    */
   async commit({ checks, writes }: Commit, epoch: Epoch): Promise<Outcome | 'outdated'> {
     const before = await this.recentRevision();
@@ -91,7 +104,7 @@ export class Engine {
       if (answer.held) return { revision: answer.revision };
       return this.#failuresOf(request.checks, answer.revision);
     } catch (problem) {
-      if (codeOf(problem) !== 'outcome-unknown') throw problem;
+      if (!hasCode(problem, 'outcome-unknown') && !isOverQuota(problem)) throw problem;
       return this.#settle({ id, epoch, before, problem });
     }
   }
@@ -113,21 +126,10 @@ export class Engine {
     this.#seen = { revision: Math.max(revision, this.#seen.revision), atMs: performance.now() };
   }
 
-  /** Sends what may be carried out twice, until it is answered or patience ends. */
   async #send(request: Request): Promise<Answer> {
-    const startedAt = performance.now();
-    for (let attempt = 0; ; attempt += 1) {
-      try {
-        const answer = await this.store.transact(request);
-        this.#saw(answer);
-        return answer;
-      } catch (problem) {
-        const isPassing = ['unavailable', 'outcome-unknown'].includes(codeOf(problem));
-        if (!isPassing) throw problem;
-        if (performance.now() - startedAt > this.#patienceMs) throw unavailable(problem);
-        await jitter(attempt);
-      }
-    }
+    const answer = await this.resend(() => this.store.transact(request));
+    this.#saw(answer);
+    return answer;
   }
 
   /**
@@ -138,13 +140,17 @@ export class Engine {
     readonly id: string;
     readonly epoch: Epoch;
     readonly before: number;
-    readonly problem: unknown;
+    readonly problem: E2dbError;
   }): Promise<Outcome> {
+    // A commit that etcd has answered cannot arrive later, so the epoch can stay.
+    const isAnswered = isOverQuota(lost.problem);
     try {
       const { key, at } = lost.epoch;
       const end = at === 0 ? { put: key, value: JSON.stringify(emptySchema) } : { touch: key };
       const commits = { key: this.#commits };
-      const request = { checks: [lost.epoch], success: [commits, end], failure: [commits] };
+      const request = isAnswered
+        ? { checks: [], success: [commits] }
+        : { checks: [lost.epoch], success: [commits, end], failure: [commits] };
       const last = (await this.#send(request)).found[0]?.pairs[0];
       const isLast = last?.value.toString() === lost.id;
       const revision = isLast
@@ -152,10 +158,13 @@ export class Engine {
         : await this.#revisionOf(lost.id, lost.before, last?.modRevision ?? 0);
       if (revision !== undefined) return { revision };
     } catch (cause) {
-      const sentence = 'etcd did not answer whether a transaction was carried out.';
-      throw new E2dbError('outcome-unknown', sentence, cause);
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      const message = `e2db cannot tell whether a transaction was applied. Check the data before you repeat it. The request failed (${lost.problem.message}), and so did the lookup (${reason}).`;
+      throw new E2dbError('outcome-unknown', message, cause);
     }
-    throw unavailable(lost.problem);
+    if (isAnswered) throw lost.problem;
+    const message = `The transaction was not applied: ${lost.problem.message}`;
+    throw new E2dbError('unavailable', message, lost.problem);
   }
 
   /** Looks for a commit among those after one revision and up to another, both of them known. */
@@ -165,25 +174,11 @@ export class Engine {
     const changes = this.store.watch(range, after + 1).pipe(
       mergeMap((events) => events),
       filter(({ now }) => now.value.toString() === id || now.modRevision >= last),
-      timeout(Math.min(this.#patienceMs, longestTimerMs)),
+      timeout(Math.min(this.patienceMs, longestTimerMs)),
     );
-    const { now } = await firstValueFrom(changes);
+    const { now } = await this.resend(() => firstValueFrom(changes));
     return now.value.toString() === id ? now.modRevision : undefined;
   }
-}
-
-function codeOf(problem: unknown): string {
-  return problem instanceof E2dbError ? problem.code : '';
-}
-
-function unavailable(cause: unknown): E2dbError {
-  const said = cause instanceof Error ? cause.message : String(cause);
-  return new E2dbError('unavailable', `Nothing was written: ${said}`, cause);
-}
-
-/** Waits longer each time, and never as long as others do. */
-export async function jitter(attempt: number): Promise<void> {
-  await pause(randomInt(1, Math.min(1_000, 8 * 2 ** attempt) + 1));
 }
 
 function refuseTooMuch({ checks, success: writes }: Request): void {

@@ -13,8 +13,8 @@
  * - `compacted` etcd has forgotten the moment that a long read is at
  * - `lock-taken` somebody else held the lock for all the time that was allowed
  * - `lock-lost` the lock or lease ended before the work did
- * - `unavailable` etcd did not answer, and nothing was written
- * - `outcome-unknown` etcd did not answer, and may have written it, or may not
+ * - `unavailable` no member answered within `patienceMs`, and the transaction was not applied
+ * - `outcome-unknown` the transaction may have been applied; check before you repeat it
  * - `etcd` etcd refused; its own words are in the message
  */
 export type E2dbErrorCode =
@@ -44,6 +44,13 @@ export class E2dbError extends Error {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
   }
+}
+
+export function hasCode<Code extends E2dbErrorCode>(
+  problem: unknown,
+  code: Code,
+): problem is E2dbError & { readonly code: Code } {
+  return problem instanceof E2dbError && problem.code === code;
 }
 
 /** What was read is no longer so: the work that needed it begins anew. */

@@ -1,5 +1,6 @@
+import { InterceptingCall, type Interceptor } from '@grpc/grpc-js';
 import { Etcd3, type ICompare, type IOptions, type IRequestOp, type IResponseOp } from 'etcd3';
-import { E2dbError } from './errors.ts';
+import { E2dbError, hasCode } from './errors.ts';
 import { withoutIpServerName } from './ip-server-name.ts';
 import { fromBytes, toBytes } from './keys.ts';
 
@@ -66,18 +67,37 @@ export interface Event {
   readonly before: Pair | undefined;
 }
 
-/** The client of etcd3, without its retries: e2db knows better what may be sent twice. */
-export function dial(
-  etcd: string | readonly string[] | IOptions,
-  timeoutMs: number,
-  grpcOptions: IOptions['grpcOptions'],
-): Etcd3 {
-  const isPlace = typeof etcd === 'string' || Array.isArray(etcd);
-  const given = (isPlace ? { hosts: etcd } : etcd) as IOptions;
+const grpcOptions = {
+  // Paging limits the size of replies.
+  'grpc.max_receive_message_length': -1,
+  // Detects a dead connection under a watch, even if there is no other member to fail over to.
+  'grpc.keepalive_time_ms': 15_000,
+  'grpc.keepalive_timeout_ms': 10_000,
+  // A restarted member must be usable before the next one restarts. The default is two minutes.
+  'grpc.max_reconnect_backoff_ms': 1_000,
+};
+
+/** Makes a member without a leader reject requests and close streams, instead of blocking. */
+const requireLeader: Interceptor = (options, next) =>
+  new InterceptingCall(next(options), {
+    start(metadata, listener, go) {
+      metadata.set('hasleader', 'true');
+      go(metadata, listener);
+    },
+  });
+
+/** Returns a client for one member. etcd3's retries are off, as they could apply a write twice. */
+export function dial(url: string, given: IOptions, timeoutMs: number): Etcd3 {
   const once = { execute: async <T>(call: (context: never) => T) => call(undefined as never) };
+  const { defaultCallOptions: defaults = {} } = given;
   const client = new Etcd3({
-    defaultCallOptions: ({ isStream }) => (isStream ? {} : { deadline: Date.now() + timeoutMs }),
     ...given,
+    hosts: url,
+    defaultCallOptions(context) {
+      const own = typeof defaults === 'function' ? defaults(context) : defaults;
+      const deadline = context.isStream ? {} : { deadline: Date.now() + timeoutMs };
+      return { ...deadline, ...own, interceptors: [requireLeader, ...(own.interceptors ?? [])] };
+    },
     grpcOptions: { ...grpcOptions, ...given.grpcOptions },
     faultHandling: { host: () => once as never, global: once as never },
   });
@@ -134,8 +154,21 @@ const refusals: readonly (readonly [RegExp, 'too-large' | 'compacted' | 'etcd'])
   [/revision has been compacted|is a future revision/i, 'compacted'],
   [/permission denied|invalid auth token|user name is empty|authentication failed/i, 'etcd'],
   [/database space exceeded|corrupt cluster|duplicate key given|lease not found/i, 'etcd'],
-  [/certificate|unknown ca/i, 'etcd'],
+  [/certificate|unknown ca|too large lease TTL/i, 'etcd'],
 ];
+
+/** Errors that prove that a request never reached Raft. */
+const neverProposed =
+  /No connection established|channel closed before|client was already closed|etcdserver: no leader/i;
+
+/** etcd also reports this for a transaction that it has applied, if that one reached the quota. */
+export function isOverQuota(problem: unknown): problem is E2dbError & { code: 'etcd' } {
+  return hasCode(problem, 'etcd') && problem.message.includes('database space exceeded');
+}
+
+export function isLeaseGone(problem: unknown): boolean {
+  return hasCode(problem, 'etcd') && problem.message.includes('lease not found');
+}
 
 /**
  * Names what etcd3 throws. `unavailable` is for requests that never left; `outcome-unknown` for
@@ -147,8 +180,7 @@ export function toE2dbError(thrown: unknown): E2dbError {
   const words = said.replace(/^(?:\w+: )?\d+ [A-Z_]+: /, '').slice(0, 500);
   const [, code] = refusals.find(([sentence]) => sentence.test(said)) ?? [];
   if (code !== undefined) return new E2dbError(code, `etcd refuses: ${words}`, thrown);
-  const neverSent = /No connection established|channel closed before|client was already closed/i;
-  const unsent = neverSent.test(said);
+  const unsent = neverProposed.test(said);
   return new E2dbError(
     unsent ? 'unavailable' : 'outcome-unknown',
     unsent ? `etcd cannot be reached: ${words}` : `etcd did not answer: ${words}`,

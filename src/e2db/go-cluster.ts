@@ -1,6 +1,7 @@
 import type { IOptions } from 'etcd3';
 import { E2dbError } from './errors.ts';
-import { openStore } from './store.ts';
+import { retryIdempotent } from './retry.ts';
+import { defaultPatienceMs, openStore } from './store.ts';
 
 /** What the first e2d, which was written in Go, keeps of its cluster under `/_e2d`. */
 export interface GoCluster {
@@ -16,7 +17,9 @@ export async function readGoCluster(
 ): Promise<GoCluster | undefined> {
   const store = openStore(etcd, 5_000);
   try {
-    const { found } = await store.transact({ checks: [], success: [{ key: place }] });
+    const { found } = await retryIdempotent(defaultPatienceMs, () =>
+      store.transact({ checks: [], success: [{ key: place }] }),
+    );
     const value = found[0]?.pairs[0]?.value;
     return value && decodeGoCluster(value);
   } finally {

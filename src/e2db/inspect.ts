@@ -4,6 +4,7 @@ import type { AnyRow, Columns } from './columns.ts';
 import { Engine } from './engine.ts';
 import { E2dbError } from './errors.ts';
 import { Query, type Scope } from './query.ts';
+import { retryIdempotent } from './retry.ts';
 import { openStore, type Store } from './store.ts';
 import type { Table } from './table.ts';
 import { Unit } from './unit.ts';
@@ -34,7 +35,9 @@ export class Inspector {
     const found: string[] = [];
     for (let key = root; ; ) {
       const read = { key, to: `${root}\xff`, limit: 1, only: 'keys' as const };
-      const answer = await this.#store.transact({ checks: [], success: [read] });
+      const answer = await retryIdempotent(this.#patienceMs, () =>
+        this.#store.transact({ checks: [], success: [read] }),
+      );
       const name = answer.found[0]?.pairs[0]?.key.slice(root.length).split('/')[0];
       if (name === undefined) return found;
       found.push(name);

@@ -1,52 +1,72 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Store } from './store.ts';
+import { type Engine, longestTimerMs } from './engine.ts';
 
 /**
- * A promise of this program to etcd that it is alive. Rows that were written with it go when it
- * ends: by `end`, or by itself when etcd has not heard of the program for its time.
+ * An etcd lease that this program keeps alive. Rows written with it are deleted when `end` is
+ * called, or when etcd has received no keep-alive for `ttlSeconds`.
  */
 export class Lease {
-  /** etcd's id of it. */
+  /** The lease ID in etcd. */
   readonly id: string;
-  readonly #store: Store;
+  readonly #engine: Engine;
+  readonly #ttlMs: number;
   readonly #lost = new AbortController();
   readonly #ended = new AbortController();
+  #expiry: NodeJS.Timeout | undefined;
 
-  private constructor(store: Store, id: string) {
-    this.#store = store;
+  private constructor(engine: Engine, id: string, seconds: number) {
+    this.#engine = engine;
     this.id = id;
+    this.#ttlMs = Math.min(seconds * 1_000, longestTimerMs);
   }
 
   /** Asks etcd for a lease, and renews it from then on. */
-  static async open(store: Store, seconds: number): Promise<Lease> {
-    const askedAt = performance.now();
-    const lease = new Lease(store, await store.grantLease(seconds));
-    void lease.#renew(seconds * 1_000, askedAt);
+  static async open(engine: Engine, seconds: number): Promise<Lease> {
+    const { id, sentAt } = await engine.resend(() => engine.store.grantLease(seconds));
+    const lease = new Lease(engine, id, seconds);
+    void lease.#keepAlive(sentAt);
     return lease;
   }
 
-  /** Aborts when the lease may have ended without `end`. */
+  /** Aborts when the lease may have expired, and no later than etcd could expire it. */
   get signal(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** Ends it now, and with it all that was written with it. */
+  /** Revokes the lease, which deletes all rows that were written with it. */
   async end(): Promise<void> {
     this.#ended.abort();
-    // Without an answer it ends by itself.
-    await this.#store.revokeLease(this.id).catch(() => undefined);
+    clearTimeout(this.#expiry);
+    // If no member answers, the lease expires after its TTL.
+    await this.#engine.resend(() => this.#engine.store.revokeLease(this.id)).catch(() => undefined);
   }
 
-  async #renew(lifeMs: number, askedAt: number): Promise<void> {
+  async #keepAlive(grantedAt: number): Promise<void> {
+    const ttlMs = this.#ttlMs;
     const { signal } = this.#ended;
-    let heardAt = askedAt;
-    const next = () => pause(lifeMs / 3, true, { signal, ref: false }).catch(() => false);
-    while (await next()) {
+    const isOver = () => signal.aborted || this.#lost.signal.aborted;
+    // A hung member must leave time to renew the lease on another one.
+    const timeoutMs = Math.max(500, ttlMs / 6);
+    const renew = async () => {
       const sentAt = performance.now();
-      const isAlive = await this.#store.renewLease(this.id).catch(() => null);
-      if (signal.aborted) return;
-      if (isAlive) heardAt = sentAt;
-      if (isAlive === false || performance.now() - heardAt > lifeMs) return this.#lost.abort();
+      if (isOver()) return;
+      const isAlive = await this.#engine.store.renewLease(this.id, timeoutMs);
+      if (isOver()) return;
+      if (isAlive) this.#expireAt(sentAt + ttlMs);
+      else this.#lost.abort();
+    };
+    this.#expireAt(grantedAt + ttlMs);
+    while (!isOver()) {
+      await pause(ttlMs / 3, undefined, { signal, ref: false })
+        .then(() => this.#engine.resend(renew))
+        .catch(() => undefined);
     }
+  }
+
+  /** Uses its own timer, because a keep-alive can hang for longer than the lease lives. */
+  #expireAt(timeMs: number): void {
+    clearTimeout(this.#expiry);
+    const leftMs = Math.max(0, timeMs - performance.now());
+    this.#expiry = setTimeout(() => this.#lost.abort(), leftMs).unref();
   }
 }

@@ -1,9 +1,10 @@
 import { filter, firstValueFrom, mergeMap, timeout } from 'rxjs';
 import type { Catalogue } from './catalogue.ts';
-import { type Engine, jitter, longestTimerMs } from './engine.ts';
-import { E2dbError } from './errors.ts';
-import type { Check } from './etcd.ts';
+import { type Engine, longestTimerMs } from './engine.ts';
+import { E2dbError, hasCode } from './errors.ts';
+import { type Check, isLeaseGone } from './etcd.ts';
 import { Lease } from './lease.ts';
+import { jitter } from './retry.ts';
 
 /** How long a lock is waited for, and kept. */
 export interface LockOptions {
@@ -28,21 +29,36 @@ export async function takeLock(
   const { engine } = catalogue;
   const key = `${engine.root}lock/${name}`;
   const startedAt = performance.now();
-  const lease = await Lease.open(engine.store, ttlSeconds);
+  const leftMs = () => waitMs - (performance.now() - startedAt);
+  let lease = await Lease.open(engine, ttlSeconds);
+  let isExpired = false;
   try {
     for (;;) {
-      const put = { put: key, value: '', lease: lease.id };
-      const commit = { checks: [{ key, at: 0 }], writes: [put] };
-      const outcome = await catalogue.commit(commit).catch((problem) => {
-        const isPassing = problem instanceof E2dbError && problem.code === 'unavailable';
-        if (isPassing) return { failed: [], failedAt: 0 };
-        throw problem;
-      });
-      if ('revision' in outcome) return { lease, check: { key, at: outcome.revision } };
-      const leftMs = waitMs - (performance.now() - startedAt);
-      if (leftMs <= 0) throw new E2dbError('lock-taken', `Somebody else has the lock ${name}.`);
-      if (outcome.failed.length === 0) await jitter(5);
-      else await untilFree(engine, key, outcome.failedAt, leftMs);
+      try {
+        if (isExpired || lease.signal.aborted) {
+          // Revoking the old lease also releases the lock, if an earlier attempt took it.
+          await lease.end();
+          lease = await Lease.open(engine, ttlSeconds);
+          isExpired = false;
+        }
+        const writes = [{ put: key, value: '', lease: lease.id }];
+        const outcome = await catalogue.commit(() => ({ checks: [{ key, at: 0 }], writes }));
+        if ('failed' in outcome) {
+          if (leftMs() <= 0)
+            throw new E2dbError('lock-taken', `The lock ${name} is held by another caller.`);
+          await untilFree(engine, key, outcome.failedAt, leftMs());
+        } else if (lease.signal.aborted) isExpired = true;
+        else return { lease, check: { key, at: outcome.revision } };
+      } catch (problem) {
+        if (isLeaseGone(problem)) isExpired = true;
+        else if (!hasCode(problem, 'unavailable') || leftMs() <= 0) throw problem;
+        await jitter(5);
+      }
+      // A failover can take longer than the TTL. Then the lock is tried again with a new lease.
+      if (isExpired && leftMs() + engine.patienceMs <= 0) {
+        const message = `The lease of the lock ${name} expired while taking it. Raise ttlSeconds.`;
+        throw new E2dbError('lock-lost', message);
+      }
     }
   } catch (problem) {
     await lease.end();

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import type { Catalogue } from './catalogue.ts';
 import { type AnyRow, completed } from './columns.ts';
-import { jitter } from './engine.ts';
 import { E2dbError } from './errors.ts';
-import type { Pair, Write } from './etcd.ts';
+import { isLeaseGone, type Pair, type Write } from './etcd.ts';
 import { Lease } from './lease.ts';
+import { jitter } from './retry.ts';
 import type { RowStore } from './row-store.ts';
 import { clearing, type StoredTable, sameTable } from './schema.ts';
 import { Counter } from './sequence.ts';
@@ -28,14 +28,18 @@ export async function reconcile(
         refuseOther(name, table, stored);
         await catalogue.untilStill(name);
         if (!isDeclared(catalogue, name, table)) await migrate(catalogue, name, table);
-      } else {
-        const added = { ...describeTable(table), folder: catalogue.newFolder(name) };
-        const { schema } = catalogue;
-        await catalogue.replace({ ...schema, tables: { ...schema.tables, [name]: added } });
-      }
+      } else await create(catalogue, name, table);
       if (attempt > 0) await jitter(attempt);
     }
   }
+}
+
+function create(catalogue: Catalogue, name: string, table: Table): Promise<void> {
+  return catalogue.change((schema) => {
+    if (schema.tables[name] !== undefined) return undefined;
+    const added = { ...describeTable(table), folder: catalogue.newFolder(name) };
+    return { schema: { ...schema, tables: { ...schema.tables, [name]: added } } };
+  });
 }
 
 function isDeclared({ schema }: Catalogue, name: string, table: Table): boolean {
@@ -60,16 +64,20 @@ function refuseOther(name: string, { version }: Table, stored: StoredTable): voi
 
 /** Copies a table into another folder, and then has the schema name that one, all at once. */
 async function migrate(catalogue: Catalogue, name: string, table: Table): Promise<void> {
-  const lease = await Lease.open(catalogue.engine.store, moverSeconds);
+  const lease = await Lease.open(catalogue.engine, moverSeconds);
   try {
     const by = randomBytes(9).toString('base64url');
-    const { schema } = catalogue;
-    const stored = schema.tables[name];
-    if (stored === undefined || stored.moving !== undefined) return;
-    const folder = catalogue.newFolder(name);
-    const tables = { ...schema.tables, [name]: { ...stored, moving: { folder, by } } };
-    const alive = { put: catalogue.moverKey(name), value: by, lease: lease.id };
-    if (!(await catalogue.replace({ ...schema, tables }, [alive]))) return;
+    await catalogue.change((schema) => {
+      const old = schema.tables[name];
+      if (old === undefined || old.moving || old.version >= table.version) return undefined;
+      const moving = { folder: catalogue.newFolder(name), by };
+      const tables = { ...schema.tables, [name]: { ...old, moving } };
+      const alive = { put: catalogue.moverKey(name), value: by, lease: lease.id };
+      return { schema: { ...schema, tables }, writes: [alive] };
+    });
+    const stored = catalogue.schema.tables[name];
+    if (stored?.moving?.by !== by) return;
+    const { folder } = stored.moving;
     const from = catalogue.placeOf(name, tableOf(stored), stored.folder);
     const to = catalogue.placeOf(name, table, folder);
     const { key, columns } = table;
@@ -173,19 +181,18 @@ async function write({ catalogue, from, to, next, isOurs }: Copy, pairs: readonl
       writes.set(entry, { put: entry, value: put, ...leased });
     }
   }
-  if (!isOurs()) throw overtaken(to.name);
   const checks = [...writes.keys()].map((key) => ({ key, at: 0 }));
-  const outcome = await catalogue.engine
-    .commit({ checks, writes: [...writes.values()] }, catalogue.check)
-    .catch((problem) => {
-      const isPassing = problem instanceof E2dbError && problem.code === 'unavailable';
-      if (isPassing || /lease not found/.test(String(problem))) return undefined;
-      throw problem;
+  try {
+    const outcome = await catalogue.commit(() => {
+      if (!isOurs()) throw overtaken(to.name);
+      return { checks, writes: [...writes.values()] };
     });
-  if (outcome === undefined) return 'not written';
-  if (outcome !== 'outdated' && 'failed' in outcome) throw twice(to.name);
-  if (outcome === 'outdated') await catalogue.look();
-  return outcome === 'outdated' ? 'not written' : 'written';
+    if ('failed' in outcome) throw twice(to.name);
+    return 'written';
+  } catch (problem) {
+    if (isLeaseGone(problem)) return 'not written';
+    throw problem;
+  }
 }
 
 function twice(name: string): E2dbError {

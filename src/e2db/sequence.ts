@@ -1,5 +1,5 @@
 import type { Catalogue } from './catalogue.ts';
-import { jitter } from './engine.ts';
+import { jitter } from './retry.ts';
 
 /** The most numbers that a program takes from etcd in advance. */
 const largestBlock = 64;
@@ -64,10 +64,10 @@ export class Counter implements Sequence {
     for (let attempt = 0; ; attempt += 1) {
       const first = Math.max(this.#last.value, above) + 1;
       const value = first + size - 1;
-      const outcome = await this.#catalogue.commit({
+      const outcome = await this.#catalogue.commit(() => ({
         checks: [{ key, at: this.#last.at }],
         writes: [{ put: key, value: String(value) }],
-      });
+      }));
       if ('revision' in outcome) {
         this.#last = { value, at: outcome.revision };
         this.#free = { next: first, end: value + 1 };

@@ -1,11 +1,9 @@
-import { InterceptingCall, type Interceptor } from '@grpc/grpc-js';
 import type { Etcd3, IOptions, IWatchResponse } from 'etcd3';
-import { catchError, EMPTY, Observable, throwError } from 'rxjs';
+import { Observable } from 'rxjs';
 import { E2dbError } from './errors.ts';
 import {
   type Answer,
   checkToWire,
-  dial,
   type Event,
   foundFromWire,
   operationToWire,
@@ -14,15 +12,19 @@ import {
   toE2dbError,
 } from './etcd.ts';
 import { toBytes } from './keys.ts';
+import { Members } from './members.ts';
 
-/** All that e2db asks of etcd. Each call is one request, and fails with an `E2dbError`. */
+/**
+ * The requests that e2db sends to etcd. Each call is one attempt on one member, and fails with an
+ * `E2dbError`. After a failure, the next call goes to a member that works.
+ */
 export interface Store {
   readonly transact: (request: Request) => Promise<Answer>;
   /** The changes from a revision on, those of one revision together; it fails when they stop. */
   readonly watch: (range: Range, fromRevision: number) => Observable<readonly Event[]>;
-  readonly grantLease: (seconds: number) => Promise<string>;
+  readonly grantLease: (seconds: number) => Promise<Grant>;
   /** Resolves to false when the lease has ended. */
-  readonly renewLease: (id: string) => Promise<boolean>;
+  readonly renewLease: (id: string, withinMs: number) => Promise<boolean>;
   readonly revokeLease: (id: string) => Promise<void>;
   readonly close: () => void;
 }
@@ -32,27 +34,33 @@ export interface Range {
   readonly to: string;
 }
 
-const grpcOptions = {
-  // What was asked for is taken, however long: pages keep it short.
-  'grpc.max_receive_message_length': -1,
-  // A connection that died without a word is noticed by its watches within half a minute.
-  'grpc.keepalive_time_ms': 15_000,
-  'grpc.keepalive_timeout_ms': 10_000,
-};
+export interface Grant {
+  readonly id: string;
+  /** By `performance.now()`. The TTL starts no earlier than this. */
+  readonly sentAt: number;
+}
+
+type Endpoints = string | readonly string[] | IOptions;
+
+export const defaultPatienceMs = 15_000;
+
+/** Returns a request timeout that leaves time to fail over from a hung member. */
+export function defaultTimeoutMs(etcd: Endpoints, patienceMs: number): number {
+  const canFailOver = [optionsOf(etcd).hosts].flat().length > 1;
+  return canFailOver ? Math.min(5_000, Math.max(500, patienceMs / 3)) : 5_000;
+}
+
+function optionsOf(etcd: Endpoints): IOptions {
+  const isUrls = typeof etcd === 'string' || Array.isArray(etcd);
+  return (isUrls ? { hosts: etcd } : etcd) as IOptions;
+}
 
 /** Connects at the first request. */
-export function openStore(etcd: string | readonly string[] | IOptions, timeoutMs: number): Store {
-  const client = dial(etcd, timeoutMs, grpcOptions);
-  let isClosed = false;
-  const named = async <T>(call: () => Promise<T>): Promise<T> => {
-    if (isClosed) throw new E2dbError('refused', 'The database was closed.');
-    return call().catch((thrown) => {
-      throw toE2dbError(thrown);
-    });
-  };
+export function openStore(etcd: Endpoints, timeoutMs: number): Store {
+  const members = new Members(optionsOf(etcd), timeoutMs);
   return {
     transact: ({ checks, success, failure = [] }) =>
-      named(async () => {
+      members.call(async (client) => {
         const [read, ...more] = success.map(operationToWire);
         if (checks.length + more.length === 0 && read?.request_range) {
           // As a transaction it would take etcd and this program longer.
@@ -71,32 +79,22 @@ export function openStore(etcd: string | readonly string[] | IOptions, timeoutMs
           found: answer.responses.map(foundFromWire),
         };
       }),
-    watch: (range, fromRevision) =>
-      watch(client, range, fromRevision).pipe(
-        catchError((problem) => (isClosed ? EMPTY : throwError(() => problem))),
-      ),
+    watch: (range, fromRevision) => members.stream((client) => watch(client, range, fromRevision)),
     grantLease: (seconds) =>
-      named(async () => (await client.leaseClient.leaseGrant({ TTL: seconds })).ID),
-    renewLease: (id) => named(() => renew(client, id, timeoutMs)),
+      members.call(async (client) => {
+        const sentAt = performance.now();
+        const { ID: id } = await client.leaseClient.leaseGrant({ TTL: seconds });
+        return { id, sentAt };
+      }),
+    renewLease: (id, withinMs) =>
+      members.call((client) => renew(client, id, Math.min(withinMs, timeoutMs))),
     revokeLease: (id) =>
-      named(async () => {
+      members.call(async (client) => {
         await client.leaseClient.leaseRevoke({ ID: id });
       }),
-    close() {
-      isClosed = true;
-      client.close();
-    },
+    close: () => members.close(),
   };
 }
-
-/** A member that has lost its cluster ends the stream, instead of being silent. */
-const withLeader: Interceptor = (options, next) =>
-  new InterceptingCall(next(options), {
-    start(metadata, listener, go) {
-      metadata.set('hasleader', 'true');
-      go(metadata, listener);
-    },
-  });
 
 function watch(client: Etcd3, { key, to }: Range, fromRevision: number) {
   return new Observable<readonly Event[]>((subscriber) => {
@@ -108,7 +106,7 @@ function watch(client: Etcd3, { key, to }: Range, fromRevision: number) {
     };
     // etcd3 gets a new token when a call is refused for an expired one, but not when a watch is.
     const call = client.kv.range({ key: toBytes(key), serializable: true, keys_only: true });
-    const opened = call.then(() => client.watchClient.watch({ interceptors: [withLeader] }));
+    const opened = call.then(() => client.watchClient.watch());
     opened.then((stream) => {
       end = () => drop(stream);
       stream.on('data', onData);
@@ -148,6 +146,7 @@ async function renew(client: Etcd3, id: string, timeoutMs: number): Promise<bool
     return await new Promise<boolean>((done, failed) => {
       stream.on('data', ({ TTL }) => done(Number(TTL) > 0));
       stream.on('error', failed);
+      stream.on('end', () => failed(new Error('the keep-alive stream has ended')));
       stream.write({ ID: id });
     });
   } finally {

@@ -6,6 +6,7 @@ import type { Lease } from './lease.ts';
 import { changed, inPortions, Query, type Scope } from './query.ts';
 import type { RowStore } from './row-store.ts';
 import type { Counter } from './sequence.ts';
+import type { Unit } from './unit.ts';
 
 /** How long a row lives. Without these, it stays; a row that is written over keeps what it had. */
 export interface Life {
@@ -65,18 +66,16 @@ export class TableHandle<C extends Columns> {
 
   /** Adds a row, or writes over the one that has its primary key. */
   async upsert(row: NewRowOf<C>, life: Life = {}): Promise<RowOf<C>> {
-    return this.#leased(life, (lease) =>
-      this.#scope.write(async (unit) => {
-        const rows = this.#rows;
-        for (const { row: whole, isCounted } of await this.#complete([row])) {
-          const [stored] = await unit.rowsAt(rows, [rows.keyOf(whole)]);
-          if (stored === undefined) unit.insert(rows, whole, lease, isCounted);
-          else unit.replace(rows, stored, whole, lease);
-          return whole as RowOf<C>;
-        }
-        throw new E2dbError('invalid', 'There is no row to write.');
-      }),
-    );
+    return this.#write(life, async (unit, lease) => {
+      const rows = this.#rows;
+      for (const { row: whole, isCounted } of await this.#complete([row])) {
+        const [stored] = await unit.rowsAt(rows, [rows.keyOf(whole)]);
+        if (stored === undefined) unit.insert(rows, whole, lease, isCounted);
+        else unit.replace(rows, stored, whole, lease);
+        return whole as RowOf<C>;
+      }
+      throw new E2dbError('invalid', 'There is no row to write.');
+    });
   }
 
   /**
@@ -84,21 +83,16 @@ export class TableHandle<C extends Columns> {
    * `undefined` takes the value of an optional column away; to keep it, leave the column out.
    */
   async update(key: KeyOf<C>, changes: Partial<RowOf<C>>, life: Life = {}): Promise<RowOf<C>> {
-    return this.#leased(life, (lease) =>
-      this.#scope.write(async (unit) => {
-        const rows = this.#rows;
-        const [stored] = await unit.rowsAt(rows, [rows.rowKey(key)]);
-        if (stored === undefined) {
-          throw new E2dbError(
-            'missing',
-            `${this.#name} has no row ${JSON.stringify(String(key))}.`,
-          );
-        }
-        const next = changed(rows, stored.row, changes);
-        unit.replace(rows, stored, next, lease);
-        return next as RowOf<C>;
-      }),
-    );
+    return this.#write(life, async (unit, lease) => {
+      const rows = this.#rows;
+      const [stored] = await unit.rowsAt(rows, [rows.rowKey(key)]);
+      if (stored === undefined) {
+        throw new E2dbError('missing', `${this.#name} has no row ${JSON.stringify(String(key))}.`);
+      }
+      const next = changed(rows, stored.row, changes);
+      unit.replace(rows, stored, next, lease);
+      return next as RowOf<C>;
+    });
   }
 
   /** Deletes a row, and tells whether there was one. */
@@ -116,14 +110,12 @@ export class TableHandle<C extends Columns> {
   }
 
   async #insert(given: readonly object[], life: Life): Promise<readonly AnyRow[]> {
-    return this.#leased(life, (lease) =>
-      inPortions(this.#rows, given, (some) =>
-        this.#scope.write(async (unit) => {
-          const whole = await this.#complete(some);
-          for (const { row, isCounted } of whole) unit.insert(this.#rows, row, lease, isCounted);
-          return whole.map(({ row }) => row);
-        }),
-      ),
+    return inPortions(this.#rows, given, (some) =>
+      this.#write(life, async (unit, lease) => {
+        const whole = await this.#complete(some);
+        for (const { row, isCounted } of whole) unit.insert(this.#rows, row, lease, isCounted);
+        return whole.map(({ row }) => row);
+      }),
     );
   }
 
@@ -144,9 +136,9 @@ export class TableHandle<C extends Columns> {
     return whole;
   }
 
-  async #leased<T>({ ttlSeconds, lease }: Life, work: (lease?: string) => Promise<T>): Promise<T> {
-    if (ttlSeconds === undefined) return work(lease?.id);
-    // It ends by itself, also where the work fails: a part of the rows may have been written.
-    return work(await this.#scope.catalogue.engine.store.grantLease(ttlSeconds));
+  #write<T>({ ttlSeconds, lease }: Life, work: (unit: Unit, lease?: string) => Promise<T>) {
+    return this.#scope.write(async (unit) =>
+      work(unit, ttlSeconds === undefined ? lease?.id : await unit.leaseFor(ttlSeconds)),
+    );
   }
 }

@@ -2,7 +2,7 @@ import type { Catalogue } from './catalogue.ts';
 import type { AnyRow } from './columns.ts';
 import { type Commit, type Failure, mostOperations } from './engine.ts';
 import { Changed, E2dbError } from './errors.ts';
-import type { Check, Found, Pair, Read } from './etcd.ts';
+import { type Check, type Found, isLeaseGone, type Pair, type Read } from './etcd.ts';
 import type { RowStore } from './row-store.ts';
 import { type Claims, type Pending, type StoredRow, taken, writesOf } from './writes.ts';
 
@@ -32,6 +32,10 @@ export class Unit {
   readonly #pending = new Map<string, Pending>();
   /** The tables that were there at its revision. */
   readonly #confirmed = new Set<RowStore>();
+  /** The leases for rows with `ttlSeconds`, by TTL. */
+  readonly #leases = new Map<number, string>();
+  /** The earliest time at which one of these leases can expire. */
+  #expiresAt = Number.POSITIVE_INFINITY;
   #revision: number | undefined;
   /** The read that finds out the revision, as long as it is under way. */
   #firstRead: Promise<unknown> | undefined;
@@ -103,6 +107,17 @@ export class Unit {
     return new Map(own.map(([key, { after }]) => [key, after]));
   }
 
+  /** Returns a lease that expires after `seconds`. Each attempt of a transaction gets its own. */
+  async leaseFor(seconds: number): Promise<string> {
+    const known = this.#leases.get(seconds);
+    if (known !== undefined) return known;
+    const { engine } = this.#catalogue;
+    const { id, sentAt } = await engine.resend(() => engine.store.grantLease(seconds));
+    this.#leases.set(seconds, id);
+    this.#expiresAt = Math.min(this.#expiresAt, sentAt + seconds * 1_000);
+    return id;
+  }
+
   /** Writes a row that must not be there yet. */
   insert(rows: RowStore, row: AnyRow, lease?: string, isCounted = false): void {
     this.#expectOpen();
@@ -127,19 +142,25 @@ export class Unit {
   async commit(): Promise<void> {
     this.#isOver = true;
     const written = new Set([...this.#pending.values()].map(({ rows }) => rows));
-    while (written.size > 0) {
-      const { tables } = this.#catalogue.schema;
-      const moving = [...written].find(({ name }) => tables[name]?.moving !== undefined);
-      if (moving !== undefined) {
-        await this.#catalogue.untilStill(moving.name);
-        continue;
-      }
-      // Nothing is awaited from here on: the commit checks the very schema that has these tables.
+    const isMoving = ({ name }: RowStore) => this.#catalogue.schema.tables[name]?.moving;
+    let claims: Claims = new Map();
+    const prepare = (): Commit | undefined => {
+      if ([...written].some(isMoving)) return undefined;
       for (const rows of [...written, ...this.#confirmed]) this.#catalogue.expect(rows);
-      const { commit, claims } = this.#prepare();
-      const outcome = await this.#catalogue.engine.commit(commit, this.#catalogue.check);
-      if (outcome === 'outdated') await this.#catalogue.look();
-      else if ('failed' in outcome) this.#explain(outcome.failed, claims);
+      const prepared = writesOf(this.#pending);
+      claims = prepared.claims;
+      return { checks: this.#checks(claims), writes: prepared.writes };
+    };
+    while (written.size > 0) {
+      const outcome = await this.#catalogue.commit(prepare).catch((problem) => {
+        if (!isLeaseGone(problem) || performance.now() < this.#expiresAt) throw problem;
+        const message =
+          'The transaction was not applied: it took longer than the ttlSeconds of a row.';
+        throw new E2dbError('unavailable', message, problem);
+      });
+      if (outcome === undefined) {
+        for (const { name } of written) await this.#catalogue.untilStill(name);
+      } else if ('failed' in outcome) this.#explain(outcome.failed, claims);
       else return;
     }
   }
@@ -159,11 +180,6 @@ export class Unit {
     );
     const claim = isTaken ? claims.get(failed[0]?.check.key ?? '') : undefined;
     throw claim?.() ?? new Changed('Others have changed what was read.');
-  }
-
-  #prepare(): { readonly commit: Commit; readonly claims: Claims } {
-    const { writes, claims } = writesOf(this.#pending);
-    return { commit: { checks: this.#checks(claims), writes }, claims };
   }
 
   #checks(claims: Claims): readonly Check[] {

@@ -107,13 +107,13 @@ export class EtcdProcess {
     return this.#child?.pid;
   }
 
-  /** SIGKILL, and waits until the process is gone. */
-  async kill(): Promise<void> {
+  /** Sends the signal, and waits until the process is gone. */
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const child = this.#child;
     this.#child = undefined;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
     const gone = new Promise((resolve) => child.once('close', resolve));
-    child.kill('SIGKILL');
+    child.kill(signal);
     await gone;
   }
 

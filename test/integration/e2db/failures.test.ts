@@ -84,6 +84,31 @@ describe('an answer that is lost', () => {
   });
 });
 
+test.each([
+  ['was applied succeeds', true],
+  ['was not applied fails', false],
+])('a write that reached the quota and %s', async (_, isApplied) => {
+  const overQuota = new E2dbError(
+    'etcd',
+    'etcd refuses: etcdserver: mvcc: database space exceeded',
+  );
+  const db = await openPeople(namespace(), async (request, next) => {
+    if (!isRow(request)) return next();
+    if (isApplied) await next();
+    throw overQuota;
+  });
+  const result = await db.people.insert(ada).catch((problem) => problem);
+  expect(result).toEqual(isApplied ? { id: 1, ...ada } : overQuota);
+  expect(await db.people.find().count()).toBe(isApplied ? 1 : 0);
+});
+
+test('a write that never arrives is not retried forever', async () => {
+  const tamper: Tamper = (request, next) =>
+    isRow(request) ? Promise.reject(lostAnswer()) : next();
+  const db = await openPeople(namespace(), tamper, 300);
+  await expect(db.people.insert(ada)).rejects.toMatchObject({ code: 'unavailable' });
+});
+
 test('a program may die between any two requests, and before or after each', async () => {
   const work = async (space: string, tamper: Tamper) => {
     const db = await openPeople(space, tamper);
@@ -304,6 +329,19 @@ describe('a lock', () => {
     expect(await wait.waiting).toBe('done');
   });
 
+  test('is taken with a new lease if the first one expires during a failover', async () => {
+    let isFirst = true;
+    const db = await openPeople(namespace(), async (request, next) => {
+      if (isFirst && request.success.some((one) => 'put' in one && one.put.includes('/lock/'))) {
+        isFirst = false;
+        await revokeAllLeases();
+      }
+      return next();
+    });
+    await db.lock('import', (held) => held.tx((t) => t.people.insert(ada)));
+    expect(await db.people.find().count()).toBe(1);
+  });
+
   /** Has etcd forget its history. */
   async function forget(): Promise<void> {
     const client = new Etcd3({ hosts: url() });
@@ -330,6 +368,28 @@ test('rows with a time to live end by themselves, with their entries', async () 
   await waitUntil(isGone, { what: 'the row is gone', withinMs: 20_000 });
   await db.people.insert(ada);
   await expectWhole(url(), space, tables);
+});
+
+test('a row gets a new lease if its time to live runs out during a failover', async () => {
+  const client = new Etcd3({ hosts: url() });
+  onTestFinished(() => client.close());
+  let isFirst = true;
+  const db = await openPeople(
+    namespace(),
+    async (request, next) => {
+      const [ID] = request.success.flatMap((one) => ('put' in one && one.lease) || []);
+      if (ID === undefined || !isFirst) return next();
+      isFirst = false;
+      const isExpired = async () => {
+        const { leases } = await client.leaseClient.leaseLeases();
+        return leases.every((lease) => lease.ID !== ID);
+      };
+      await waitUntil(isExpired, { what: 'the lease has expired', withinMs: 30_000 });
+      return next();
+    },
+    60_000,
+  );
+  expect(await db.people.insert(ada, { ttlSeconds: 1 })).toMatchObject(ada);
 });
 
 test('rows with a time to live stay when others after them cannot be written', async () => {
