@@ -2,6 +2,7 @@
 
 import type { ClusterOrders, EtcdSettings } from './cluster-orders.ts';
 import type { Ancestor, LineageParent } from './lineage-facts.ts';
+import type { FailedSettings } from './settings/fallback.ts';
 import type { VersionCopy } from './version-copy.ts';
 
 /** An etcd member or cluster id: lower-case hexadecimal without leading zeros, as etcd logs it. */
@@ -129,6 +130,8 @@ export interface Peer {
   readonly etcdFetched?: string;
   /** The mark of ordered settings with which its etcd does not start. */
   readonly refusedSettings?: string;
+  /** What happened with those settings, as `describeFallback` words it. It may be shortened. */
+  readonly fallback?: string;
   /** The id of its machine in its cloud. */
   readonly machine?: string;
   /** Its cloud has yet to tell that id, or there was no room to pass it on. */
@@ -261,6 +264,10 @@ export interface EtcdLaunch {
   readonly isRestored?: true;
   /** The settings that all members share, and their mark; absent where there are none. */
   readonly settings?: Omit<EtcdSettings, 'restarts' | 'via'> & { readonly mark: string };
+  /** The version in `settings` is new on this member, so no other binary may stand in for it. */
+  readonly isVersionChange?: true;
+  /** Present if `settings` are the previous ones because the requested ones failed (S27). */
+  readonly fallback?: FailedSettings;
 }
 
 /**

@@ -183,6 +183,10 @@ export interface RestartReport {
   readonly left: readonly string[];
   /** Those whose etcd does not start with the settings ordered. */
   readonly refusedBy: readonly string[];
+  /** One message for each of those members, with the cause. Absent if there are none. */
+  readonly fallbacks?: readonly string[];
+  /** How to retry or withdraw the request. Present together with `fallbacks`. */
+  readonly advice?: string;
   /** A sentence on what keeps this node from going on; absent where nothing does. */
   readonly obstacle?: string;
 }

@@ -1,14 +1,11 @@
-import type { EtcdExitKind } from '../exit-facts.ts';
-import type { Fault } from '../facts.ts';
 import { settingsOrdered } from '../settings/next-settings.ts';
 import type { NodeContext } from './context.ts';
 import type { TurnOutcome } from './effects.ts';
-import { etcdTrustsOthers, isSettled, nodesWithQuorum, quorumIsHeld } from './readings.ts';
+import { etcdTrustsOthers, isSettled, quorumIsHeld } from './readings.ts';
 import {
   allRunAsOrdered,
   nobodyRunsAsOrdered,
   orderedMark,
-  refusesSettings,
   settingsAreDue,
   versionChanges,
   versionGoesDown,
@@ -86,11 +83,6 @@ export function noEarlierVersionIsOrdered(context: NodeContext): boolean {
   return !versionGoesDown(context);
 }
 
-/** The data went on after it was made that of an earlier version, which cannot start on it now. */
-export function dataRefusesVersion(context: NodeContext, { code }: Fault): boolean {
-  return code === 'E2D_ETCD_VERSION' && versionGoesDown(context) && !refusesSettings(context);
-}
-
 export function turnHasNotServed(context: NodeContext): boolean {
   return !turnHasServed(context);
 }
@@ -120,20 +112,4 @@ export function turnIsDropped({ certificates: { turn } }: NodeContext): boolean 
  */
 export function turnHasServed(context: NodeContext): boolean {
   return context.certificates.turn?.isUsed === true && quorumIsHeld(context);
-}
-
-/** Only the settings that were just ordered are new: those of before are tried again (S25). */
-export function exitRefusesSettings(context: NodeContext, kind: EtcdExitKind): boolean {
-  const { identity, startedWith, hasServed, failedStarts } = context;
-  if (identity.wantedSettings === undefined) return false;
-  // Another version, or a flag, may end it in ways of its own; once it may be by chance.
-  const isNews = kind === 'bad-flags' || (kind === 'crashed' && !hasServed && failedStarts > 0);
-  return isNews && startedWith === orderedMark(context) && !refusesSettings(context);
-}
-
-/** Another version of etcd was started, and has never answered. */
-export function newVersionIsSilent(context: NodeContext): boolean {
-  // Without quorum no etcd serves, whatever its version.
-  const othersServe = context.identity.requiredSize < 3 || nodesWithQuorum(context).length > 0;
-  return othersServe && versionChanges(context) && exitRefusesSettings(context, 'bad-flags');
 }

@@ -112,7 +112,7 @@ export function rousingRequest(context: NodeContext): Input<'stopEtcd'> {
     graceMs: 1_000,
     ...(context.wasRoused
       ? because('S13', 'this learner has caught up, but its etcd does not open its port')
-      : because('S23', 'another version of etcd does not serve here, and the one before did')),
+      : because('S27', 'etcd does not serve with the new binary or settings, so it falls back')),
   };
 }
 

@@ -70,6 +70,8 @@ export function forgetOrderFault(context: NodeContext): Update {
   return {
     ...known(context, { fault: isOver ? null : fault, vainTurns: 0 }),
     refusedSettings: null,
+    // The binary may have been the cause, so it is checked again before the next attempt.
+    ...(context.fallback && { fallback: null, fetchedEtcd: null }),
   };
 }
 

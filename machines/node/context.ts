@@ -23,6 +23,7 @@ import type { Suspicion } from '../membership/suspicions.ts';
 import type { CloudPlace, OwnProbe } from '../probe-facts.ts';
 import type { MemberDatabase } from '../room/defragmentation.ts';
 import type { DefragmentationOutcome, SpaceOutcome } from '../room/outcomes.ts';
+import type { Fallback } from '../settings/fallback.ts';
 import { unmarked } from '../settings/next-settings.ts';
 import type { ShutdownCheck } from '../shutdown-facts.ts';
 import type { SnapshotOrigin, StoreFact } from '../snapshots/snapshot-facts.ts';
@@ -226,6 +227,8 @@ export interface NodeContext {
   readonly loweredSettings?: string;
   /** The mark of shared settings that etcd did not start with here; null for none. */
   readonly refusedSettings: string | null;
+  /** Why requested settings failed here, and how the fallback went. Null or absent if none did. */
+  readonly fallback?: Fallback | null;
   /** True once the etcd that was last started has answered. */
   readonly hasServed: boolean;
   /** The reason why an etcd that does not answer was not ended. */

@@ -11,6 +11,8 @@ const anew = {
   meta: { rule: 'S1' },
 } as const;
 
+const neverServed = 'etcd did not serve within five minutes of its start.';
+
 const otherData = 'the data of this member differs from that of most others';
 
 /**
@@ -40,11 +42,14 @@ export const etcd = nodeSetup.createStateConfig({
         },
         onError: [
           {
-            guard: { type: 'dataRefusesVersion', params: ({ event }) => faultOf(event.error) },
+            guard: { type: 'launchRefusesSettings', params: ({ event }) => faultOf(event.error) },
             target: 'launching',
             reenter: true,
-            actions: 'refuseSettings',
-            meta: { rule: 'S23' },
+            actions: {
+              type: 'refuseSettings',
+              params: ({ event }) => faultOf(event.error).message,
+            },
+            meta: { rule: 'S27' },
           },
           {
             target: 'backingOff',
@@ -77,10 +82,10 @@ export const etcd = nodeSetup.createStateConfig({
           always: { guard: 'etcdServes', target: 'healthy' },
           after: {
             trialDeadline: {
-              guard: 'newVersionIsSilent',
+              guard: 'changedEtcdNeverServes',
               target: '#node.active.running.etcd.rousing',
-              actions: 'refuseSettings',
-              meta: { rule: 'S23' },
+              actions: { type: 'refuseSettings', params: neverServed },
+              meta: { rule: 'S27' },
             },
           },
           on: {
@@ -224,6 +229,22 @@ export const etcd = nodeSetup.createStateConfig({
         meta: { rule: 'S18' },
       },
       {
+        guard: { type: 'launchIsUnused', params: ({ event }) => event.reason.kind },
+        target: '.takingBack',
+        actions: { type: 'takeExit', params: ({ event }) => event.reason },
+        meta: { rule: 'S7' },
+      },
+      {
+        guard: { type: 'exitRefusesSettings', params: ({ event }) => event.reason.kind },
+        // At once, while this node still has its turn.
+        target: '.launching',
+        actions: [
+          { type: 'takeExit', params: ({ event }) => event.reason },
+          { type: 'refuseSettings', params: ({ event }) => event.reason.sentence },
+        ],
+        meta: { rule: 'S27' },
+      },
+      {
         guard: {
           type: 'exitIs',
           params: ({ context, event }) => ({
@@ -238,19 +259,6 @@ export const etcd = nodeSetup.createStateConfig({
           'forgetOthers',
         ],
         meta: { rule: 'S2' },
-      },
-      {
-        guard: { type: 'launchIsUnused', params: ({ event }) => event.reason.kind },
-        target: '.takingBack',
-        actions: { type: 'takeExit', params: ({ event }) => event.reason },
-        meta: { rule: 'S7' },
-      },
-      {
-        guard: { type: 'exitRefusesSettings', params: ({ event }) => event.reason.kind },
-        // At once, while this node still has its turn.
-        target: '.launching',
-        actions: [{ type: 'takeExit', params: ({ event }) => event.reason }, 'refuseSettings'],
-        meta: { rule: 'S25' },
       },
       {
         guard: { type: 'exitIsObstructed', params: ({ event }) => event.reason.kind },

@@ -1,5 +1,6 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, Unheard } from '../facts.ts';
+import type { FailedSettings } from '../settings/fallback.ts';
 import type { ShutdownCheck } from '../shutdown-facts.ts';
 import type { StoreFact } from '../snapshots/snapshot-facts.ts';
 import type { TlsListing } from '../tls-migration/listing.ts';
@@ -20,6 +21,8 @@ export interface Prepared {
   readonly outdatedFlags?: string;
   /** The mark of the shared settings that the adopted etcd was started with; absent for none. */
   readonly startedWith?: string;
+  /** Present if the adopted etcd was started as a fallback. */
+  readonly fallback?: FailedSettings;
   readonly tlsListing?: TlsListing;
   readonly store: StoreFact;
   /** Pending for a member that has a backup store (S29). */

@@ -1,6 +1,12 @@
 import type { EtcdSettings } from '../cluster-orders.ts';
 import type { EtcdLaunch, Member, Peer } from '../facts.ts';
 import { healthyVoters, isBeside, memberName } from '../quorum.ts';
+import {
+  describeFallback,
+  type Fallback,
+  withdrawalAdvice,
+  withFullStop,
+} from '../settings/fallback.ts';
 import { markOf, nextSettings, unmarked } from '../settings/next-settings.ts';
 import type { RestartReport } from '../status-report.ts';
 import { hasDowngrade, minorOf, misfitOfMember } from '../versions/fit.ts';
@@ -19,6 +25,12 @@ export function refusesSettings(context: NodeContext): boolean {
   return context.refusedSettings !== null && context.refusedSettings === orderedMark(context);
 }
 
+/** Returns the fallback from the settings that are requested now, or null if there was none. */
+function ownFallback(context: NodeContext): Fallback | null {
+  const { fallback } = context;
+  return fallback && fallback.mark === orderedMark(context) ? fallback : null;
+}
+
 /**
  * The settings for our etcd's next start: those ordered or, where it refused them, or another
  * version is still to be fetched for its turn, those of before.
@@ -27,7 +39,9 @@ function ownSettings(context: NodeContext): EtcdSettings {
   const { identity, fetchedEtcd, etcdVersion } = context;
   const { wantedSettings, ...reached } = identity;
   const isHere =
-    fetchedEtcd === versionOrdered(context) || !lacksPrograms(etcdVersion || undefined, context);
+    !versionChanges(context) ||
+    fetchedEtcd === versionOrdered(context) ||
+    !lacksPrograms(etcdVersion || undefined, context);
   const isDue = isHere && !waitsForStorage(context);
   return nextSettings(refusesSettings(context) || !isDue ? reached : identity);
 }
@@ -54,11 +68,20 @@ export function minorOrdered(context: Pick<NodeContext, 'identity'>): string {
 }
 
 /** The settings for a launch of etcd, with their mark; none where there are none. */
-export function settingsOfLaunch(context: NodeContext): Pick<EtcdLaunch, 'settings'> {
+export function settingsOfLaunch(
+  context: NodeContext,
+): Pick<EtcdLaunch, 'settings' | 'isVersionChange' | 'fallback'> {
   const settings = ownSettings(context);
   const mark = markOf(settings, context.identity.memberId);
   const { flags, version } = settings;
-  return mark === unmarked ? {} : { settings: { flags, ...(version && { version }), mark } };
+  const fallback = refusesSettings(context) ? ownFallback(context) : null;
+  const isVersionChange =
+    versionChanges(context) && mark === orderedMark(context) && context.data.kind === 'readable';
+  return {
+    ...(mark !== unmarked && { settings: { flags, ...(version && { version }), mark } }),
+    ...(isVersionChange && { isVersionChange }),
+    ...(fallback && { fallback: { mark: fallback.mark, reason: fallback.reason } }),
+  };
 }
 
 /**
@@ -182,7 +205,7 @@ function isTended(member: Member, { identity, peers }: NodeContext): boolean {
 /** Tells whether a member's etcd does not start with what is ordered, by its own node's word. */
 function isRefusedBy(member: Member, context: NodeContext): boolean {
   const { identity, peers } = context;
-  if (member.id === identity.memberId) return refusesSettings(context);
+  if (member.id === identity.memberId) return ownFallback(context) !== null;
   const told = peers.find((peer) => isBeside(peer, member))?.refusedSettings;
   return told === markOf(nextSettings(identity), member.id);
 }
@@ -201,7 +224,7 @@ export function allRunAsOrdered(context: NodeContext): boolean {
   return observation.members.every((member) => runsAsOrdered(member, context));
 }
 
-type ToldSettings = Pick<Peer, 'settingsMark' | 'etcdFetched' | 'refusedSettings'>;
+type ToldSettings = Pick<Peer, 'settingsMark' | 'etcdFetched' | 'refusedSettings' | 'fallback'>;
 
 /**
  * The settings of our etcd as the others are to know them: only while an order is carried out, and
@@ -209,17 +232,34 @@ type ToldSettings = Pick<Peer, 'settingsMark' | 'etcdFetched' | 'refusedSettings
  * vain.
  */
 export function toldSettings(context: NodeContext): ToldSettings {
-  const { identity, startedWith, refusedSettings, hasServed, fetchedEtcd, certificates } = context;
+  const { identity, startedWith, hasServed, fetchedEtcd, certificates } = context;
   if (identity.wantedSettings === undefined) {
     const isCopied = fetchedEtcd !== null && fetchedEtcd === versionToCopyFor(context);
     return isCopied ? { etcdFetched: fetchedEtcd } : {};
   }
   const isOver = certificates.turn === null || allRunAsOrdered(context);
+  const fallback = ownFallback(context);
   return {
     ...(hasServed && isOver ? { settingsMark: startedWith } : {}),
     ...(fetchedEtcd === null ? {} : { etcdFetched: fetchedEtcd }),
-    ...(refusedSettings === null ? {} : { refusedSettings }),
+    ...(fallback && { refusedSettings: fallback.mark, fallback: describeFallback(fallback) }),
   };
+}
+
+/** Returns a message for each node whose etcd failed with the requested settings. */
+function fallbackMessages(context: NodeContext): readonly string[] {
+  const { identity, peers, observation } = context;
+  const own = ownFallback(context);
+  const others = (observation?.members ?? [])
+    .filter((member) => member.id !== identity.memberId && isRefusedBy(member, context))
+    .map((member) => {
+      const told = peers.find((peer) => isBeside(peer, member))?.fallback;
+      return `${memberName(member)} ${told ?? 'fell back: run "e2d status" there for the cause'}`;
+    });
+  // Until the previous binary answers or fails, it is not known whether the fallback works.
+  const isDecided = own !== null && (own.hasServed === true || own.failure !== undefined);
+  const all = isDecided ? [`${identity.name} ${describeFallback(own)}`, ...others] : others;
+  return all.map((message) => withFullStop(`etcd on ${message}`));
 }
 
 /** The progress of the restarts that an operator's order asks for; null where there is none. */
@@ -230,7 +270,7 @@ export function restartsUnderWay(context: NodeContext): RestartReport | null {
   const namesOf = (some: readonly Member[]) => some.map(memberName).toSorted();
   const { fault, lastTurn } = context.certificates;
   const refusal = lastTurn?.kind === 'refused' ? lastTurn.refusal.sentence : undefined;
-  const why = refusesSettings(context) ? context.lastExit?.sentence : refusal;
+  const why = ownFallback(context)?.reason ?? refusal;
   const away = members.filter(
     (member) => !healthyVoters(members, observation?.statuses ?? {}).includes(member),
   );
@@ -240,11 +280,16 @@ export function restartsUnderWay(context: NodeContext): RestartReport | null {
   const awaited =
     away.length === 0 ? hindrance : `${namesOf(away).join(', ')} must be healthy first`;
   const obstacle = fault?.work === 'order' ? fault.message : awaited;
+  const fallbacks = fallbackMessages(context);
+  const refusedBy = namesOf(members.filter((member) => isRefusedBy(member, context)));
+  // A node whose etcd is down lists no members.
+  const isDown = members.length === 0 && fallbacks.length > 0;
   return {
     edition: identity.edition ?? 0,
     done: namesOf(members.filter((member) => runsAsOrdered(member, context))),
     left: namesOf(members.filter((member) => !runsAsOrdered(member, context))),
-    refusedBy: namesOf(members.filter((member) => isRefusedBy(member, context))),
+    refusedBy: isDown ? [identity.name] : refusedBy,
+    ...(fallbacks.length > 0 && { fallbacks, advice: withdrawalAdvice(identity) }),
     ...(obstacle === undefined ? {} : { obstacle }),
   };
 }

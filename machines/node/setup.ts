@@ -25,6 +25,8 @@ import * as dataUpdates from './data-updates.ts';
 import { delays } from './delays.ts';
 import type { NodeEffects } from './effects.ts';
 import type { NodeEvent } from './events.ts';
+import * as fallbackGuards from './fallback-guards.ts';
+import { refuseSettings } from './fallback-updates.ts';
 import * as guards from './guards.ts';
 import * as membershipGuards from './membership-guards.ts';
 import type { NodeObservers } from './observers.ts';
@@ -129,6 +131,7 @@ export const nodeSetup = setup({
     ...backupGuards,
     ...changeGuards,
     ...certificateGuards,
+    ...fallbackGuards,
     ...membershipGuards,
     ...spaceGuards,
     ...controlGuards,
@@ -145,6 +148,7 @@ export const nodeSetup = setup({
       ...certificateUpdates,
       ...spaceUpdates,
       ...controlUpdates,
+      refuseSettings,
     }),
     /** Counts from the order, whatever the node does meanwhile; a later order begins it anew. */
     limitOrder: raise(

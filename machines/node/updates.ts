@@ -21,6 +21,7 @@ import { forgetOrderFault, forgetTrust } from './certificate-updates.ts';
 import { anyData, type NodeContext, type Update } from './context.ts';
 import { takePlace } from './data-updates.ts';
 import type { ChangeOutcome } from './effects.ts';
+import { noteFallbackServed, takeFallbackFailure } from './fallback-updates.ts';
 import { isMisplaced } from './guards.ts';
 import { ofLineage } from './identities.ts';
 import type { Prepared } from './prepared.ts';
@@ -33,7 +34,8 @@ export function takePrepared({ answer }: NodeContext, prepared: Prepared): Updat
   const { startedWith = unmarked } = prepared;
   const { identity, data, peers = [], unheard, undiscovered } = prepared;
   const met = takePeers({ identity, answer, data }, { peers, unheard, undiscovered });
-  const seen = { dataIsSeen: true, failedStarts: 0 };
+  const refused = prepared.fallback && { refusedSettings: prepared.fallback.mark };
+  const seen = { dataIsSeen: true, failedStarts: 0, ...refused };
   return { ...prepared, occupied, outdatedFlags, tlsListing, startedWith, ...met, ...seen };
 }
 
@@ -319,22 +321,21 @@ export function takeExit(context: NodeContext, reason: EtcdExitReason): Update {
   return {
     ...forgetEtcd(context),
     lastExit: reason,
-    // S23: the version of before cannot go on, once the others have left it.
-    ...(reason.kind === 'newer-data' ? { refusedSettings: null } : {}),
+    ...takeFallbackFailure(context, {
+      failure: reason.sentence,
+      isDataNewer: reason.kind === 'newer-data',
+    }),
     failedStarts: context.failedStarts + 1,
   };
 }
 
-/** Remembers that etcd does not take the settings that were ordered: those of before must do. */
-export function refuseSettings({ startedWith }: NodeContext): Update {
-  return { refusedSettings: startedWith };
-}
-
 export function takeLaunchFault(context: NodeContext, fault: Fault): Update {
-  const { refusedSettings } = context;
-  // S23: the data has gone on, and with the version of before it would stay down.
-  const refused = fault.code === 'E2D_ETCD_VERSION' ? null : refusedSettings;
-  return { fault, failedStarts: context.failedStarts + 1, refusedSettings: refused };
+  const isDataNewer = fault.code === 'E2D_ETCD_VERSION';
+  return {
+    fault,
+    failedStarts: context.failedStarts + 1,
+    ...takeFallbackFailure(context, { failure: fault.message, isDataNewer }),
+  };
 }
 
 export function noteRemoved(_: NodeContext): Update {
@@ -371,8 +372,8 @@ export function takeAdopted({ adoptedPid }: NodeContext): Update {
   return { pid: adoptedPid };
 }
 
-export function noteServed(_: NodeContext): Update {
-  return { hasServed: true, hangExcuse: null };
+export function noteServed(context: NodeContext): Update {
+  return { hasServed: true, hangExcuse: null, ...noteFallbackServed(context) };
 }
 
 export function noteHang(_: NodeContext, hangExcuse: string | null): Update {

@@ -1,24 +1,32 @@
-import { stat } from 'node:fs/promises';
-import type { HostSurvey } from '../../machines/disk-facts.ts';
-import type { BootstrapPlan } from '../../machines/facts.ts';
+import type { EtcdLaunch } from '../../machines/facts.ts';
+import { withFullStop } from '../../machines/settings/fallback.ts';
 import {
   type ClusterVersions,
   type Misfit,
   minorOf,
   misfitBeside,
   misfitOnData,
-  versionOfData,
+  stepBetween,
 } from '../../machines/versions/fit.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
-import type { EtcdBinaries } from '../etcd/binaries/etcd-binaries.ts';
+import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
+import { cacheDirOf } from '../etcd/binaries/cache.ts';
+import type { EtcdBinaries, EtcdSearch } from '../etcd/binaries/etcd-binaries.ts';
 import { binDirOf, findEtcd, pinOf } from '../etcd/binaries/find.ts';
+import { fileStamp, KeptCopies } from '../etcd/binaries/kept-copies.ts';
 import { locateEtcd } from '../etcd/binaries/locate.ts';
 import { progressLines } from '../etcd/binaries/progress-lines.ts';
 import { readDataVersion } from '../etcd/data-dir/data-version.ts';
-import { readLastEtcd, writeLastEtcd } from '../etcd/data-dir/last-etcd.ts';
+import { ensureLastEtcd, readLastEtcd, writeLastEtcd } from '../etcd/data-dir/last-etcd.ts';
 import type { Log } from '../log/create-log.ts';
+import {
+  admitVersion,
+  cannotFallBack,
+  dataVersionFor,
+  type LaunchData,
+} from './data-version-guard.ts';
 import type { FoundEtcd } from './host.ts';
+import { LastWorkingEtcd, type WatchedEtcd } from './last-working-etcd.ts';
 import { refuseOldEtcd } from './tls-migration/refuse-old-etcd.ts';
 import { refuseUnknownFlags } from './unknown-flags.ts';
 
@@ -29,6 +37,7 @@ import { refuseUnknownFlags } from './unknown-flags.ts';
 export class ChosenEtcd {
   readonly #config: NodeConfig;
   readonly #log: Log;
+  readonly #lastWorking: LastWorkingEtcd;
   #binaries: EtcdBinaries | null = null;
   /** That of the program when its version was read. */
   #stamp: string | null = null;
@@ -40,6 +49,9 @@ export class ChosenEtcd {
   constructor(config: NodeConfig, log: Log) {
     this.#config = config;
     this.#log = log;
+    const cacheDir = cacheDirOf({ cacheDir: config.etcd.cacheDir, env: process.env });
+    const copies = new KeptCopies({ stateDir: config.stateDir, cacheDir });
+    this.#lastWorking = new LastWorkingEtcd(copies, log);
   }
 
   /** The last step of an installation, as a sentence; null when none is under way. */
@@ -60,9 +72,16 @@ export class ChosenEtcd {
     const ran = await this.#lastHere();
     const isAlike = (one: string) => ran === null || minorOf(one) === minorOf(ran);
     const version = ordered.find((one) => one === ran) ?? ordered.find(isAlike);
-    const binaries = await (version === undefined
-      ? this.#findLike(ran, signal)
-      : this.#findOrdered(version, signal));
+    const [previous = version] = ordered;
+    const finding =
+      version === undefined
+        ? this.#findLike(ran, signal)
+        : this.#findOrdered(version, signal).catch((error) => {
+            // e2d was killed during a version change, and the new binary is gone.
+            if (previous === undefined || previous === version) throw error;
+            return this.#findOrdered(previous, signal);
+          });
+    const binaries = await this.#orLastWorking(finding, signal, version);
     return { version: binaries.version, last: await this.last() };
   }
 
@@ -71,9 +90,15 @@ export class ChosenEtcd {
    * They are found anew where they were not found yet, or that of etcd is gone, or is another file:
    * caches are cleaned and packages upgraded while etcd runs.
    */
-  async programs(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
+  programs(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
+    return this.#orLastWorking(this.#current(signal, ordered), signal, ordered);
+  }
+
+  async #current(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
     const known = this.#binaries;
-    const isThere = known !== null && (await stampOf(known)) === this.#stamp;
+    // A kept copy is used only for as long as the installed binary cannot be.
+    const isThere =
+      known !== null && known.origin !== 'kept' && (await fileStamp(known.etcd)) === this.#stamp;
     if (ordered !== undefined && !(isThere && this.#ordered === ordered)) {
       return this.#findOrdered(ordered, signal);
     }
@@ -83,11 +108,70 @@ export class ChosenEtcd {
     return known;
   }
 
+  /** S27: returns the binaries that were found or, if they cannot run, the last working ones. */
+  async #orLastWorking(
+    finding: Promise<EtcdBinaries>,
+    signal: AbortSignal,
+    ordered: string | undefined,
+  ): Promise<EtcdBinaries> {
+    let found: EtcdBinaries;
+    try {
+      found = await finding;
+    } catch (error) {
+      const kept = signal.aborted ? null : await this.#fallBack(textOf(error), signal, ordered);
+      if (kept === null) throw error;
+      return kept;
+    }
+    const failure = (await this.#lastWorking.failureOf(found)) ?? (await this.#unfitUpgrade(found));
+    if (failure === null) return found;
+    const cause = `${found.etcd} (etcd ${found.version}) failed: ${failure}`;
+    return (await this.#fallBack(cause, signal, ordered)) ?? found;
+  }
+
+  /** Returns why a binary that overwrote the last working one cannot use the data, or null. */
+  async #unfitUpgrade({ etcd, version }: EtcdBinaries): Promise<string | null> {
+    const newest = await this.#lastWorking.newest();
+    if (newest?.source !== etcd || newest.version === version) return null;
+    if ((await readDataVersion(this.#config.dataDir)) === null) return null;
+    const last = await dataVersionFor(version, this.#config);
+    return (last === null ? null : misfitOnData(version, last))?.sentence ?? null;
+  }
+
+  /** Switches to the copy of the binary that served last. Returns null if that is not possible. */
+  async #fallBack(
+    cause: string,
+    signal: AbortSignal,
+    ordered: string | undefined,
+  ): Promise<EtcdBinaries | null> {
+    const { version } = (await this.#lastWorking.newest()) ?? {};
+    if (version === undefined) return null;
+    const last = (await dataVersionFor(version, this.#config)) ?? version;
+    if (misfitOnData(version, last) !== null) {
+      const { message, remedy } = cannotFallBack(version, last);
+      if (stepBetween(last, version) < 0) this.#warn(`${withFullStop(cause)} ${message} ${remedy}`);
+      return null;
+    }
+    if (ordered !== undefined && minorOf(ordered) !== minorOf(version)) return null;
+    const kept = await this.#lastWorking.find((one) => one === version, signal);
+    if (kept === null) return null;
+    refuseOldEtcd(kept, this.#config);
+    await this.#take(kept);
+    this.#warn(`e2d fell back to its copy of etcd ${version}, because ${cause}`);
+    return kept;
+  }
+
+  #warn(problem: string): void {
+    const text = problem.replace(/\.$/, '');
+    if (text !== this.#problem) this.#log.warn({ rule: 'S27' }, `${text}.`);
+    this.#problem = text;
+  }
+
   /**
    * Finds an ordered version. Its very patch level may be gone, as packages are upgraded: then any
    * other of the same minor version must do, for a member may not stay away for that.
    */
   async #findOrdered(ordered: string, signal: AbortSignal): Promise<EtcdBinaries> {
+    this.#problem = null;
     const binaries = await this.#search({ version: ordered }, signal).catch(async (error) => {
       const other = await this.#search({ version: minorOf(ordered) }, signal).catch(() => null);
       if (other === null) throw error;
@@ -102,15 +186,12 @@ export class ChosenEtcd {
 
   async #lastHere(): Promise<string | null> {
     const { stateDir, dataDir } = this.#config;
-    return (await readLastEtcd(stateDir)) ?? (await readDataVersion(dataDir));
+    return (await readLastEtcd(stateDir, dataDir)) ?? (await readDataVersion(dataDir));
   }
 
   /** Returns the version that the data here counts as of (S23); null when that is not known. */
-  async last(): Promise<string | null> {
-    const { stateDir, dataDir } = this.#config;
-    const [own, ran] = [this.version, await readLastEtcd(stateDir)];
-    if (own === null || (ran !== null && misfitOnData(own, ran) === null)) return ran;
-    return versionOfData(own, { ran, inData: await readDataVersion(dataDir) });
+  last(): Promise<string | null> {
+    return dataVersionFor(this.version, this.#config);
   }
 
   async #findLike(like: string | null, signal: AbortSignal): Promise<EtcdBinaries> {
@@ -148,7 +229,8 @@ export class ChosenEtcd {
   }
 
   warnings(): readonly string[] {
-    return this.#problem === null ? [] : [this.#problem];
+    const problem = this.#problem ?? this.#lastWorking.warning();
+    return problem === null ? [] : [problem];
   }
 
   async fit(cluster: ClusterVersions, signal: AbortSignal): Promise<Misfit | null> {
@@ -166,25 +248,54 @@ export class ChosenEtcd {
     }
   }
 
-  /** S23: the last check before etcd touches the data, whatever the chart believes. */
-  async enterData(
-    { version }: Pick<EtcdBinaries, 'version'>,
-    { data, plan }: Pick<HostSurvey, 'data'> & { readonly plan: BootstrapPlan | null },
-  ): Promise<void> {
-    const last = await this.last();
-    // A copy that has just taken the place of other data was written by this very version.
-    const made = plan?.snapshot?.copy?.etcdVersion;
-    const isNew = data.kind === 'none' || (made && minorOf(made) === minorOf(version));
-    const misfit = last === null || isNew ? null : misfitOnData(version, last);
-    if (misfit !== null) {
-      const { sentence, remedy } = misfit;
-      throw new E2dError(`${sentence}.`, { code: 'E2D_ETCD_VERSION', remedy });
-    }
-    await writeLastEtcd(this.#config.stateDir, version);
+  /** Returns the binaries for a launch, and records that they are about to touch the data. */
+  async forLaunch(
+    { settings, isVersionChange, fallback }: EtcdLaunch,
+    survey: () => Promise<LaunchData>,
+    signal: AbortSignal,
+  ): Promise<EtcdBinaries> {
+    const before = [this.#binaries, this.#stamp, this.#ordered] as const;
+    const binaries =
+      isVersionChange && settings?.version !== undefined
+        ? await this.#findExactly(settings.version, signal)
+        : await this.programs(signal, settings?.version);
+    const data = { ...(await survey()), isFallback: fallback !== undefined };
+    await admitVersion(binaries.version, data, this.#config).catch((error) => {
+      // The next decision must not rest on a version that was refused.
+      [this.#binaries, this.#stamp, this.#ordered] = before;
+      throw error;
+    });
+    return binaries;
+  }
+
+  /** etcd is down at this point, so falling back is better than waiting for a download. */
+  async #findExactly(version: string, signal: AbortSignal): Promise<EtcdBinaries> {
+    const binaries = await this.#search({ version }, signal, async (search) => {
+      const { binaries: found, passedOver } = await findEtcd(search);
+      if (found !== null) return found;
+      const message = `etcd ${version} is no longer in the cache, and ${passedOver.join(', ')}.`;
+      const remedy = `Run "e2d etcd install --version ${version}" on this node.`;
+      throw new E2dError(message, { code: 'E2D_ETCD_NOT_FOUND', remedy });
+    });
+    refuseOldEtcd(binaries, this.#config);
+    await this.#take(binaries);
+    this.#ordered = version;
+    this.#problem = null;
+    return binaries;
+  }
+
+  /** Records the version of a launched or adopted etcd, and keeps a copy of its binary. */
+  async noteRunning(etcd: WatchedEtcd): Promise<void> {
+    await ensureLastEtcd(this.#config.stateDir, etcd.version).catch((error) =>
+      this.#log.warn({ rule: 'S23' }, `Cannot record the version of etcd: ${textOf(error)}.`),
+    );
+    await this.#lastWorking.watch(etcd);
   }
 
   /** Gets this version for a later launch. It must be there, and fit, before anything stops. */
   async fetch(version: string, signal: AbortSignal): Promise<EtcdBinaries> {
+    // The cache may have been cleaned since the launch.
+    await this.#lastWorking.keepRunning();
     const binaries = await this.#search({ version }, signal);
     refuseOldEtcd(binaries, this.#config);
     await refuseUnknownFlags(binaries, this.#config.etcd.extraArgs, signal);
@@ -224,7 +335,11 @@ export class ChosenEtcd {
   }
 
   /** Finds or installs an etcd: of this version, or else of the one that the operator named. */
-  async #search(wanted: { readonly version?: string }, signal: AbortSignal): Promise<EtcdBinaries> {
+  async #search(
+    wanted: { readonly version?: string },
+    signal: AbortSignal,
+    locate = locateEtcd,
+  ): Promise<EtcdBinaries> {
     const { binDir, cacheDir, version } = this.#config.etcd;
     const named = { binDir: binDir ?? undefined, version: version ?? undefined, env: process.env };
     const onProgress = progressLines({
@@ -235,21 +350,26 @@ export class ChosenEtcd {
       },
     });
     const search = { ...named, ...wanted, cacheDir, signal, onProgress };
-    const binaries = await locateEtcd(search);
+    const binaries = (await this.#installedOrKept(wanted, search)) ?? (await locate(search));
     this.#installing = null;
     this.#log.info({ version: binaries.version, dir: binaries.dir }, 'etcd is found.');
     return binaries;
   }
 
+  /** Prefers an installed binary of the wanted version to a kept copy, and both to a download. */
+  async #installedOrKept(
+    { version }: { readonly version?: string },
+    search: EtcdSearch,
+  ): Promise<EtcdBinaries | null> {
+    if (version === undefined || (await this.#lastWorking.newest()) === null) return null;
+    const installed = await findEtcd(search).catch(() => null);
+    const isWanted = (one: string) => one === version || minorOf(one) === version;
+    return installed?.binaries ?? this.#lastWorking.find(isWanted, search.signal);
+  }
+
   async #take(binaries: EtcdBinaries): Promise<void> {
     this.#ordered = null;
-    this.#stamp = await stampOf(binaries);
+    this.#stamp = await fileStamp(binaries.etcd);
     this.#binaries = binaries;
   }
-}
-
-/** Changes whenever another program takes the place of this etcd; null when there is none. */
-async function stampOf({ etcd }: EtcdBinaries): Promise<string | null> {
-  const { ino, size, mtimeMs } = (await stat(etcd).catch(() => null)) ?? {};
-  return ino === undefined ? null : `${ino}:${size}:${mtimeMs}`;
 }

@@ -34,11 +34,12 @@ export function adopted(
   config: Pick<NodeConfig, 'etcd' | 'tls' | 'urls'>,
 ): EtcdProcess {
   const outdated = outdatedFlags({ pid: etcd.pid, args }, config);
-  const { settings: startedWith, isUncompared } = etcd.record;
+  const { settings: startedWith, isUncompared, fallback } = etcd.record;
   return {
     ...discreet(etcd, config.etcd.extraArgs),
     ...(outdated === null ? {} : { outdatedFlags: outdated }),
     ...(startedWith === undefined ? {} : { startedWith }),
+    ...(fallback && { fallback }),
     ...(isUncompared ? { isUncompared } : {}),
   };
 }

@@ -13,6 +13,7 @@ import type {
 } from '../../machines/facts.ts';
 import type { TrustReport } from '../../machines/membership/refuse-restart.ts';
 import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { FailedSettings } from '../../machines/settings/fallback.ts';
 import type {
   FollowedChanges,
   ProofStatus,
@@ -62,6 +63,8 @@ export interface EtcdProcess {
   readonly outdatedFlags?: string;
   /** The mark of the shared settings that it was started with; absent for none. */
   readonly startedWith?: string;
+  /** Present if an adopted etcd was started as a fallback. */
+  readonly fallback?: FailedSettings;
   /** For an adopted etcd: its data was never compared with that of the others since its start. */
   readonly isUncompared?: true;
   /** Notes that it was, for the next e2d. */

@@ -73,7 +73,7 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
   if (identity !== remembered) await host.writeIdentity(identity);
   // Looked at last of all: etcd may have taken minutes to install, and a disk come meanwhile.
   const { data, occupied } = await host.surveyData();
-  const { outdatedFlags, startedWith } = resources.etcd ?? {};
+  const { outdatedFlags, startedWith, fallback } = resources.etcd ?? {};
   const tlsListing = await host.readListing();
   return {
     identity,
@@ -83,6 +83,7 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
     adoptedPid,
     ...(outdatedFlags === undefined ? {} : { outdatedFlags }),
     ...(startedWith === undefined ? {} : { startedWith }),
+    ...(fallback && { fallback }),
     ...(tlsListing === null ? {} : { tlsListing }),
     ...heardNow(resources),
     store: host.snapshots === null ? 'none' : 'unread',

@@ -24,6 +24,7 @@ import { unheeded, withShared } from '../etcd/flags/with-shared.ts';
 import { adoptEtcd } from '../etcd/process/adopt.ts';
 import { hasLastEtcdEnded } from '../etcd/process/last-etcd-ended.ts';
 import { launchEtcd } from '../etcd/process/launch.ts';
+import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
 import { conditionOf, respondsTo } from '../etcd/process/vital-signs.ts';
 import type { Log } from '../log/create-log.ts';
 import type { FileCertificateManager } from './certificates/manager.ts';
@@ -257,9 +258,7 @@ export class RealHost implements Host {
     const adoption = await adoptEtcd({ stateDir, dataDir, name, peerUrl, clientUrl });
     switch (adoption.kind) {
       case 'adopted':
-        this.certificates?.noteStarted(adoption.etcd.record.authorities ?? null);
-        this.snapshots?.meet();
-        return adopted(adoption, this.#config);
+        return this.#manage(adoption.etcd, adopted(adoption, this.#config));
       case 'not-running':
         this.#log.debug({ reason: adoption.reason }, 'No etcd was adopted.');
         return null;
@@ -367,7 +366,8 @@ export class RealHost implements Host {
     // What was fetched for a restore that others saw otherwise would only take up the disk.
     const { stage, plan = null } = (await this.readIdentity())?.plan ?? {};
     await this.#staging.discard(stage === 'launched' ? null : plan);
-    const binaries = await this.#etcd.programs(signal, launch.settings?.version);
+    const survey = async () => ({ ...(await this.#surveyDisk()), plan });
+    const binaries = await this.#etcd.forLaunch(launch, survey, signal);
     const { urls, dataDir, stateDir, tls } = this.#config;
     const extra = withShared(this.#config.etcd, launch.settings?.flags);
     for (const sentence of unheeded(this.#config.etcd, launch.settings)) this.#tellOnce(sentence);
@@ -383,7 +383,6 @@ export class RealHost implements Host {
       etcdVersion: binaries.version,
       ...extra,
     });
-    await this.#etcd.enterData(binaries, { ...(await this.#surveyDisk()), plan });
     const authorities = tls && (await readAuthorities(tls));
     const launched = await launchEtcd({
       exe: binaries.etcd,
@@ -396,11 +395,29 @@ export class RealHost implements Host {
       clientUrl: urls.clientAdvertise,
       ...(authorities === null ? {} : { authorities }),
       ...(launch.settings && { settings: launch.settings.mark }),
+      ...(launch.fallback && { fallback: launch.fallback }),
       ...(launch.isRestored && { isUncompared: true }),
     });
+    return this.#manage(launched, discreet(launched, extra.extraArgs));
+  }
+
+  /** Records all that follows from a running etcd, whether it was launched or adopted. */
+  async #manage(etcd: RunningEtcd, handle: EtcdProcess): Promise<EtcdProcess> {
+    const { pid, exe, version, authorities = null } = etcd.record;
+    const { adopted: isAdopted, watching: signal } = etcd;
     this.certificates?.noteStarted(authorities);
     this.snapshots?.meet();
-    return discreet(launched, extra.extraArgs);
+    const owner = isAdopted ? await this.readOwner() : null;
+    // A launch does this before etcd starts.
+    if (owner !== null) await this.rememberMember(owner);
+    const probe = async () => {
+      await this.#endpoints
+        .at(this.#config.urls.clientAdvertise)
+        .status({ signal, timeoutMs: 5_000 });
+    };
+    const { exited } = handle;
+    await this.#etcd.noteRunning({ pid, exe, version, isAdopted, exited, signal, probe });
+    return handle;
   }
 
   async vitalSigns(pid: number): Promise<VitalSigns> {

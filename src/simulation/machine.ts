@@ -2,6 +2,7 @@ import type { LogReach } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { ClusterId, Identity } from '../../machines/facts.ts';
 import type { Issuer, RotationPhase } from '../../machines/rotation/progress.ts';
+import type { FailedSettings } from '../../machines/settings/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { SeenSnapshot } from '../node/disk/machine-mark.ts';
@@ -99,6 +100,8 @@ export interface Machine {
   readonly etcdVersion: string | null;
   /** The mark of the shared settings that its etcd was last started with. */
   etcdSettings: string | undefined;
+  /** The failed settings that its etcd was started as a fallback from, as the pid file has them. */
+  etcdFallback: FailedSettings | undefined;
   killE2d(): void;
 }
 

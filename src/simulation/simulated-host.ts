@@ -276,6 +276,7 @@ export class SimulatedHost implements Host {
       const etcd = world.etcd.start({ disk, host, name, ...urls, launch, version });
       machine.etcd = etcd;
       machine.etcdSettings = launch.settings?.mark;
+      machine.etcdFallback = launch.fallback;
       const { certificates } = machine;
       machine.certificates = { ...certificates, inEtcd: certificates.trusted };
       return this.#held(etcd);
@@ -292,9 +293,10 @@ export class SimulatedHost implements Host {
 
   #held(etcd: SimulatedEtcd): EtcdProcess {
     const life = this.#life;
-    const { etcdSettings: startedWith } = life.machine;
+    const { etcdSettings: startedWith, etcdFallback: fallback } = life.machine;
     return {
       ...(startedWith === undefined ? {} : { startedWith }),
+      ...(fallback && { fallback }),
       pid: etcd.pid,
       exited: life.reach(() => etcd.exited, false),
       stop: ({ graceMs, hang }) => life.reach(() => etcd.stop(graceMs, hang !== undefined), true),

@@ -1,6 +1,7 @@
 import type { LogReach } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { Identity } from '../../machines/facts.ts';
+import type { FailedSettings } from '../../machines/settings/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import { refuseStep } from '../../machines/tls-migration/refuse-step.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -75,6 +76,7 @@ export class SimulatedMachine implements Machine {
   /** The version of the etcd installed here; null when it is that of all other machines. */
   etcdVersion: string | null = null;
   etcdSettings: string | undefined = undefined;
+  etcdFallback: FailedSettings | undefined = undefined;
   /** True when e2d never comes back here. */
   isE2dGone = false;
   /** True when the whole machine never comes back. */

@@ -1,4 +1,4 @@
-import { chown, rename } from 'node:fs/promises';
+import { chown, rename, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { refusePaused } from '../../../machines/membership/refuse-paused.ts';
 import { refuseSecondAway } from '../../../machines/membership/refuse-restart.ts';
@@ -17,14 +17,16 @@ import {
 } from '../../etcd/membership/membership-lock.ts';
 import { noTurns, turnTtlSeconds } from '../../etcd/membership/restart-turn.ts';
 import { pidOfEtcdOn } from '../../etcd/process/adopt.ts';
+import { EtcdLog } from '../../etcd/process/etcd-log.ts';
 import { pidFilePath, writePidFile } from '../../etcd/process/pid-file.ts';
-import { identifyProcess, readProcessLink } from '../../etcd/process/proc.ts';
+import { identifyProcess, readMachineId, readProcessLink } from '../../etcd/process/proc.ts';
 import { askHere } from '../client/ask-reports.ts';
 import { listenForHangUp } from '../stop-signals.ts';
 import { propertyOf, systemctl } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';
 import { setUpService, startCommand, writeOptions } from './own-service.ts';
 import type { AdoptionPlan } from './plan.ts';
+import { trustedAtStart } from './trusted-at-start.ts';
 
 const endsWithinMs = 120_000;
 export const servesWithinMs = 300_000;
@@ -67,7 +69,7 @@ export async function prepareAdoption(plan: AdoptionPlan, signal: AbortSignal): 
  * Writes the process down as one that e2d looks after, so that the next e2d adopts it as it runs.
  */
 export async function handOverProcess(
-  { found: { pid }, config, owner }: AdoptionPlan,
+  { found: { pid, flags }, config, owner }: AdoptionPlan,
   version: string,
 ): Promise<void> {
   const identity = pid === null ? null : await identifyProcess(pid);
@@ -78,8 +80,21 @@ export async function handOverProcess(
   const { stateDir, dataDir } = config;
   await ensureDataDir(stateDir);
   await writePidFile(stateDir, {
-    ...{ ...identity, exe, dataDir, version, name: config.name ?? '' },
-    ...{ clientUrl: config.urls.clientAdvertise, logOffset: 0 },
+    ...identity,
+    machineId: await readMachineId(),
+    exe,
+    dataDir,
+    version,
+    name: config.name ?? '',
+    clientUrl: config.urls.clientAdvertise,
+    authorities: await trustedAtStart(
+      identity,
+      flags,
+      config.tls,
+      systemClock.wallTime().getTime(),
+    ),
+    // This process logs elsewhere, so an earlier etcd's last words must not explain its exit.
+    logOffset: (await stat(new EtcdLog(stateDir).path).catch(() => null))?.size ?? 0,
   });
   if (process.geteuid?.() !== 0) return;
   for (const path of [stateDir, pidFilePath(stateDir)]) await chown(path, owner.uid, owner.gid);

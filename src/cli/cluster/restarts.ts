@@ -8,6 +8,7 @@ import {
   votersOf,
 } from '../../../machines/quorum.ts';
 import { markOf, nextSettings, settingsOrdered } from '../../../machines/settings/next-settings.ts';
+import type { RestartReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -106,7 +107,7 @@ export async function untilRestarted(
     const isPaused = (report?.pause ?? null) !== null;
     if (restarts !== undefined && restarts.edition >= edition) {
       const { done, left, refusedBy, obstacle } = restarts;
-      if (refusedBy.length > 0) throw refused(refusedBy);
+      if (refusedBy.length > 0) throw refused(restarts);
       const sentence = `${done.length} of ${done.length + left.length} run as ordered${left.length === 0 ? '' : `; left: ${left.join(', ')}`}${isPaused ? '; the cluster is paused until "e2d cluster resume"' : obstacle === undefined ? '' : `; ${obstacle}`}`;
       const isKnown = done.length + left.length > 0;
       if (isKnown && sentence !== told) terminal.err(harmless(sentence).concat('\n'));
@@ -142,12 +143,11 @@ export function flagsInWords(flags: EtcdSettings['flags']): string {
     .join(', ');
 }
 
-function refused(names: readonly string[]): E2dError {
+/** An earlier e2d reports only the names of the members that fell back. */
+function refused({ refusedBy, fallbacks, advice }: RestartReport): E2dError {
+  const cause = fallbacks?.join(' ') ?? 'Run "e2d status" there for the cause.';
   return new E2dError(
-    `etcd does not start with these settings on ${inSeries(names)}, and goes on there with those of before.`,
-    {
-      code: 'E2D_SETTINGS_REFUSED',
-      remedy: 'Order others: "e2d status" there says what etcd has against them.',
-    },
+    harmless(`etcd does not start with these settings on ${inSeries(refusedBy)}. ${cause}`),
+    { code: 'E2D_SETTINGS_REFUSED', remedy: advice ?? 'Change them with "e2d cluster set".' },
   );
 }

@@ -21,6 +21,7 @@ import { findDiskMissed } from '../../node/disk/missing-disk.ts';
  */
 const stateFiles = [
   'dispute.json',
+  'etcd.launch',
   'etcd.pid',
   'last-end.json',
   'last-etcd.json',

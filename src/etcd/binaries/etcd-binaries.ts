@@ -1,7 +1,7 @@
 import { compareVersions, type EtcdVersion, supportOf } from './etcd-version.ts';
 
 /** The kind of place where a usable etcd was found. */
-export type EtcdOrigin = 'bin-dir' | 'cache' | 'path';
+export type EtcdOrigin = 'bin-dir' | 'cache' | 'path' | 'kept';
 
 /** An etcd that e2d can run; every path is absolute. */
 export interface EtcdBinaries {

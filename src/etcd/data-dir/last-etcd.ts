@@ -3,9 +3,17 @@ import { z } from 'zod';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { readPidFile } from '../process/pid-file.ts';
 import { writeFileAtomically } from './atomic-file.ts';
+import { stampOf } from './data-stamp.ts';
 import { readSmallFile } from './small-file.ts';
 
-const schema = z.object({ version: z.string().regex(/^\d+\.\d+\.\d+$/) });
+const versionSchema = z.string().regex(/^\d+\.\d+\.\d+$/);
+const schema = z.object({
+  version: versionSchema,
+  /** The version that ran before, and the stamp of the data as that version left it. */
+  previous: z.object({ version: versionSchema, stamp: z.string() }).optional().catch(undefined),
+});
+
+type LastEtcd = z.infer<typeof schema>;
 
 function pathIn(stateDir: string): string {
   return join(stateDir, 'last-etcd.json');
@@ -15,21 +23,50 @@ function pathIn(stateDir: string): string {
  * Records the version of the etcd that is started on this node's data: a change to another minor
  * version is a step that S23 limits.
  */
-export async function writeLastEtcd(stateDir: string, version: string): Promise<void> {
-  await writeFileAtomically(pathIn(stateDir), `${JSON.stringify({ version })}\n`);
+export async function writeLastEtcd(
+  stateDir: string,
+  version: string,
+  previous?: LastEtcd['previous'],
+): Promise<void> {
+  await writeFileAtomically(pathIn(stateDir), `${JSON.stringify({ version, previous })}\n`);
+}
+
+/** Records the version of an etcd that already runs, unless its launch did. */
+export async function ensureLastEtcd(stateDir: string, version: string): Promise<void> {
+  if (!versionSchema.safeParse(version).success) return;
+  const text = await readText(stateDir);
+  if (parse(text ?? '')?.version !== version) await writeLastEtcd(stateDir, version);
 }
 
 /**
  * Reads the version of the etcd that last ran on this node's data. Null when it is not known, from
- * which nothing follows. Rejects when the file is there and cannot be read.
+ * which nothing follows. Given `dataDir`, a version that exited without changing the data does not
+ * count. Rejects when the file is there and cannot be read.
  */
-export async function readLastEtcd(stateDir: string): Promise<string | null> {
-  const text = await readSmallFile(pathIn(stateDir)).catch((error: NodeJS.ErrnoException) => {
+export async function readLastEtcd(stateDir: string, dataDir?: string): Promise<string | null> {
+  const text = await readText(stateDir);
+  if (text === null) {
+    // An earlier e2d wrote only this, and only while etcd runs.
+    const running = await readPidFile(stateDir);
+    return running === null || running === 'damaged' ? null : running.version;
+  }
+  const { version = null, previous } = parse(text) ?? {};
+  if (previous === undefined || dataDir === undefined) return version;
+  return (await dataStamp(dataDir)) === previous.stamp ? previous.version : version;
+}
+
+/** Returns null if there is no data, or if it changes while it is read. */
+export function dataStamp(dataDir: string): Promise<string | null> {
+  return stampOf(join(dataDir, 'member')).catch(() => null);
+}
+
+function parse(text: string): LastEtcd | undefined {
+  return schema.safeParse(jsonOrNull(text)).data;
+}
+
+function readText(stateDir: string): Promise<string | null> {
+  return readSmallFile(pathIn(stateDir)).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;
     throw error;
   });
-  if (text !== null) return schema.safeParse(jsonOrNull(text)).data?.version ?? null;
-  // An earlier e2d wrote only this, and only while etcd runs.
-  const running = await readPidFile(stateDir);
-  return running === null || running === 'damaged' ? null : running.version;
 }

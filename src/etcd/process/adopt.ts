@@ -2,8 +2,14 @@ import { realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import { EtcdLog, type LogLimits } from './etcd-log.ts';
-import { type EtcdPidFile, readPidFile, writePidFile } from './pid-file.ts';
-import { commandLines, identifyProcess, isSameProcessAlive, readProcessLink } from './proc.ts';
+import { type EtcdPidFile, readLaunchRecord, readPidFile, writePidFile } from './pid-file.ts';
+import {
+  commandLines,
+  identifyProcess,
+  isSameProcessAlive,
+  readMachineId,
+  readProcessLink,
+} from './proc.ts';
 import { RunningEtcd } from './running-etcd.ts';
 import { readStartedFlags, startedFlags } from './started-flags.ts';
 
@@ -136,12 +142,14 @@ async function recordFor(
   if (identity === null || !ours || exe === null || clientUrl === undefined) return null;
   return {
     ...identity,
+    machineId: await readMachineId(),
     exe,
     name: options.name,
     dataDir: resolve(options.dataDir),
     clientUrl,
     version: 'unknown',
     logOffset: 0,
+    ...(await readLaunchRecord(options.stateDir)),
   };
 }
 

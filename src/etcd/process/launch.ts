@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { ensureDataDir } from '../data-dir/ensure-data-dir.ts';
 import { EtcdLog, type LogLimits } from './etcd-log.ts';
-import { type EtcdPidFile, writePidFile } from './pid-file.ts';
+import { type EtcdPidFile, type LaunchRecord, whileLaunching, writePidFile } from './pid-file.ts';
 import { identifyProcess, type ProcessIdentity, readMachineId } from './proc.ts';
 import { type RawExit, RunningEtcd } from './running-etcd.ts';
 
@@ -23,6 +23,7 @@ export interface LaunchOptions {
   /** Written down for whoever adopts it: see the pid file. */
   readonly authorities?: EtcdPidFile['authorities'];
   readonly settings?: EtcdPidFile['settings'];
+  readonly fallback?: EtcdPidFile['fallback'];
   readonly isUncompared?: EtcdPidFile['isUncompared'];
   readonly logLimits?: LogLimits;
   readonly rotateEveryMs?: number;
@@ -45,35 +46,50 @@ export async function launchEtcd(options: LaunchOptions): Promise<RunningEtcd> {
   await ensureDataDir(options.stateDir);
   const log = new EtcdLog(options.stateDir, options.logLimits);
   const { file, offset } = await log.openForLaunch();
-  const { child, childExit, identity } = await spawnEtcd(options, file.fd).finally(() =>
-    file.close(),
-  );
-  child.unref();
-  const record = {
-    ...identity,
+  const { stateDir, rotateEveryMs } = options;
+  try {
+    const launch = await launchRecord(options, offset);
+    const { record, childExit } = await whileLaunching(stateDir, launch, () =>
+      spawnRecorded(options, launch, file.fd),
+    );
+    const rotation = rotateEveryMs === undefined ? {} : { rotateEveryMs };
+    return new RunningEtcd({ stateDir, record, log, childExit, ...rotation });
+  } catch (error) {
+    throw error instanceof E2dError ? error : startFailure(options.exe, error);
+  } finally {
+    await file.close();
+  }
+}
+
+async function launchRecord(options: LaunchOptions, logOffset: number): Promise<LaunchRecord> {
+  return {
     machineId: await readMachineId(),
     exe: options.exe,
     name: options.name,
     dataDir: resolve(options.dataDir),
     clientUrl: options.clientUrl,
     version: options.version,
-    logOffset: offset,
+    logOffset,
     ...(options.authorities === undefined ? {} : { authorities: options.authorities }),
     ...(options.settings === undefined ? {} : { settings: options.settings }),
+    ...(options.fallback === undefined ? {} : { fallback: options.fallback }),
     ...(options.isUncompared ? { isUncompared: true } : {}),
   };
+}
+
+/** Starts etcd and writes its pid file. An etcd that cannot be recorded is killed. */
+async function spawnRecorded(options: LaunchOptions, launch: LaunchRecord, logFd: number) {
+  const { child, childExit, identity } = await spawnEtcd(options, logFd);
+  child.unref();
+  const record = { ...identity, ...launch };
   try {
     await writePidFile(options.stateDir, record);
   } catch (error) {
     child.kill('SIGKILL');
     await childExit;
-    throw startFailure(options.exe, error);
+    throw error;
   }
-  const { stateDir, rotateEveryMs } = options;
-  return new RunningEtcd({
-    ...{ stateDir, record, log, childExit },
-    ...(rotateEveryMs === undefined ? {} : { rotateEveryMs }),
-  });
+  return { record, childExit };
 }
 
 async function spawnEtcd(options: LaunchOptions, logFd: number): Promise<Spawned> {

@@ -76,6 +76,11 @@ export class RunningEtcd {
     void this.#keepLogShort();
   }
 
+  /** Aborts when the process has exited or was released. */
+  get watching(): AbortSignal {
+    return this.#watching.signal;
+  }
+
   /** Notes for whoever adopts it that its data was compared with that of the other members. */
   async noteCompared(): Promise<void> {
     const { isUncompared: _, ...record } = this.record;

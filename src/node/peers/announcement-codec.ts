@@ -150,20 +150,29 @@ const announcementSchema = z
       .optional()
       .catch(undefined),
     salvageSchema.optional().catch(undefined),
+    z
+      .string()
+      .regex(/^\P{C}*$/u)
+      .optional()
+      .catch(undefined),
   ])
   .rest(z.unknown());
 
 /**
  * Encodes a node's announcement as gossip metadata: JSON, by position. What does not fit is
- * shortened, in this order: the list of silent members, the zone, the machine, which then counts as
- * unknown (S2), the older lineages, the member that lost its data, the URL of the store, the marks
- * of the members, the snapshot that the node found sound with the end of its log, the mark of its
- * settings, and the lineage's parent. Then the name and the client URL are abridged, which earlier
- * versions cannot read. Null when it is still too long, which very long names can cause: that is an
- * error of the configuration.
+ * shortened, in this order: the fallback message, the free disk space, the list of silent members,
+ * the zone, the machine, which then counts as unknown (S2), the older lineages, the member that
+ * lost its data, the URL of the store, the marks of the members, the snapshot that the node found
+ * sound with the end of its log, the mark of its settings, and the lineage's parent. Then the name
+ * and the client URL are abridged, which earlier versions cannot read. Null when it is still too
+ * long, which very long names can cause: that is an error of the configuration.
  */
 export function encodeAnnouncement(announcement: Announcement): Uint8Array | null {
-  // The free disk space is dropped first, because no decision about members depends on it.
+  const { fallback, ...withoutFallback } = announcement;
+  if (fallback !== undefined) {
+    return withMessage(announcement, fallback) ?? encodeAnnouncement(withoutFallback);
+  }
+  // The free disk space is dropped next, because no decision about members depends on it.
   const { diskFreeBytes, ...withoutDisk } = announcement;
   if (diskFreeBytes !== undefined) {
     const whole = fitting(fieldsOf(announcement, announcement.unreachable.length));
@@ -193,6 +202,18 @@ export function encodeAnnouncement(announcement: Announcement): Uint8Array | nul
   if (settingsMark !== undefined) return encodeAnnouncement(withoutSettings);
   const { parentLineage, ...rest } = announcement;
   return parentLineage === undefined ? fitting(abridged(announcement)) : encodeAnnouncement(rest);
+}
+
+/** Encodes as much of the message as fits. Returns null if too little of it would be left. */
+function withMessage(announcement: Announcement, message: string): Uint8Array | null {
+  const whole = message.replace(/\p{C}+/gu, ' ');
+  for (let length = metadataLimitBytes; length >= 64; length -= 16) {
+    const cut = `${Array.from(whole).slice(0, length).join('')}...`;
+    const fallback = whole.length <= length ? whole : cut;
+    const bytes = fitting(fieldsOf({ ...announcement, fallback }, announcement.unreachable.length));
+    if (bytes !== null) return bytes;
+  }
+  return null;
 }
 
 /** Returns the fields as metadata; null when they are too long for it. */
@@ -259,9 +280,10 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     seen.etcdFetched,
     seen.diskFreeBytes && Math.min(Math.floor(seen.diskFreeBytes / 2 ** 20), 2 ** 32),
     salvage && [salvage.term, salvage.index, salvage.revision, salvage.isSuspect ? 1 : 0],
+    seen.fallback,
   ];
   const fields = [parentLineage, fit, end, log?.revision, given, storeUrl, older, ...known];
-  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', 0];
+  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', 0, ''];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
   return fields.slice(0, count).map((field, at) => field ?? empty[at]);
 }
@@ -318,6 +340,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     etcdFetched,
     diskFreeMiB,
     salvage,
+    fallback,
   ] = place;
   return {
     nodeId,
@@ -348,6 +371,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     ...(etcdFetched ? { etcdFetched } : {}),
     ...(diskFreeMiB === undefined ? {} : { diskFreeBytes: diskFreeMiB * 2 ** 20 }),
     ...(salvage ? { salvage: decodeSalvage(salvage) } : {}),
+    ...(fallback ? { fallback } : {}),
     ...Object.fromEntries(
       signs.filter((_, bit) => (given ?? 0) & (2 ** bit)).map((sign) => [sign, true]),
     ),

@@ -103,11 +103,12 @@ function logExit(log: Log, snapshot: NodeSnapshot, sentence: (text: string) => s
   } else if (snapshot.matches({ active: { running: { etcd: 'obstructed' } } })) {
     const text = `${sentence(lastExit.sentence)} etcd is down until that is mended.`;
     log.warn({ kind, whatHelps: stuck(snapshot)?.command }, text);
-  } else if (refusesSettings(snapshot.context)) {
+  } else if (refusesSettings(snapshot.context) && !snapshot.context.fallback?.hasServed) {
     const { version } = settingsOrdered(identity);
-    const ordered = version === undefined ? 'the settings ordered' : `what was ordered, ${version}`;
-    const text = `${sentence(lastExit.sentence)} etcd does not start on ${identity.name} with ${ordered}: it goes on as before, and no other member restarts for that.`;
-    log.warn({ kind, rule: 'S25' }, text);
+    const requested =
+      version === undefined ? 'the requested settings' : `the request for ${version}`;
+    const text = `${sentence(lastExit.sentence)} etcd on ${identity.name} failed with ${requested}, and falls back to the previous binary and settings. No other member restarts.`;
+    log.warn({ kind, rule: 'S27' }, text);
   } else {
     log.warn({ kind }, sentence(lastExit.sentence));
   }

@@ -39,6 +39,7 @@ import { corruptWarning, shutOutWarning } from './corrupt-warning.ts';
 import { fillingUp, mostlyInUse } from './database-news.ts';
 import { fragmentedWarning } from './defragmentation.ts';
 import { diskSpaceReport, lowDiskWarnings, skippedDefragmentations } from './disk-space.ts';
+import { fallbackWarnings } from './fallback-warnings.ts';
 import { memberReports, namesOf } from './member-reports.ts';
 import { isStuck, outlookOf, type Reported } from './outlook.ts';
 import { pauseReport } from './pause.ts';
@@ -165,6 +166,7 @@ function allWarnings(
   { snapshots, untended }: Pick<Reported, 'snapshots' | 'untended'>,
 ): readonly string[] {
   const all = [
+    ...fallbackWarnings(snapshot.context),
     ...ownWarnings(snapshot, inputs),
     ...causeWarnings(snapshot.context, inputs.memberMetrics ?? [], inputs.clock.nowMs()),
     ...searchWarnings(snapshot, inputs),

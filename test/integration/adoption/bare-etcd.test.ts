@@ -1,5 +1,3 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { openSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
@@ -10,6 +8,7 @@ import {
 } from '../../support/cluster-assertions.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
+import { startPlainEtcd } from '../../support/plain-etcd.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -19,23 +18,8 @@ const folders = [`${process.env['E2D_ETCD_BIN_DIR']}`, ...versions];
 /** One life of three members of plain etcd, which nobody looks after. */
 describe.each(folders)('the etcd of %s', (programs) => {
   const cluster = new TestCluster({ size: 3, flags: ['--etcd-bin-dir', programs] });
-  const initialCluster = cluster.nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
   let before: HealthyView;
   let witnesses: Witnesses;
-
-  /** Starts etcd as a person does who leaves: nobody waits for its end. */
-  const startEtcd = async ({ name, host, dataDir, peerUrl }: TestNode) => {
-    const clientUrl = `http://${host}:2379`;
-    const flags = [
-      ...['--name', `${name}`, '--data-dir', dataDir, '--snapshot-count=5000'],
-      ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
-      ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
-      ...['--initial-cluster', initialCluster],
-    ];
-    const log = openSync(join(cluster.folder, `${name}.log`), 'a');
-    const line = ['"$@" &', 'sh', join(programs, 'etcd'), ...flags];
-    await ended(spawn('sh', ['-c', ...line], { stdio: ['ignore', log, log], detached: true }));
-  };
 
   const adopt = async (node: TestNode) => {
     const file = `${node.dataDir}.yaml`;
@@ -47,7 +31,7 @@ describe.each(folders)('the etcd of %s', (programs) => {
   };
 
   beforeAll(async () => {
-    for (const node of cluster.nodes) await startEtcd(node);
+    for (const node of cluster.nodes) await startPlainEtcd(cluster, node, programs);
     before = await cluster.isHealthy();
     witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(20);
@@ -87,7 +71,3 @@ describe.each(folders)('the etcd of %s', (programs) => {
     await expectNothingLost(cluster, witnesses);
   });
 });
-
-function ended(child: ChildProcess): Promise<unknown> {
-  return new Promise((done) => child.once('exit', done));
-}

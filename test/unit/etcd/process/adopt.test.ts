@@ -1,13 +1,25 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import {
+  closeSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { adoptEtcd, pidOfEtcdOn } from '../../../../src/etcd/process/adopt.ts';
 import { EtcdLog } from '../../../../src/etcd/process/etcd-log.ts';
 import { launchEtcd } from '../../../../src/etcd/process/launch.ts';
-import { type EtcdPidFile, writePidFile } from '../../../../src/etcd/process/pid-file.ts';
+import {
+  type EtcdPidFile,
+  whileLaunching,
+  writePidFile,
+} from '../../../../src/etcd/process/pid-file.ts';
 import { identifyProcess } from '../../../../src/etcd/process/proc.ts';
 import { RunningEtcd } from '../../../../src/etcd/process/running-etcd.ts';
 
@@ -130,6 +142,15 @@ describe('a running etcd', () => {
     mkdirSync(elsewhere);
     await startLookalike({ dataDir: elsewhere });
     expect(await adopt()).toMatchObject({ kind: 'not-running' });
+  });
+
+  test('S27: an etcd whose pid file was never written keeps the facts of its launch', async () => {
+    const { pid, startTime: _, bootId: __, ...known } = await recordOf(await startLookalike());
+    const launch = { ...known, settings: 'abc', fallback: { mark: 'def', reason: 'It crashed.' } };
+    const adoption = await whileLaunching(stateDir, launch, adopt);
+    expect(adoption).toMatchObject({ kind: 'adopted', etcd: { record: { pid, ...launch } } });
+    if (adoption.kind === 'adopted') adoption.etcd.release();
+    expect(readdirSync(stateDir).toSorted()).toEqual(['etcd.log', 'etcd.pid']);
   });
 
   test('a record with a wrong start time is corrected from the process itself', async () => {

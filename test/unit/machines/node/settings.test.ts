@@ -129,7 +129,7 @@ describe('S25: settings for every member', () => {
     run.done('handOverLeadership', { moved: false }, 'handOverBeforeRestart');
     run.done('stopEtcd', null, 'endBeforeRestart').done('launchEtcd', { pid: 7 });
     run.elapse('trialDeadline');
-    expect(run.input('stopEtcd', 'rouseEtcd').reason.rule).toBe('S23');
+    expect(run.input('stopEtcd', 'rouseEtcd').reason.rule).toBe('S27');
     run.done('stopEtcd', null, 'rouseEtcd');
     expect(run.input('launchEtcd').launch.settings).toMatchObject({ version: '3.6.14' });
   });

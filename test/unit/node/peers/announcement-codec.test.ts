@@ -282,3 +282,14 @@ describe('metadata of others', () => {
     );
   });
 });
+
+test('a fallback message is shortened to fit, and displaces nothing else', () => {
+  const short = { refusedSettings: 'abcdef01', fallback: 'fell back: "no" such flag.' };
+  expect(decodeAnnouncement(encoded(short))).toEqual({ ...announcement, ...short });
+  const long = { ...short, fallback: `fell back:\n${'é'.repeat(900)}` };
+  expect(decodeAnnouncement(encoded(long))).toEqual({
+    ...announcement,
+    ...short,
+    fallback: expect.stringMatching(/^fell back: é+\.\.\.$/),
+  });
+});

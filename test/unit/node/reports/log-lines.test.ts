@@ -149,9 +149,7 @@ test('an order that etcd does not start with is told as stopped there', () => {
     .done('launchEtcd', { pid: 7 });
   const reason = { kind: 'bad-flags', sentence: 'This etcd has no flag -x.' } as const;
   note(run.send({ type: 'etcd.exited', atMs: 0, reason }));
-  expect(lines.at(-1)).toMatch(
-    /etcd does not start on a with what was ordered, 3\.7\.4: it goes on/,
-  );
+  expect(lines.at(-1)).toMatch(/etcd on a failed with the request for 3\.7\.4, and falls back/);
 });
 
 test('a cluster at work has a line for where etcd serves, who leads and who joins', () => {

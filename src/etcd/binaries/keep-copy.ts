@@ -1,0 +1,71 @@
+import { constants } from 'node:fs';
+import { chmod, copyFile, mkdir, open, rename, rm, stat, statfs } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { syncFolder } from '../../files/sync-folder.ts';
+import { ensureDataDir } from '../data-dir/ensure-data-dir.ts';
+import { askVersion, firstExecutable } from './probe-binaries.ts';
+
+/** A copy must not take the disk space that etcd or a snapshot needs next. */
+const reservedBytes = 512 * 1024 * 1024;
+
+export interface CopyRequest {
+  readonly version: string;
+  /** The path of the etcd binary, which may be `/proc/PID/exe`. */
+  readonly etcd: string;
+  /** The paths of etcdctl and etcdutl, where they exist. */
+  readonly tools: readonly string[];
+  /** The directory to create. It appears complete or not at all. */
+  readonly target: string;
+  /** A directory on the same file system that only this node uses. It is always removed. */
+  readonly temporary: string;
+}
+
+/** Copies etcd and its tools. Rejects if the disk is too full or the copy does not run there. */
+export async function keepCopy(request: CopyRequest, signal: AbortSignal): Promise<void> {
+  const { version, etcd, tools, target, temporary } = request;
+  await ensureDataDir(dirname(target));
+  await rm(temporary, { recursive: true, force: true });
+  await refuseFullDisk(dirname(target), [etcd, ...tools]);
+  try {
+    await mkdir(temporary, { mode: 0o700 });
+    await copyExecutable(etcd, join(temporary, 'etcd'));
+    // This also detects a noexec mount.
+    const copied = await askVersion(join(temporary, 'etcd'), signal);
+    if (copied !== version) throw new Error(`${etcd} changed to etcd ${copied} during the copy`);
+    for (const tool of tools) {
+      signal.throwIfAborted();
+      await copyExecutable(tool, join(temporary, basename(tool)));
+    }
+    await syncFolder(temporary);
+    await publish(temporary, target);
+  } finally {
+    await rm(temporary, { recursive: true, force: true });
+  }
+}
+
+async function refuseFullDisk(directory: string, files: readonly string[]): Promise<void> {
+  const sizes = await Promise.all(files.map(async (file) => (await stat(file)).size));
+  const neededBytes = sizes.reduce((sum, size) => sum + size, reservedBytes);
+  const { bavail, bsize } = await statfs(directory);
+  if (bavail * bsize >= neededBytes) return;
+  throw new Error(`less than ${Math.ceil(neededBytes / 2 ** 20)} MiB of disk space is free`);
+}
+
+async function copyExecutable(from: string, to: string): Promise<void> {
+  await copyFile(from, to, constants.COPYFILE_FICLONE);
+  await chmod(to, 0o700);
+  const file = await open(to, 'r');
+  await file.sync().finally(() => file.close());
+}
+
+/** Another node that shares the cache may have made the same copy in the meantime. */
+async function publish(temporary: string, target: string): Promise<void> {
+  try {
+    await rename(temporary, target);
+  } catch {
+    if ((await firstExecutable('etcd', [target])) !== null) return;
+    await rm(target, { recursive: true, force: true });
+    await rename(temporary, target);
+  }
+  await syncFolder(dirname(target));
+}

@@ -1,0 +1,151 @@
+import { createHash } from 'node:crypto';
+import { rm, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { z } from 'zod';
+import { textOf } from '../../errors/e2d-error.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { writeFileAtomically } from '../data-dir/atomic-file.ts';
+import { readSmallFile } from '../data-dir/small-file.ts';
+import type { EtcdBinaries } from './etcd-binaries.ts';
+import { askVersion, firstExecutable } from './probe-binaries.ts';
+
+const directoryName = 'kept-etcd';
+
+/** A node keeps the binary that it runs and the one before. */
+const keptCount = 2;
+
+const copySchema = z.object({
+  version: z.string(),
+  /** Pruning removes this directory, so no other kind of path is accepted. */
+  dir: z.string().regex(new RegExp(`^/.*/${directoryName}/\\d+\\.\\d+\\.\\d+-\\d+$`)),
+  /** The path of the original binary, and its stamp when it was started. */
+  source: z.string(),
+  stamp: z.string().nullable(),
+});
+const recordSchema = z.object({ copies: z.array(copySchema) });
+
+/** A copy of an etcd binary that has served on this node. */
+export type KeptCopy = z.infer<typeof copySchema>;
+
+/** A running etcd. `exe` is the path that it was started from, which may be overwritten by now. */
+export interface RunningBinary {
+  readonly pid: number;
+  readonly exe: string;
+  readonly version: string;
+  readonly stamp: string | null;
+}
+
+/** Returns a value that changes when the file is replaced, or null if there is no file. */
+export async function fileStamp(path: string): Promise<string | null> {
+  const found = await stat(path).catch(() => null);
+  return found && `${found.ino}:${found.size}:${found.mtimeMs}`;
+}
+
+export function isKeptCopy(exe: string): boolean {
+  return basename(dirname(dirname(exe))) === directoryName;
+}
+
+/**
+ * The copies of etcd that one node can fall back to (S27). They go into the cache directory, which
+ * keeps them off etcd's disk, or into the state directory if the cache cannot be used.
+ */
+export class KeptCopies {
+  readonly #record: string;
+  readonly #places: readonly string[];
+  readonly #temporaryName: string;
+
+  constructor({ stateDir, cacheDir }: Readonly<Record<'stateDir' | 'cacheDir', string>>) {
+    this.#record = join(stateDir, 'kept-etcd.json');
+    this.#places = [cacheDir, stateDir].map((dir) => join(dir, directoryName));
+    this.#temporaryName = `.${createHash('sha256').update(stateDir).digest('hex').slice(0, 16)}`;
+  }
+
+  /** Lists this node's copies, newest first. A damaged record counts as empty. */
+  async list(): Promise<readonly KeptCopy[]> {
+    const text = await readSmallFile(this.#record).catch(() => '');
+    return recordSchema.safeParse(jsonOrNull(text)).data?.copies ?? [];
+  }
+
+  /** Returns the binaries of a copy, or null if it no longer runs. */
+  async open({ dir, version }: KeptCopy, signal: AbortSignal): Promise<EtcdBinaries | null> {
+    const etcd = join(dir, 'etcd');
+    const found = await versionOf(etcd, signal);
+    if (found !== version) return null;
+    return {
+      dir,
+      etcd,
+      etcdctl: join(dir, 'etcdctl'),
+      etcdutl: await firstExecutable('etcdutl', [dir]),
+      version: found,
+      origin: 'kept',
+      source: null,
+      warnings: [],
+    };
+  }
+
+  /** Copies a running etcd unless a copy exists, and prunes older copies. */
+  async keep(running: RunningBinary, signal: AbortSignal): Promise<void> {
+    const { exe: source, version, stamp } = running;
+    const dir = await this.#copy(running, signal);
+    const before = await this.list();
+    const known = before.find((copy) => copy.dir === dir);
+    const newest = known && isKeptCopy(source) ? known : { version, dir, source, stamp };
+    if (JSON.stringify(newest) === JSON.stringify(before[0])) return;
+    const all = [newest, ...before.filter((copy) => copy !== known)];
+    // Removing first leaves no unlisted copy behind if e2d is killed here.
+    for (const old of all.slice(keptCount)) await rm(old.dir, { recursive: true, force: true });
+    const copies = all.slice(0, keptCount);
+    await writeFileAtomically(this.#record, `${JSON.stringify({ copies })}\n`);
+  }
+
+  /**
+   * `/proc/PID/exe` still has the content of a binary that was replaced or deleted. The path is
+   * needed only for a wrapper script, whose process runs another file.
+   */
+  async #copy({ pid, exe, version }: RunningBinary, signal: AbortSignal): Promise<string> {
+    for (const etcd of [`/proc/${pid}/exe`, exe]) {
+      const found = await stat(etcd).catch(() => null);
+      if (found === null) continue;
+      const targets = this.#places.map((place) => join(place, `${version}-${found.size}`));
+      for (const target of targets) {
+        if ((await firstExecutable('etcd', [target])) !== null) return target;
+      }
+      if ((await versionOf(etcd, signal)) !== version) continue;
+      const tools = (await versionOf(exe, signal)) === version ? await toolsAlongside(exe) : [];
+      return this.#copyToFirst(targets, { version, etcd, tools }, signal);
+    }
+    throw new Error(`neither process ${pid} nor ${exe} has that version`);
+  }
+
+  async #copyToFirst(
+    targets: readonly string[],
+    files: { readonly version: string; readonly etcd: string; readonly tools: readonly string[] },
+    signal: AbortSignal,
+  ): Promise<string> {
+    const { keepCopy } = await import('./keep-copy.ts');
+    const errors: string[] = [];
+    for (const target of targets) {
+      const temporary = join(dirname(target), this.#temporaryName);
+      try {
+        await keepCopy({ ...files, target, temporary }, signal);
+        return target;
+      } catch (error) {
+        signal.throwIfAborted();
+        errors.push(`${dirname(target)}: ${textOf(error).replace(/\.$/, '')}`);
+      }
+    }
+    throw new Error(errors.join('; '));
+  }
+}
+
+async function versionOf(etcd: string, signal: AbortSignal) {
+  const version = await askVersion(etcd, signal).catch(() => null);
+  signal.throwIfAborted();
+  return version;
+}
+
+async function toolsAlongside(exe: string): Promise<readonly string[]> {
+  const names = ['etcdctl', 'etcdutl'];
+  const tools = await Promise.all(names.map((name) => firstExecutable(name, [dirname(exe)])));
+  return tools.filter((tool) => tool !== null);
+}

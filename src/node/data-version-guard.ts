@@ -1,0 +1,72 @@
+import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { BootstrapPlan } from '../../machines/facts.ts';
+import {
+  hasDowngrade,
+  minorOf,
+  misfitOnData,
+  stepBetween,
+  versionOfData,
+} from '../../machines/versions/fit.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import { readDataVersion } from '../etcd/data-dir/data-version.ts';
+import { dataStamp, readLastEtcd, writeLastEtcd } from '../etcd/data-dir/last-etcd.ts';
+
+type Directories = Pick<NodeConfig, 'stateDir' | 'dataDir'>;
+
+/** The data that etcd is about to start on, and the plan that put it there. */
+export type LaunchData = Pick<HostSurvey, 'data'> & { readonly plan: BootstrapPlan | null };
+
+/** Returns the version that the data counts as when `own` starts on it, or null if unknown. */
+export async function dataVersionFor(
+  own: string | null,
+  { stateDir, dataDir }: Directories,
+): Promise<string | null> {
+  const ran = await readLastEtcd(stateDir, dataDir);
+  if (own === null || (ran !== null && misfitOnData(own, ran) === null)) return ran;
+  return versionOfData(own, { ran, inData: await readDataVersion(dataDir) });
+}
+
+/**
+ * S23: the last check before etcd touches the data, whatever the chart believes. Records the
+ * version if it fits, and throws `E2D_ETCD_VERSION` if it does not.
+ */
+export async function admitVersion(
+  version: string,
+  { data, plan, isFallback }: LaunchData & { readonly isFallback: boolean },
+  directories: Directories,
+): Promise<void> {
+  const { stateDir, dataDir } = directories;
+  const last = await dataVersionFor(version, directories);
+  // A copy that has just taken the place of other data was written by this very version.
+  const made = plan?.snapshot?.copy?.etcdVersion;
+  const isNew = data.kind === 'none' || (made && minorOf(made) === minorOf(version));
+  if (last === null || isNew) return writeLastEtcd(stateDir, version);
+  const misfit = misfitOnData(version, last);
+  if (misfit !== null) {
+    if (isFallback && stepBetween(last, version) < 0) throw cannotFallBack(version, last);
+    const { sentence, remedy } = misfit;
+    throw new E2dError(`${sentence}.`, { code: 'E2D_ETCD_VERSION', remedy });
+  }
+  const stamp = last === version ? null : await dataStamp(dataDir);
+  await writeLastEtcd(stateDir, version, stamp === null ? undefined : { version: last, stamp });
+}
+
+/** Returns the error for a fallback to a version that can no longer read the data. */
+export function cannotFallBack(version: string, dataVersion: string): E2dError {
+  const newer = minorOf(dataVersion);
+  const downgrade = hasDowngrade(dataVersion, version)
+    ? ` Once it serves, you can downgrade with "e2d cluster set --etcd-version ${version}".`
+    : '';
+  return new E2dError(
+    `Cannot start etcd ${version}, because the data was already upgraded to ${newer}.`,
+    {
+      code: 'E2D_ETCD_VERSION',
+      remedy:
+        `e2d keeps trying etcd ${newer}: fix or reinstall it.${downgrade} If it cannot be fixed, ` +
+        'restore a snapshot from before the upgrade: on every node, stop e2d, run "e2d reset" ' +
+        `and start e2d with --etcd-version ${version} --restore-policy manual; then run ` +
+        '"e2d restore SNAPSHOT".',
+    },
+  );
+}

@@ -1,0 +1,145 @@
+import { dirname } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { EtcdExitKind, EtcdExitReason } from '../../machines/exit-facts.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import type { EtcdBinaries } from '../etcd/binaries/etcd-binaries.ts';
+import {
+  fileStamp,
+  isKeptCopy,
+  type KeptCopies,
+  type KeptCopy,
+  type RunningBinary,
+} from '../etcd/binaries/kept-copies.ts';
+import type { Log } from '../log/create-log.ts';
+
+/** The copy waits for this long after a launch, so that it does not slow down the start. */
+const checkEveryMs = 2_000;
+
+/** The binary may be the cause of these exits. */
+const suspectExits: readonly EtcdExitKind[] = ['crashed', 'killed', 'bad-flags'];
+
+/** One failed start may be chance. */
+const failuresBeforeFallback = 2;
+
+/** An etcd process that was launched or adopted. */
+export interface WatchedEtcd extends Omit<RunningBinary, 'stamp'> {
+  readonly isAdopted: boolean;
+  readonly exited: Promise<{ readonly reason: EtcdExitReason }>;
+  /** Aborts when the process exits or e2d stops watching it. */
+  readonly signal: AbortSignal;
+  /** Rejects if etcd does not answer now. */
+  readonly probe: () => Promise<void>;
+}
+
+interface Failure {
+  readonly stamp: string | null;
+  readonly count: number;
+  readonly reason: string;
+}
+
+/** Keeps a copy of each etcd binary that serves, and notices a new one that fails (S27). */
+export class LastWorkingEtcd {
+  readonly #copies: KeptCopies;
+  readonly #log: Pick<Log, 'warn'>;
+  #running: { readonly binary: RunningBinary; readonly signal: AbortSignal } | null = null;
+  #copying: Promise<void> = Promise.resolve();
+  #failure: Failure | null = null;
+
+  constructor(copies: KeptCopies, log: Pick<Log, 'warn'>) {
+    this.#copies = copies;
+    this.#log = log;
+  }
+
+  /** Says so if etcd runs from a copy, because a reinstalled machine would not have it. */
+  warning(): string | null {
+    if (this.#running === null || this.#running.signal.aborted) return null;
+    const { exe, version } = this.#running.binary;
+    if (!isKeptCopy(exe)) return null;
+    return (
+      `etcd ${version} runs from the copy in ${dirname(exe)}, because the installed binary is ` +
+      `missing, was replaced or failed. Install etcd ${version} again, or complete the upgrade`
+    );
+  }
+
+  /** Watches a process in the background. Nothing that fails here affects etcd. */
+  async watch(etcd: WatchedEtcd): Promise<void> {
+    const { pid, exe, version, isAdopted, signal } = etcd;
+    const stamp = await this.#stampOf(etcd);
+    this.#running = { binary: { pid, exe, version, stamp }, signal };
+    const answers = () =>
+      etcd.probe().then(
+        () => true,
+        () => false,
+      );
+    let hasAnswered = false;
+    void etcd.exited.then(({ reason }) => hasAnswered || this.#noteFailure(exe, stamp, reason));
+    void (async () => {
+      hasAnswered = isAdopted && (await answers());
+      while (!hasAnswered) {
+        if (!(await pause(checkEveryMs, true, { ref: false, signal }).catch(() => false))) return;
+        hasAnswered = await answers();
+      }
+      if (!isKeptCopy(exe)) this.#failure = null;
+      if (!signal.aborted) await this.keepRunning();
+    })();
+  }
+
+  /** Makes sure that the running etcd has a copy, if one can be made. Never rejects. */
+  keepRunning(): Promise<void> {
+    if (this.#running === null) return this.#copying;
+    const { binary, signal } = this.#running;
+    this.#copying = this.#copying.then(async () => {
+      try {
+        if (!signal.aborted) await this.#copies.keep(binary, signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#log.warn(
+          { rule: 'S27' },
+          `Cannot keep a copy of etcd ${binary.version}: ${textOf(error)}. If ${binary.exe} is ` +
+            'replaced, e2d cannot fall back to it.',
+        );
+      }
+    });
+    return this.#copying;
+  }
+
+  /** Returns the newest copy that runs and has a wanted version, or null. */
+  async find(
+    isWanted: (version: string) => boolean,
+    signal: AbortSignal,
+  ): Promise<EtcdBinaries | null> {
+    for (const copy of await this.#copies.list()) {
+      const binaries = isWanted(copy.version) ? await this.#copies.open(copy, signal) : null;
+      if (binaries !== null) return binaries;
+    }
+    return null;
+  }
+
+  /** Returns the copy of the binary that served last, or null. */
+  async newest(): Promise<KeptCopy | null> {
+    return (await this.#copies.list())[0] ?? null;
+  }
+
+  /** Returns why a binary that has never served here keeps exiting, or null. */
+  async failureOf({ etcd }: EtcdBinaries): Promise<string | null> {
+    const failure = this.#failure;
+    if (failure === null || failure.count < failuresBeforeFallback) return null;
+    const [stamp, newest] = [await fileStamp(etcd), await this.newest()];
+    return stamp === failure.stamp && stamp !== newest?.stamp ? failure.reason : null;
+  }
+
+  /** The file at the path of an adopted etcd may no longer be the one that it was started from. */
+  async #stampOf({ pid, exe, version, isAdopted }: WatchedEtcd): Promise<string | null> {
+    if (!isAdopted) return fileStamp(exe);
+    const newest = await this.newest();
+    const isKnown = newest?.source === exe && newest.version === version;
+    return isKnown ? newest.stamp : fileStamp(`/proc/${pid}/exe`);
+  }
+
+  #noteFailure(exe: string, stamp: string | null, { kind, sentence }: EtcdExitReason): void {
+    if (!suspectExits.includes(kind)) return;
+    const count = this.#failure?.stamp === stamp ? this.#failure.count + 1 : 1;
+    // If the copy fails too, the installed binary was not the cause.
+    this.#failure = isKeptCopy(exe) ? null : { stamp, count, reason: sentence };
+  }
+}

@@ -1,0 +1,78 @@
+import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
+import { KeptCopies } from '../../../src/etcd/binaries/kept-copies.ts';
+import { temporaryFolder, writeFakeEtcd } from './fake-etcd.ts';
+
+const { signal } = new AbortController();
+
+/** No process has this id, so each copy is made from the path. */
+const pid = 2 ** 23;
+
+function nodeIn(path: string, cacheDir = join(path, 'cache')) {
+  const copies = new KeptCopies({ stateDir: path, cacheDir });
+  const exe = join(path, 'bin', 'etcd');
+  const run = async (version: EtcdVersion, behaviour?: string) => {
+    await writeFakeEtcd(join(path, 'bin'), { version, ...(behaviour && { behaviour }) });
+    await copies.keep({ pid, exe, version, stamp: null }, signal);
+  };
+  return { copies, run, kept: join(cacheDir, 'kept-etcd') };
+}
+
+test('S27: the last two binaries are kept with their tools, for their owner only', async () => {
+  await using folder = await temporaryFolder();
+  const { copies, run, kept } = nodeIn(folder.path);
+  for (const version of ['3.4.23', '3.5.30', '3.6.14', '3.6.14'] as const) await run(version);
+  const list = await copies.list();
+  expect(list.map(({ version }) => version)).toEqual(['3.6.14', '3.5.30']);
+  expect(await readdir(kept)).toHaveLength(2);
+  await rm(join(folder.path, 'bin'), { recursive: true });
+  for (const copy of list) {
+    expect(await copies.open(copy, signal)).toMatchObject({ version: copy.version });
+    for (const name of ['.', 'etcd', 'etcdctl', 'etcdutl']) {
+      expect((await stat(join(copy.dir, name))).mode & 0o7777).toBe(0o700);
+    }
+  }
+});
+
+test('S27: the state directory takes the copy if the cache cannot be written', async () => {
+  await using folder = await temporaryFolder();
+  await writeFile(join(folder.path, 'file'), '');
+  const { copies, run } = nodeIn(folder.path, join(folder.path, 'file', 'cache'));
+  await run('3.5.30');
+  expect((await copies.list())[0]?.dir).toContain(join(folder.path, 'kept-etcd'));
+});
+
+test('S27: a copy that does not run where it lands is removed and not recorded', async () => {
+  await using folder = await temporaryFolder();
+  const { copies, run, kept } = nodeIn(folder.path);
+  const onlyInPlace = 'case "$0" in */bin/etcd) echo "etcd Version: 3.5.30";; *) exit 126;; esac';
+  await expect(run('3.5.30', onlyInPlace)).rejects.toThrow(kept);
+  expect(await copies.list()).toEqual([]);
+  expect(await readdir(kept)).toEqual([]);
+  expect(await readdir(join(folder.path, 'kept-etcd'))).toEqual([]);
+});
+
+test('S27: a damaged copy is not used, and a deleted one is made again', async () => {
+  await using folder = await temporaryFolder();
+  const { copies, run } = nodeIn(folder.path);
+  await run('3.5.30');
+  const [copy] = await copies.list();
+  if (copy === undefined) throw new Error('no copy was kept');
+  await writeFile(join(copy.dir, 'etcd'), '');
+  expect(await copies.open(copy, signal)).toBeNull();
+  await rm(join(copy.dir, 'etcd'));
+  await run('3.5.30');
+  expect(await copies.open(copy, signal)).not.toBeNull();
+});
+
+test('pruning never removes a directory that is not a kept copy', async () => {
+  await using folder = await temporaryFolder();
+  const { run } = nodeIn(folder.path);
+  const dir = await writeFakeEtcd(join(folder.path, 'other'), { version: '3.4.23' });
+  const copies = [1, 2].map(() => ({ version: '3.4.23', dir, source: dir, stamp: null }));
+  await writeFile(join(folder.path, 'kept-etcd.json'), JSON.stringify({ copies }));
+  await run('3.5.30');
+  expect(await readFile(join(dir, 'etcd'), 'utf8')).toContain('3.4.23');
+});

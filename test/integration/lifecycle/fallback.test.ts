@@ -1,0 +1,222 @@
+import { execFile } from 'node:child_process';
+import { cp, mkdir, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { manifestFile } from '../../../src/etcd/binaries/cache.ts';
+import { lockKey } from '../../../src/etcd/membership/keys.ts';
+import { TestCluster } from '../../support/cluster.ts';
+import { cacheDir } from '../../support/etcd-versions.ts';
+import { KillSwitch } from '../../support/kill-switch.ts';
+import { LoopbackBlock } from '../../support/loopback.ts';
+import { identityOf } from '../../support/recovery.ts';
+import { fileShelf } from '../../support/shelf.ts';
+import type { TestNode } from '../../support/test-node.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+beforeAll(() => void vi.stubEnv('E2D_ETCD_BIN_DIR', ''));
+afterAll(() => void vi.unstubAllEnvs());
+
+/**
+ * Installs an etcd that passes every check, and runs `script` only on the node's real data. The
+ * files are replaced as a package manager does it.
+ */
+async function installFaulty(dir: string, version: string, node: TestNode, script: string) {
+  const real = join(cacheDir, version);
+  await rm(dir, { recursive: true, force: true });
+  await mkdir(dir, { recursive: true });
+  for (const name of ['etcdctl', 'etcdutl', manifestFile]) {
+    await symlink(join(real, name), join(dir, name));
+  }
+  const lines = [
+    '#!/bin/sh',
+    `case "$* " in *"--data-dir=${node.dataDir} "*) ;; *) exec ${real}/etcd "$@";; esac`,
+    script,
+  ];
+  await writeFile(join(dir, 'etcd'), `${lines.join('\n')}\n`, { mode: 0o755 });
+}
+
+const panics = 'echo "panic: the CPU is too old" >&2; exit 2';
+
+function warns(node: TestNode, pattern: RegExp): Promise<string> {
+  return waitUntil(async () => (await node.report()).warnings.find((one) => pattern.test(one)), {
+    what: `status warns of ${pattern}`,
+    withinMs: 90_000,
+    explain: () => node.explain(),
+  });
+}
+
+async function serves(node: TestNode, version: string): Promise<void> {
+  const isServing = async () => {
+    await node.gateway.readLinearizably();
+    return (await node.gateway.status()).version === version;
+  };
+  await waitUntil(isServing, {
+    what: `etcd ${version} serves`,
+    withinMs: 90_000,
+    explain: () => node.explain(),
+  });
+  await node.isSettled();
+  expect(await node.gateway.list('/app/')).toMatchObject([{ value: 'kept' }]);
+}
+
+function request(node: TestNode, version: string, ...flags: readonly string[]) {
+  return node.run('cluster', 'set', '--etcd-version', version, '--yes', ...flags);
+}
+
+describe('S27: a single member whose binary was overwritten', () => {
+  const killSwitch = new KillSwitch();
+  const block = new LoopbackBlock();
+  const places = [{ host: block.next(), commandPrefix: killSwitch.commandPrefix }];
+  const cluster = new TestCluster({ size: 1, places });
+  const node = cluster.node(0);
+  const [binDir, cache] = [join(cluster.folder, 'bin'), join(cluster.folder, 'cache')];
+  const start = () => node.start('--etcd-bin-dir', binDir, '--etcd-cache-dir', cache);
+
+  const withdraw = async () => {
+    expect(await request(node, '3.5.30')).toMatchObject({ code: 0 });
+    const isWithdrawn = async () => (await identityOf(node)).wantedSettings?.version !== '3.6.14';
+    await waitUntil(isWithdrawn, { what: 'the node knows of the withdrawal', withinMs: 60_000 });
+    // A killed e2d leaves its restart lock behind, which would take 45 seconds to expire.
+    const etcdctl = join(cacheDir, '3.5.30', 'etcdctl');
+    await promisify(execFile)(etcdctl, ['--endpoints', node.endpoint, 'del', lockKey]);
+    const { code, stderr } = await request(node, '3.5.30', '--wait');
+    expect(code, stderr).toBe(0);
+  };
+
+  beforeAll(async () => {
+    await cp(join(cacheDir, '3.5.30'), binDir, { recursive: true });
+    start();
+    await node.isSettled();
+    await node.gateway.put('/app/key', 'kept', 10_000);
+    // The next e2d finds neither a copy nor the original file, and must use the running process.
+    await node.killE2d();
+    await rm(cache, { recursive: true, force: true });
+    await rm(join(node.dataDir, 'e2d', 'kept-etcd.json'), { force: true });
+    await installFaulty(binDir, '3.6.14', node, panics);
+    start();
+    await waitUntil(
+      async () => (await readdir(join(node.dataDir, 'e2d'))).includes('kept-etcd.json'),
+      {
+        what: 'a copy is kept',
+        withinMs: 60_000,
+        explain: () => node.explain(),
+      },
+    );
+  });
+
+  afterAll(async () => {
+    await cluster.destroy();
+    killSwitch.remove();
+  });
+
+  test('falls back after a crash, although nothing was requested', async () => {
+    await node.killEtcd();
+    await warns(node, /fell back to its copy of etcd 3\.5\.30.*the CPU is too old/);
+    await serves(node, '3.5.30');
+    expect(await readlink(`/proc/${node.etcdPid}/exe`)).toContain(join(cache, 'kept-etcd'));
+  });
+
+  test('falls back from a requested upgrade, and the next e2d leaves it running', async () => {
+    const { code, stderr } = await request(node, '3.6.14', '--wait');
+    expect(code, stderr).toBe(1);
+    expect(stderr).toMatch(/etcd on n1 fell back .*the CPU is too old/);
+    await serves(node, '3.5.30');
+    const pid = node.etcdPid;
+    await node.killE2d();
+    start();
+    const warning = await warns(node, /etcd on n1 fell back .*the CPU is too old/);
+    expect(warning).toContain('withdraw it with "e2d cluster set --etcd-version 3.5.30"');
+    expect(node.etcdPid).toBe(pid);
+  });
+
+  test('has the request withdrawn without another restart', async () => {
+    const pid = node.etcdPid;
+    await withdraw();
+    expect(node.etcdPid).toBe(pid);
+    const isQuiet = async () => !/etcd on n1 fell back/.test(`${(await node.report()).warnings}`);
+    await waitUntil(isQuiet, { what: 'the warning is gone', withinMs: 30_000 });
+  });
+
+  test.for([
+    ['etcd has stopped', /xstate\.done\.actor\.endBeforeRestart/],
+    ['the new version is recorded', /renamed .*last-etcd\.json$/],
+    ['the new version has exited', /etcd\.exited/],
+  ] as const)('runs the previous version if e2d is killed when %s', async ([, step]) => {
+    killSwitch.arm(step);
+    const requested = await request(node, '3.6.14');
+    expect(requested.code, requested.stderr).toBe(0);
+    await node.hasExited(90_000);
+    start();
+    await serves(node, '3.5.30');
+    await withdraw();
+  });
+});
+
+/** Starts one member with its own cache, in which `next` runs `script`. */
+async function memberWithFaulty(
+  [version, next]: readonly [string, string],
+  script: (node: TestNode) => string,
+  flags: readonly string[] = [],
+) {
+  const cluster = new TestCluster({ size: 1, flags });
+  onTestFinished(() => cluster.destroy());
+  const node = cluster.node(0);
+  const cache = join(cluster.folder, 'cache');
+  await installFaulty(join(cache, next), next, node, script(node));
+  await symlink(join(cacheDir, version), join(cache, version));
+  const start = (...more: readonly string[]) =>
+    node.start('--etcd-cache-dir', cache, '--etcd-version', version, ...more);
+  start();
+  await node.isSettled();
+  const revision = await node.gateway.put('/app/key', 'kept', 10_000);
+  return { cluster, node, start, revision };
+}
+
+test('S27: etcd 3.4 is started again if 3.5 exits without touching the data', async () => {
+  const { node } = await memberWithFaulty(['3.4.23', '3.5.30'], () => panics);
+  const { code, stderr } = await request(node, '3.5.30', '--wait');
+  expect(code, stderr).toBe(1);
+  expect(stderr).toContain('etcd on n1 fell back');
+  await serves(node, '3.4.23');
+});
+
+test('S27, S28: after the data was upgraded, the restore that e2d names works', async () => {
+  const { shelf, remove } = fileShelf();
+  onTestFinished(remove);
+  const real = join(cacheDir, '3.6.14');
+  // This etcd upgrades the data where no client reaches it, and then never starts again.
+  const upgradesOnce = ({ host, dataDir }: TestNode) => `
+    if mkdir ${dataDir}.once; then
+      ${real}/etcd "$@" --listen-client-urls=http://${host}:2479 &
+      until ${real}/etcdctl --endpoints ${host}:2479 endpoint status -w json |
+        grep -q '"storageVersion":"3.6.0"'; do sleep 0.2; done
+      kill $!; wait
+    fi
+    ${panics}`;
+  const versions = ['3.5.30', '3.6.14'] as const;
+  const { cluster, node, start, revision } = await memberWithFaulty(
+    versions,
+    upgradesOnce,
+    shelf.flags,
+  );
+  const { id, lineage } = await shelf.hasSnapshot(revision, { cluster });
+  const { code, stderr } = await request(node, '3.6.14', '--wait');
+  expect(code, stderr).toBe(1);
+  expect(stderr).toContain('Cannot start etcd 3.5.30, because the data was already upgraded');
+  const warning = await warns(node, /already upgraded/);
+  expect(warning).toMatch(/the CPU is too old.*"e2d reset".*"e2d restore SNAPSHOT"/);
+  await node.stop();
+  const confirmed = ['--yes', '--lineage', lineage];
+  const reset = await node.runWithMarkers('reset', ...confirmed);
+  expect(reset.code, reset.stderr).toBe(0);
+  start('--restore-policy', 'manual');
+  await waitUntil(async () => (await node.report()).decision?.kind === 'ask', {
+    what: 'the node waits for an operator',
+    withinMs: 60_000,
+    explain: () => node.explain(),
+  });
+  const restored = await node.run('restore', id, ...confirmed, ...shelf.access);
+  expect(restored.code, `${restored.stderr}${await node.explain()}`).toBe(0);
+  await serves(node, '3.5.30');
+});

@@ -1,0 +1,169 @@
+import { describe, expect, test } from 'vitest';
+import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
+import type { EtcdExitKind } from '../../../../machines/exit-facts.ts';
+import { announcementOf } from '../../../../machines/node/announcement.ts';
+import { restartsUnderWay } from '../../../../machines/node/settings-readings.ts';
+import { withdrawalAdvice } from '../../../../machines/settings/fallback.ts';
+import { markOf } from '../../../../machines/settings/next-settings.ts';
+import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
+import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
+
+const previous: EtcdSettings = { flags: {}, version: '3.6.14' };
+const newVersion: EtcdSettings = { flags: {}, version: '3.6.15' };
+const newFlags: EtcdSettings = { ...previous, flags: { 'max-txn-ops': '99' } };
+const restart: EtcdSettings = { ...previous, restarts: { ma: 1 } };
+const alone = settings('a', { requiredSize: 1 });
+const onlyMember = observed(0, { members: [member('a')], statuses: statuses('a') });
+
+/** A cluster of one whose e2d has just started, and has adopted its etcd. */
+function adopted(wantedSettings: EtcdSettings, more: Parameters<typeof prepared>[0] = {}) {
+  const ids = { memberId: 'ma', clusterId: 'c1', lineage: 'l1', requiredSize: 1 };
+  const facts = prepared({
+    identity: identity('a', { ...ids, settings: previous, wantedSettings }),
+    data: { kind: 'readable', member: null },
+    adoptedPid: 7,
+    startedWith: markOf(previous, 'ma'),
+    ...more,
+  });
+  const run = new ChartRun(alone).done('prepare', facts).send(probed()).send(onlyMember);
+  return run.running.includes('fetchEtcd') ? run.done('fetchEtcd', '3.6.15') : run;
+}
+
+/** Its etcd has been stopped for the request, so there is no quorum. */
+function stoppedFor(wantedSettings: EtcdSettings): ChartRun {
+  return adopted(wantedSettings)
+    .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
+    .done('handOverLeadership', { moved: false }, 'handOverBeforeRestart')
+    .done('stopEtcd', null, 'endBeforeRestart');
+}
+
+function exits(run: ChartRun, kind: EtcdExitKind): ChartRun {
+  const reason = { kind, sentence: `It was ${kind}.` };
+  return run.done('launchEtcd', { pid: 8 }).send({ type: 'etcd.exited', atMs: 0, reason });
+}
+
+function afterPause(run: ChartRun): ChartRun {
+  return run.elapse(run.state.includes('obstructed') ? 'obstructionPause' : 'restartBackoff');
+}
+
+function serves(run: ChartRun): ChartRun {
+  return run.done('launchEtcd', { pid: 9 }).send(probed()).send(onlyMember);
+}
+
+const launched = (run: ChartRun) => run.input('launchEtcd').launch.settings?.mark;
+
+describe.each([
+  ['a new version', newVersion],
+  ['new flags', newFlags],
+])('S27: without quorum, etcd falls back from %s', (_, wanted) => {
+  const [before, after] = [markOf(previous, 'ma'), markOf(wanted, 'ma')];
+
+  test.each(['E2D_ETCD_VERSION', 'E2D_ETCD_START', 'E2D_ETCD_NOT_FOUND', 'E2D_ETCD_BIN_DIR'])(
+    'if the launch fails with %s',
+    (code) => {
+      const run = stoppedFor(wanted);
+      expect(launched(run)).toBe(after);
+      expect(launched(run.fails('launchEtcd', code))).toBe(before);
+      expect(restartsUnderWay(serves(run).context)?.fallbacks).toEqual([
+        'etcd on a fell back to the previous binary and settings: launchEtcd failed.',
+      ]);
+      expect(run.running).not.toContain('takeTurn');
+    },
+  );
+
+  test.each(['bad-flags', 'newer-data', 'corrupt-data'] as const)('at once after %s', (kind) => {
+    const run = exits(stoppedFor(wanted), kind);
+    expect(launched(run)).toBe(before);
+    expect(run.context.condemned).toBeNull();
+  });
+
+  test.each(['crashed', 'killed', 'port-taken', 'disk-full'] as const)('twice %s', (kind) => {
+    const run = afterPause(exits(stoppedFor(wanted), kind));
+    expect(launched(run)).toBe(after);
+    expect(launched(exits(run, kind))).toBe(before);
+  });
+
+  test('if it never serves', () => {
+    const run = stoppedFor(wanted).done('launchEtcd', { pid: 8 }).elapse('trialDeadline');
+    expect(launched(run.done('stopEtcd', null, 'rouseEtcd'))).toBe(before);
+  });
+
+  test('if it crashes while it still holds the restart lock', () => {
+    const reason = { kind: 'crashed', sentence: 'It panicked.' } as const;
+    const run = serves(stoppedFor(wanted)).send({ type: 'etcd.exited', atMs: 0, reason });
+    expect(launched(run)).toBe(before);
+  });
+
+  test('and a restarted e2d does not stop it again for the same request', () => {
+    const { fallback } = exits(stoppedFor(wanted), 'bad-flags').input('launchEtcd').launch;
+    if (fallback === undefined) throw new Error('the launch does not record the fallback');
+    const run = adopted(wanted, { fallback });
+    expect(run.running).not.toContain('takeTurn');
+    expect(restartsUnderWay(run.context)?.fallbacks?.[0]).toContain('It was bad-flags.');
+  });
+});
+
+test('S27: if the fallback fails too, both causes are reported and both are retried', () => {
+  const run = exits(stoppedFor(newVersion), 'bad-flags').fails('launchEtcd', 'E2D_ETCD_VERSION');
+  expect(restartsUnderWay(run.context)).toMatchObject({
+    refusedBy: ['a'],
+    fallbacks: [expect.stringMatching(/It was bad-flags\. .*launchEtcd failed/)],
+  });
+  expect(launched(afterPause(run))).toBe(markOf(newVersion, 'ma'));
+  expect(restartsUnderWay(serves(run).context)).toMatchObject({ refusedBy: [], done: ['a'] });
+});
+
+test('S27: a fallback that has served stays in place after a crash', () => {
+  const reason = { kind: 'killed', sentence: 'It was killed.' } as const;
+  const run = serves(exits(stoppedFor(newVersion), 'bad-flags'));
+  run.send({ type: 'etcd.exited', atMs: 0, reason });
+  expect(launched(afterPause(exits(afterPause(run), 'killed')))).toBe(markOf(previous, 'ma'));
+});
+
+test('a request that replaces a failed upgrade is applied in one restart', () => {
+  // After the first crash, the node has last seen the binary of the new version.
+  const run = adopted(restart, { etcdVersion: '3.7.4' })
+    .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
+    .done('handOverLeadership', { moved: false }, 'handOverBeforeRestart')
+    .done('stopEtcd', null, 'endBeforeRestart');
+  expect(launched(run)).toBe(markOf(restart, 'ma'));
+});
+
+test('S2: data that the previous binary rejects too counts as damaged', () => {
+  const run = exits(exits(stoppedFor(newVersion), 'corrupt-data'), 'corrupt-data');
+  expect(run.context.condemned).not.toBeNull();
+});
+
+test('a plain restart is not blamed for damaged data', () => {
+  expect(exits(stoppedFor(restart), 'corrupt-data').context.condemned).not.toBeNull();
+});
+
+test('data that changed before the launch does not count against the request', () => {
+  const run = stoppedFor(newVersion).fails('launchEtcd', 'E2D_DATA_CHANGED');
+  expect(run.context.refusedSettings).toBeNull();
+});
+
+test('other members report the cause that a member announces', () => {
+  const { refusedSettings = '', fallback = '' } = announcementOf(
+    exits(stoppedFor(newFlags), 'bad-flags').snapshot,
+  );
+  const members = [member('a'), member('b')];
+  const run = settledVoter(settings('a'), { settings: previous, wantedSettings: newFlags })
+    .send(observed(0, { members, statuses: statuses('a', 'b') }))
+    .send({
+      type: 'gossip.changed',
+      atMs: 0,
+      peers: [peer('b', { status: 'running', clusterId: 'c1', refusedSettings, fallback })],
+    });
+  expect(restartsUnderWay(run.context)?.fallbacks).toEqual([
+    'etcd on b fell back to the previous binary and settings: It was bad-flags.',
+  ]);
+});
+
+test.each([
+  [newVersion, 'withdraw it with "e2d cluster set --etcd-version 3.6.14".'],
+  [newFlags, 'withdraw it with "e2d cluster set --etcd max-txn-ops=".'],
+  [restart, 'repeat the request.'],
+])('the advice for %j ends with: %s', (wantedSettings, end) => {
+  expect(withdrawalAdvice({ settings: previous, wantedSettings }).slice(-end.length)).toBe(end);
+});
