@@ -130,7 +130,7 @@ export interface Peer {
   readonly etcdFetched?: string;
   /** The mark of ordered settings with which its etcd does not start. */
   readonly refusedSettings?: string;
-  /** What happened with those settings, as `describeFallback` words it. It may be shortened. */
+  /** Why: a fallback or a preflight blocker, in words that follow "etcd on NAME". May be cut. */
   readonly fallback?: string;
   /** The id of its machine in its cloud. */
   readonly machine?: string;

@@ -241,6 +241,8 @@ export interface PeerReport {
   readonly diskFreeBytes?: number;
   /** What is still readable of unreadable data. Absent if nothing is. */
   readonly salvage?: Salvage;
+  /** Present if the peer is alive and waits for an operator. */
+  readonly needsOperator?: true;
 }
 
 export interface CertificateReport {

@@ -1,10 +1,17 @@
 import type { RotationWork } from '../certificate-facts.ts';
+import { nextSettings } from '../settings/next-settings.ts';
 import { minorOf } from '../versions/fit.ts';
 import type { NodeContext } from './context.ts';
 import type { NodeEffects } from './effects.ts';
 import { etcdTrustsOthers } from './readings.ts';
 import { because, changeRequest } from './requests.ts';
-import { minorOrdered, versionOrdered, versionToFetch } from './settings-readings.ts';
+import {
+  minorOrdered,
+  orderedMark,
+  settingsAreDue,
+  versionOrdered,
+  versionToFetch,
+} from './settings-readings.ts';
 
 /** The inputs of the effects on certificates, made by total functions of the context. */
 type Input<Name extends keyof NodeEffects> = NodeEffects[Name]['input'];
@@ -44,8 +51,13 @@ const words: Readonly<Record<RotationWork, string>> = {
 
 export function fetchRequest(context: NodeContext): Input<'fetchEtcd'> {
   const version = versionToFetch(context) ?? '';
+  const { flags } = nextSettings(context.identity);
   return version === versionOrdered(context)
-    ? { version, ...because('S23', `by an operator’s order every member gets etcd ${version}`) }
+    ? {
+        version,
+        flags,
+        ...because('S23', `by an operator’s order every member gets etcd ${version}`),
+      }
     : fetchForCopy(context, { version, isOwn: false });
 }
 
@@ -77,8 +89,11 @@ export function storageRequest(context: NodeContext): Input<'lowerStorage'> {
 
 /** Asks for a turn through our own etcd: a node that cannot reach that one gets no turn. */
 export function turnRequest(context: NodeContext): Input<'takeTurn'> {
+  const { flags, version } = nextSettings(context.identity);
+  const settings = { flags, ...(version !== undefined && { version }), mark: orderedMark(context) };
   return {
     ...changeRequest(context),
+    ...(settingsAreDue(context) && { settings }),
     endpoints: [context.settings.clientUrl],
     ...because(
       'S14',

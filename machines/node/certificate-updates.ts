@@ -27,7 +27,10 @@ export function noteRenewed(context: NodeContext): Update {
 export function takeTurn(context: NodeContext, outcome: TurnOutcome): Update {
   if (outcome.kind !== 'granted') {
     const vainTurns = context.certificates.vainTurns + 1;
-    return known(context, { turn: null, lastTurn: outcome, vainTurns });
+    return {
+      ...known(context, { turn: null, lastTurn: outcome, vainTurns }),
+      ...(outcome.kind === 'blocked' && { refusedSettings: outcome.mark }),
+    };
   }
   const { leaseId, untilMs } = outcome;
   const turn = { leaseId, untilMs, isUsed: false };

@@ -19,6 +19,7 @@ import type { ClientEndpoint, KubernetesService } from '../kubernetes-facts.ts';
 import type { Decision } from '../lifecycle/decision.ts';
 import type { MembershipChange, MembershipPolicy } from '../membership/evidence.ts';
 import type { Place } from '../membership/zones.ts';
+import type { LaunchStep } from '../preflight/versions.ts';
 import type { MemberDatabase } from '../room/defragmentation.ts';
 import type { DefragmentationOutcome, SpaceOutcome } from '../room/outcomes.ts';
 import type { Refusal, RuleId } from '../rules.ts';
@@ -71,6 +72,8 @@ export type TurnOutcome =
       /** The end of the turn, by our monotonic clock: etcd is stopped before it, or not at all. */
       readonly untilMs: number;
     }
+  /** S27: the preflight found that etcd would not start with the settings that have this mark. */
+  | { readonly kind: 'blocked'; readonly mark: string; readonly cause: string }
   | Extract<ChangeOutcome, { readonly kind: 'refused' | 'busy' | 'failed' }>;
 
 /** Where members other than our own are asked. */
@@ -327,11 +330,19 @@ export interface NodeEffects extends ControlEffects, ShutdownEffects<Reason> {
     output: null;
   };
   /** Takes the lock on membership for a restart, if all members are well and would stay so. */
-  takeTurn: { input: ChangeRequest; output: TurnOutcome };
+  takeTurn: {
+    input: ChangeRequest & {
+      /** The requested settings, which must pass the preflight first. Absent for other restarts. */
+      readonly settings?: LaunchStep & { readonly mark: string };
+    };
+    output: TurnOutcome;
+  };
   /** Gets another version of etcd, and leaves the one that runs alone. */
   fetchEtcd: {
     input: {
       readonly version: string;
+      /** The cluster-wide flags that this version must accept. */
+      readonly flags?: LaunchStep['flags'];
       /** The order that the cluster is to hold, as for `vouchForOrder`; absent for other orders. */
       readonly order?: Omit<NodeEffects['vouchForOrder']['input'], 'reason'>;
       readonly reason: Reason;

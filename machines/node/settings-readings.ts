@@ -25,6 +25,23 @@ export function refusesSettings(context: NodeContext): boolean {
   return context.refusedSettings !== null && context.refusedSettings === orderedMark(context);
 }
 
+/** A download can fail by chance, so it counts as a blocker only after this many attempts. */
+const downloadAttempts = 3;
+
+/**
+ * S27: returns why the preflight keeps this node from restarting with the requested settings, in
+ * words that follow "etcd on NAME". Returns null if it does not.
+ */
+function ownBlocker(context: NodeContext): string | null {
+  const { lastTurn, fault, vainTurns } = context.certificates;
+  if (lastTurn?.kind === 'blocked' && refusesSettings(context)) {
+    return `was not restarted: ${lastTurn.cause}`;
+  }
+  if (fault?.work !== 'order' || !etcdIsMissing(context)) return null;
+  const mayPass = fault.code === 'E2D_ETCD_NOT_FOUND' && vainTurns < downloadAttempts;
+  return mayPass ? null : `was not restarted: ${fault.message}`;
+}
+
 /** Returns the fallback from the settings that are requested now, or null if there was none. */
 function ownFallback(context: NodeContext): Fallback | null {
   const { fallback } = context;
@@ -205,7 +222,9 @@ function isTended(member: Member, { identity, peers }: NodeContext): boolean {
 /** Tells whether a member's etcd does not start with what is ordered, by its own node's word. */
 function isRefusedBy(member: Member, context: NodeContext): boolean {
   const { identity, peers } = context;
-  if (member.id === identity.memberId) return ownFallback(context) !== null;
+  if (member.id === identity.memberId) {
+    return (ownFallback(context) ?? ownBlocker(context)) !== null;
+  }
   const told = peers.find((peer) => isBeside(peer, member))?.refusedSettings;
   return told === markOf(nextSettings(identity), member.id);
 }
@@ -239,14 +258,16 @@ export function toldSettings(context: NodeContext): ToldSettings {
   }
   const isOver = certificates.turn === null || allRunAsOrdered(context);
   const fallback = ownFallback(context);
+  const blocker = ownBlocker(context);
   return {
     ...(hasServed && isOver ? { settingsMark: startedWith } : {}),
     ...(fetchedEtcd === null ? {} : { etcdFetched: fetchedEtcd }),
+    ...(blocker && { refusedSettings: orderedMark(context), fallback: blocker }),
     ...(fallback && { refusedSettings: fallback.mark, fallback: describeFallback(fallback) }),
   };
 }
 
-/** Returns a message for each node whose etcd failed with the requested settings. */
+/** Returns a message for each node where the requested settings failed or were blocked. */
 function fallbackMessages(context: NodeContext): readonly string[] {
   const { identity, peers, observation } = context;
   const own = ownFallback(context);
@@ -258,7 +279,8 @@ function fallbackMessages(context: NodeContext): readonly string[] {
     });
   // Until the previous binary answers or fails, it is not known whether the fallback works.
   const isDecided = own !== null && (own.hasServed === true || own.failure !== undefined);
-  const all = isDecided ? [`${identity.name} ${describeFallback(own)}`, ...others] : others;
+  const here = isDecided ? describeFallback(own) : ownBlocker(context);
+  const all = here === null ? others : [`${identity.name} ${here}`, ...others];
   return all.map((message) => withFullStop(`etcd on ${message}`));
 }
 

@@ -21,6 +21,11 @@ export function warning(cause: string, remedy: string): Finding {
   return { severity: 'warning', cause, remedy };
 }
 
+/** For a check that usually blocks, where the operation is safe or necessary all the same. */
+export function asWarning({ cause, remedy }: Finding): Finding {
+  return warning(cause, remedy);
+}
+
 export function blockersIn(findings: readonly Finding[]): readonly Finding[] {
   return findings.filter(({ severity }) => severity === 'blocker');
 }

@@ -20,9 +20,10 @@ export type Operation = 'running' | 'defragmentation' | 'learner' | 'membership'
 
 /**
  * The way in which e2d lives with a hazard: it refuses the work while that would do harm, it takes
- * another way to the same end, or it can only warn.
+ * another way to the same end, or it can only warn. `notes` is for a bug that clients can avoid and
+ * that no version e2d installs has fixed: the preflight mentions it, but `e2d etcd check` passes.
  */
-type Answer = 'blocks' | 'detours' | 'warns';
+type Answer = 'blocks' | 'detours' | 'warns' | 'notes';
 
 /** A known problem when one version of etcd follows another, or runs beside it. */
 export interface UpgradeHazard extends Known {
@@ -91,12 +92,13 @@ export const hazards: readonly Hazard[] = [
     operation: 'running',
     answer: 'warns',
     versions: [
+      { since: '3.4.0', before: '3.4.42' },
       { since: '3.5.0', before: '3.5.28' },
       { since: '3.6.0', before: '3.6.9' },
     ],
     sentence: 'a member whose process stood still for a while may answer a read with old data',
     remedy: 'run a later version',
-    sources: [issue(20418), change(21421), change(21417)],
+    sources: [issue(20418), change(21423), change(21421), change(21417)],
   },
   {
     operation: 'running',
@@ -111,15 +113,76 @@ export const hazards: readonly Hazard[] = [
     sources: [issue(22340), change(22472), change(22401), change(22378)],
   },
   {
+    operation: 'running',
+    answer: 'warns',
+    versions: [{ since: '3.6.0', before: '3.6.4' }],
+    sentence: 'a member may fail to restart after learners were promoted and a member was removed',
+    remedy: 'run a later version',
+    sources: [issue(20340), change(20387)],
+  },
+  {
+    operation: 'running',
+    answer: 'warns',
+    versions: [
+      { since: '3.4.0', before: '3.4.31' },
+      { since: '3.5.0', before: '3.5.13' },
+    ],
+    sentence: 'a slow watcher may lose events after a compaction, without an error',
+    remedy: 'run a later version',
+    sources: [issue(17529), change(17610), change(17612)],
+  },
+  {
+    operation: 'running',
+    answer: 'warns',
+    versions: [
+      { since: '3.4.0', before: '3.4.32' },
+      { since: '3.5.0', before: '3.5.14' },
+    ],
+    sentence: 'the revision of a member may decrease if it crashes during a compaction',
+    remedy: 'run a later version',
+    sources: [issue(17780), change(17864), change(17865)],
+  },
+  {
+    operation: 'running',
+    answer: 'warns',
+    versions: [
+      { since: '3.4.0', before: '3.4.34' },
+      { since: '3.5.0', before: '3.5.16' },
+    ],
+    sentence: 'a watcher may miss a deletion if etcd compacts at the revision of that deletion',
+    remedy: 'run a later version',
+    sources: [issue(18089), change(18475), change(18474)],
+  },
+  {
+    operation: 'running',
+    answer: 'warns',
+    versions: [
+      { since: '3.4.0', before: '3.4.36' },
+      { since: '3.5.0', before: '3.5.18' },
+    ],
+    sentence: 'a watch that starts at the compaction revision may miss a deletion',
+    remedy: 'run a later version',
+    sources: [issue(19179), change(19251), change(19249)],
+  },
+  {
+    operation: 'running',
+    answer: 'notes',
+    versions: [{ since: '3.4.0', before: '3.7.0' }],
+    sentence: 'members may diverge if a transaction both writes and reads at a compacted revision',
+    remedy: 'do not read at a fixed revision in a transaction that writes',
+    sources: [issue(18667), change(21432)],
+  },
+  {
     operation: 'defragmentation',
     answer: 'blocks',
     versions: [
+      { since: '3.4.0', before: '3.4.38' },
       { since: '3.5.0', before: '3.5.23' },
       { since: '3.6.0', before: '3.6.5' },
     ],
     sentence: 'a defragmentation spoils the data of a member that receives a snapshot meanwhile',
     remedy: 'wait until every member has caught up',
-    sources: [change(20653), change(20650)],
+    sources: [change(20659), change(20653), change(20650)],
   },
   {
     operation: 'defragmentation',
@@ -133,7 +196,7 @@ export const hazards: readonly Hazard[] = [
     operation: 'learner',
     answer: 'blocks',
     versions: [
-      { since: '3.5.0', before: '3.5.31' },
+      { since: '3.4.0', before: '3.5.31' },
       { since: '3.6.0', before: '3.6.12' },
     ],
     sentence:

@@ -25,6 +25,7 @@ export function knownAgainst(version: string): readonly Finding[] {
   );
   const met = hazards.flatMap((hazard) => {
     if (hazard.operation === 'upgrade' || hazard.answer === 'detours') return [];
+    if (hazard.answer === 'notes') return [];
     const { sentence, sources } = hazard;
     return mendedBy(version, hazard.versions).map((mendedIn) => ({
       ...{ id: null, severity: null, sentence, mendedIn, sources },
@@ -37,6 +38,13 @@ export function knownAgainst(version: string): readonly Finding[] {
       sentence: `etcd ${minor} gets no more fixes, security ones included, since ${since}`,
     }));
   return [...ended, ...told, ...met];
+}
+
+/** Returns the bugs of a version that clients must avoid. */
+export function notesOn(version: string): readonly OperationHazard[] {
+  return hazards
+    .filter((hazard) => hazard.operation !== 'upgrade')
+    .filter(({ answer, versions }) => answer === 'notes' && mendedBy(version, versions).length > 0);
 }
 
 function mendedBy(version: string, ranges: readonly VersionRange[]): readonly string[] {

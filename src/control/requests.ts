@@ -24,6 +24,14 @@ const orderSchema = z
   .refine(({ kind, etcdVersion }) => (kind === copying) === (etcdVersion !== undefined))
   .transform(({ kind, ...order }) => ({ ...order, kind: kind === copying ? 'goBack' : kind }));
 
+const launchStepSchema = z.object({
+  flags: z.record(z.string().regex(/^[a-z][a-z0-9-]*$/), z.string()),
+  version: z
+    .string()
+    .regex(/^\d+\.\d+\.\d+$/)
+    .exactOptional(),
+});
+
 const requestSchema = z.object({
   method: z.string().regex(/^\w{1,64}$/),
   /**
@@ -37,6 +45,13 @@ const requestSchema = z.object({
   isBrief: z.boolean().optional(),
   /** For `restore` and `obstacle`: the order of an operator. */
   order: orderSchema.optional(),
+  /** For `preflight`: the launches of etcd to check, in order. */
+  launches: z
+    .object({
+      steps: z.array(launchStepSchema).max(16).readonly(),
+      isCopy: z.boolean().exactOptional(),
+    })
+    .optional(),
   /** For `restore`: the revisions that it is known to leave behind, for the receipt. */
   leftBehind: z
     .object({ from: z.int().nonnegative(), to: z.int().nonnegative() })

@@ -2,6 +2,11 @@ import type { CodeMeaning } from './code-meaning.ts';
 
 /** The error codes about orders to a cluster that runs. */
 export const orderCodes = {
+  E2D_NEEDS_OPERATOR: {
+    exit: 1,
+    sentence: '--wait ended because the request cannot continue without an operator.',
+    remedy: 'Fix the cause that the message names. The request then continues automatically.',
+  },
   E2D_ONLY_OBSERVES: {
     exit: 2,
     sentence: 'The options are those of an e2d that changes nothing (--observe).',

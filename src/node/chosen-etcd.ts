@@ -28,7 +28,6 @@ import {
 import type { FoundEtcd } from './host.ts';
 import { LastWorkingEtcd, type WatchedEtcd } from './last-working-etcd.ts';
 import { refuseOldEtcd } from './tls-migration/refuse-old-etcd.ts';
-import { refuseUnknownFlags } from './unknown-flags.ts';
 
 /**
  * The etcd of this node: found at the start, and again where its cluster runs another version, or
@@ -298,7 +297,6 @@ export class ChosenEtcd {
     await this.#lastWorking.keepRunning();
     const binaries = await this.#search({ version }, signal);
     refuseOldEtcd(binaries, this.#config);
-    await refuseUnknownFlags(binaries, this.#config.etcd.extraArgs, signal);
     return binaries;
   }
 

@@ -27,6 +27,7 @@ import { keepRecord, recordCluster } from './keep-record.ts';
 import { launchOwnEtcd } from './launch-own-etcd.ts';
 import { leaveCluster } from './leave-cluster.ts';
 import { orderEffects } from './order-effects.ts';
+import { checkFetched, restartGate } from './preflight/before-restart.ts';
 import { prepareNode } from './prepare.ts';
 import { rememberReach } from './remember-reach.ts';
 import { type NodeResources, peersOf } from './resources.ts';
@@ -308,6 +309,7 @@ type CertificateEffect =
 
 function certificateEffects(resources: NodeResources): Pick<Effects, CertificateEffect> {
   const { certificates } = resources.host;
+  const blockerOf = restartGate(resources);
   return {
     publishCertificates: ({ member }, signal) =>
       certificates?.publish(member, signal) ?? endOf(signal),
@@ -319,16 +321,19 @@ function certificateEffects(resources: NodeResources): Pick<Effects, Certificate
       await certificates?.follow(work);
       return null;
     },
-    fetchEtcd: async ({ version, order }, signal) => {
+    fetchEtcd: async (request, signal) => {
+      const { version, order } = request;
       if (order !== undefined) await vouch(order, resources.own, signal);
       await resources.host.fetchEtcd(version, signal);
+      await checkFetched(resources.host, request, signal);
       return version;
     },
     lowerStorage: async (to, signal) => {
       await lowerStorage(resources.own, to, { clock: resources.clock, signal });
       return null;
     },
-    takeTurn: (request, signal) => askForTurn(resources, request, signal),
+    takeTurn: async (request, signal) =>
+      (await blockerOf(request, signal)) ?? askForTurn(resources, request, signal),
     yieldTurn: async ({ leaseId }, signal) => {
       await yieldTurn(resources.own, leaseId, signal);
       return null;

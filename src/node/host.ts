@@ -14,6 +14,8 @@ import type {
 import type { TrustReport } from '../../machines/membership/refuse-restart.ts';
 import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { FailedSettings } from '../../machines/settings/fallback.ts';
+import type { Finding } from '../../machines/preflight/finding.ts';
+import type { LaunchStep } from '../../machines/preflight/versions.ts';
 import type {
   FollowedChanges,
   ProofStatus,
@@ -235,6 +237,8 @@ export interface Host {
   findEtcd(signal: AbortSignal): Promise<FoundEtcd>;
   /** Gets the programs of this version for a later launch; what runs goes on. */
   fetchEtcd(version: string, signal: AbortSignal): Promise<void>;
+  /** S27: checks that etcd would start here. Absent on a host that has no real binaries. */
+  preflight?(plan: LaunchPlan, signal: AbortSignal): Promise<readonly Finding[]>;
   /**
    * Returns the reason why the etcd of this host cannot join such a cluster, or null. Unless the
    * operator named an etcd, it is first changed for one of the cluster's minor version.
@@ -275,4 +279,11 @@ export interface Host {
   /** Looks first whether the program of etcd is still the one that was found, and finds it anew. */
   launchEtcd(launch: EtcdLaunch, name: string, signal: AbortSignal): Promise<EtcdProcess>;
   vitalSigns(pid: number): Promise<VitalSigns>;
+}
+
+/** The launches of etcd that a request needs on each member, in order. */
+export interface LaunchPlan {
+  readonly steps: readonly LaunchStep[];
+  /** True if etcd starts on a copy of the keys, and not on the member's current data. */
+  readonly isCopy?: boolean;
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { DataCheck, DataOwner, HostSurvey, LogReach } from '../../machines/disk-facts.ts';
 import type { BootstrapPlan, ClusterRecord, EtcdLaunch, Identity } from '../../machines/facts.ts';
 import { hasDeparted } from '../../machines/lifecycle/going-back.ts';
+import type { Finding } from '../../machines/preflight/finding.ts';
 import { versionsOrdered } from '../../machines/settings/next-settings.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { ClusterVersions, Misfit } from '../../machines/versions/fit.ts';
@@ -45,6 +46,7 @@ import type {
   EtcdProcess,
   FoundEtcd,
   Host,
+  LaunchPlan,
   UnheardMemory,
   VitalSigns,
 } from './host.ts';
@@ -246,6 +248,11 @@ export class RealHost implements Host {
 
   async fetchEtcd(version: string, signal: AbortSignal): Promise<void> {
     await this.#etcd.fetch(version, signal);
+  }
+
+  async preflight(plan: LaunchPlan, signal: AbortSignal): Promise<readonly Finding[]> {
+    const { checkPlan } = await import('./preflight/node-preflight.ts');
+    return checkPlan(plan, { config: this.#config, etcd: this.#etcd }, signal);
   }
 
   fitEtcd(cluster: ClusterVersions, signal: AbortSignal): Promise<Misfit | null> {

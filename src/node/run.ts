@@ -34,12 +34,14 @@ import type { GossipKeysReport } from './peers/gossip-keys.ts';
 import type { PeerGossip } from './peers/peer-gossip.ts';
 import type { RealPeersOptions } from './peers/real-peers.ts';
 import { readyOrHeard, type Waiting } from './peers/wait-in-gossip.ts';
+import { preflightMethod } from './preflight/preflight-method.ts';
 import { RealHost, type RealHostParts } from './real-host.ts';
 import { compareMembers } from './reports/compare-members.ts';
 import { Inspection } from './reports/inspect.ts';
 import { logSteps } from './reports/log-lines.ts';
 import { statusReport } from './reports/status.ts';
 import type { NodeResources } from './resources.ts';
+import { removeStaleScratch } from './restore/offline/scratch-folder.ts';
 import { clearProvingFolder } from './restore/proving-folder.ts';
 import { drawn, openGossipKeys, recordingOf, recordingWarnings, whenAborted } from './run-parts.ts';
 import { standsNow } from './stands-now.ts';
@@ -111,6 +113,9 @@ async function prepare(
   await clearProvingFolder(config.stateDir).catch((problem: unknown) =>
     log.warn({ rule: 'S19' }, `What is left of a proof stays for now: ${textOf(problem)}`),
   );
+  await removeStaleScratch(config.stateDir).catch((problem: unknown) =>
+    log.warn({ rule: 'S27' }, `Cannot remove the files of a preflight: ${textOf(problem)}`),
+  );
   await checkTls(config, { log, now: systemClock.wallTime() });
   await admitStep(config);
 }
@@ -177,6 +182,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
   const methods = {
     status,
     ...clusterMethods(resources, driver),
+    preflight: preflightMethod(host, stop.orderly),
     gossipKeys: () => gossipKeys?.report() ?? noGossipKeys,
     ...restoreMethods(driver, host, config),
     inspect: ({ since }: ControlParameters) =>

@@ -1,16 +1,10 @@
-import { minorOf } from '../../../machines/versions/fit.ts';
-import { systemClock } from '../../clock/clock.ts';
 import { thisMachine } from '../../config/host-environment.ts';
-import { textOf } from '../../errors/e2d-error.ts';
 import { harmlessLines } from '../../errors/shown.ts';
-import { locateEtcd } from '../../etcd/binaries/locate.ts';
-import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { type ClusterSight, lookAtCluster } from '../../etcd/membership/hand-over.ts';
-import { isLasting, tlsFlaws } from '../../node/certificates/check-tls.ts';
 import { endpointTls } from '../../node/certificates/tls.ts';
-import { refuseUnknownFlags } from '../../node/unknown-flags.ts';
+import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askHere } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { callWith } from '../output/command-line.ts';
@@ -18,8 +12,8 @@ import { confirm } from '../output/confirm.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
 import { untilStopped } from '../session.ts';
 import type { FoundEtcd } from './find-etcd.ts';
-import { refused } from './node-options.ts';
 import { type AdoptionPlan, planAdoption } from './plan.ts';
+import { checkAdoption } from './preflight.ts';
 import { renderDone, renderPlan } from './render.ts';
 import {
   disableSupervisor,
@@ -52,8 +46,8 @@ export async function run(invocation: Invocation): Promise<number> {
       const seen = isRunning ? await look() : null;
       terminal.out(harmlessLines(renderPlan(plan, seen)));
       if (seen !== null) refuseWithoutMargin(plan.config.name ?? '', seen);
-      const { version } = isRunning ? await own.status({ signal, timeoutMs: 5_000 }) : noVersion;
-      await refuseUnprepared({ ...plan, version }, invocation, signal);
+      const running = isRunning ? await own.status({ signal, timeoutMs: 5_000 }) : null;
+      enforcePreflight(await checkAdoption(plan, { running, terminal, signal }), terminal.err);
       if (isOn('dry-run', invocation)) return 0;
       await askFor(plan, invocation, signal);
       const anew = endpoints.at(plan.config.urls.clientAdvertise);
@@ -63,39 +57,6 @@ export async function run(invocation: Invocation): Promise<number> {
     } finally {
       endpoints.close();
     }
-  });
-}
-
-const noVersion = { version: null };
-
-/** Throws while something is missing that e2d needs to start this etcd again. */
-async function refuseUnprepared(
-  { config, isKept, unit, version: running }: AdoptionPlan & { readonly version: string | null },
-  { terminal }: Invocation,
-  signal: AbortSignal,
-): Promise<void> {
-  const { tls, urls } = config;
-  const flaws = tls === null ? [] : await tlsFlaws(tls, urls, systemClock.wallTime());
-  const [flaw] = flaws.filter(isLasting);
-  if (flaw !== undefined) throw refused(flaw.sentence.replace(/\.$/, ''), flaw.remedy);
-  if (isKept || running === null) return;
-  if (unit === null) {
-    throw refused(
-      'it has to be started again for that, and there is no service of e2d to do so',
-      'Install the service first: see docs/deploy/README.md.',
-    );
-  }
-  const { binDir, cacheDir, version } = config.etcd;
-  const binaries = await locateEtcd({
-    ...{ binDir: binDir ?? undefined, cacheDir, env: process.env, signal },
-    version: version ?? minorOf(running),
-    onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
-  });
-  await refuseUnknownFlags(binaries, config.etcd.extraArgs, signal).catch((cause) => {
-    throw refused(
-      textOf(cause).replace(/\.$/, ''),
-      'Start etcd without that flag, or its variable, and run this again.',
-    );
   });
 }
 

@@ -6,6 +6,7 @@ import { defaultControlPort } from '../../config/control-config.ts';
 import { orderToSend } from '../../control/order-to-send.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
+import type { LaunchPlan } from '../../node/host.ts';
 import type { RestoreReceipt } from '../../node/restore/receipt.ts';
 import { ageInWords } from '../output/amounts.ts';
 import { examineSocket } from './control-socket.ts';
@@ -22,6 +23,8 @@ export interface ControlRequest {
   readonly method: string;
   /** For `inspect`: only what happened after the step with this number. */
   readonly since?: number;
+  /** For `preflight`: the launches of etcd to check. */
+  readonly launches?: LaunchPlan;
   /** For `restore`: what an operator asks for. */
   readonly order?: RestoreOrder;
   /** For `restore`: the revisions that it is known to leave behind, for the receipt. */

@@ -32,7 +32,10 @@ const reasonKind = matching(/^\P{Cc}{1,200}$/u, 'one line of at most 200 charact
 
 /** For commands that show steps, ask, and may wait. */
 const asked = {
-  'dry-run': option(toggle, { group: 'Output', help: 'show the steps, and do nothing' }),
+  'dry-run': option(toggle, {
+    group: 'Output',
+    help: 'show the steps and run the preflight checks only',
+  }),
   wait: option(toggle, { group: 'Output', help: 'show each step, until all is as ordered' }),
   yes: option(toggle, { group: 'Output', help: 'do not ask' }),
 };

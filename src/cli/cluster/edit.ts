@@ -13,7 +13,7 @@ import type { Invocation } from '../command.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 import { setSettings } from './set-settings.ts';
-import { setSize } from './set-size.ts';
+import { refuseBlockedSize, setSize } from './set-size.ts';
 import { throughQuorum } from './through-quorum.ts';
 
 const documentSchema = z.strictObject({
@@ -47,6 +47,7 @@ export async function run(invocation: Invocation): Promise<number> {
       const isSame = after.size === before.size && Object.keys(changes).length === 0;
       if (isSame) invocation.terminal.out('Nothing was changed.\n');
       if (Object.keys(changes).length > 0) {
+        if (after.size !== before.size) await refuseBlockedSize(after.size, reached);
         await setSettings(changes, invocation, session, reached);
       }
       if (after.size !== before.size) await setSize(after.size, invocation, session, reached);

@@ -1,11 +1,14 @@
+import { checkHazards } from '../../../machines/preflight/versions.ts';
 import { harmless } from '../../errors/shown.ts';
 import { obstacleToCopy } from '../../etcd/membership/shut-out.ts';
 import type { NoWay } from '../../node/plan-version.ts';
 import { versionRefused } from '../../node/version-refused.ts';
+import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
-import { carryOut, confirmLineage, obstacleTo, refuseInVain } from '../restore/carry-out.ts';
+import { carryOut, confirmLineage, refuseInVain } from '../restore/carry-out.ts';
 import type { Session } from '../session.ts';
+import { checkNode } from './check-node.ts';
 import type { Reached } from './through-quorum.ts';
 
 /**
@@ -16,8 +19,10 @@ export async function moveKeys(
   { from, to, why }: NoWay,
   invocation: Invocation,
   session: Session,
-  { etcd, bounds, known: { report } }: Reached,
+  reached: Reached,
 ): Promise<void> {
+  const { etcd, bounds } = reached;
+  const { report } = reached.known;
   const { lineage = null, restarts } = report?.cluster ?? {};
   if (report === null || lineage === null) {
     throw versionRefused(`${why}, and no e2d answers that could copy the keys`);
@@ -38,13 +43,12 @@ export async function moveKeys(
   terminal.out(`${told.map(harmless).join('\n')}\n`);
   const order = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
   const inEtcd = await obstacleToCopy(etcd, bounds);
-  if (isOn('dry-run', invocation)) {
-    const obstacle = inEtcd ?? (await obstacleTo(order, invocation, session));
-    if (obstacle !== null) terminal.out(`Not now: ${harmless(obstacle)}.\n`);
-    return;
-  }
   if (inEtcd !== null) throw versionRefused(`${why}, and the keys cannot be copied: ${inEtcd}`);
   await refuseInVain(order, invocation, session);
+  const launches = { steps: [{ flags: {}, version: to }], isCopy: true };
+  const findings = [...(await checkNode(launches, reached, terminal)), ...checkHazards(to)];
+  enforcePreflight(findings, terminal.err);
+  if (isOn('dry-run', invocation)) return;
   const sentence = `This gives up the history of lineage ${lineage}.`;
   await confirmLineage(lineage, invocation, session, sentence);
   await carryOut({ order, leftBehind: null }, invocation, session);

@@ -8,12 +8,16 @@ import {
   readOrders,
   type SettingsOrder,
 } from '../../etcd/membership/member-orders.ts';
+import type { LaunchPlan } from '../../node/host.ts';
+import { checkRestarts } from '../../node/preflight/check-request.ts';
+import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
 import { callWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { callerOf } from './caller.ts';
+import { checkNode } from './check-node.ts';
 import { underWayInWords } from './order-in-words.ts';
 import { type Awaited, restartsInWords, untilRestarted, withRestarts } from './restarts.ts';
 import type { Reached } from './through-quorum.ts';
@@ -40,12 +44,13 @@ export async function orderChange(
   }: Change,
   invocation: Invocation,
   session: Session,
-  { etcd, bounds, known }: Reached,
+  reached: Reached,
 ): Promise<void> {
+  const { etcd, bounds, known } = reached;
   const { terminal } = invocation;
   const { record, orders } = await readOrders(etcd, bounds);
   const last = settingsOrdered(record);
-  const changed = await againWhereRefused(change.changed, last, { etcd, bounds, known });
+  const changed = await againWhereRefused(change.changed, last, reached);
   const wanted = changed(last, (record.edition ?? 0) + 1);
   if (JSON.stringify(wanted) === JSON.stringify(last)) {
     terminal.out('That is what was ordered last: nothing changes.\n');
@@ -56,10 +61,8 @@ export async function orderChange(
       });
     return;
   }
-  const steps = await restartsInWords(
-    { ...record, wantedSettings: wanted },
-    { etcd, bounds, known },
-  );
+  const after = { ...record, wantedSettings: wanted };
+  const steps = await restartsInWords(after, reached);
   const { version } = wanted;
   const isOnItsWay = change.since === undefined && version !== record.settings?.version;
   const before = [
@@ -67,6 +70,9 @@ export async function orderChange(
     ...(isOnItsWay ? [`The way to etcd ${version} goes on with this.`] : []),
   ];
   terminal.out(`${[...before, ...told, ...steps].map(harmless).join('\n')}\n`);
+  const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
+  const onNode = (plan: LaunchPlan) => checkNode(plan, reached, terminal);
+  enforcePreflight(await checkRestarts({ before: record, after }, parts, onNode), terminal.err);
   if (isOn('dry-run', invocation)) return;
   if (question !== null && !isOn('yes', invocation)) {
     await confirm({

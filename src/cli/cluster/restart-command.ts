@@ -9,7 +9,10 @@ export const restartCommand: Command = {
   summary: 'restart etcd on one member, or on all of them, one after the other',
   flags: {
     all: option(toggle, { group: 'Cluster', help: 'all members, the leader last' }),
-    'dry-run': option(toggle, { group: 'Output', help: 'tell the order, and do nothing' }),
+    'dry-run': option(toggle, {
+      group: 'Output',
+      help: 'run the preflight checks, and change nothing',
+    }),
     yes: option(toggle, { group: 'Output', help: 'do not ask, though nothing can be written' }),
     wait: option(toggle, { group: 'Output', help: 'show each one, until all are done' }),
     ...clusterFlags,

@@ -1,5 +1,6 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
-import { healthyVoters, memberName, quorumMargin, votersOf } from '../../../machines/quorum.ts';
+import { checkQuorumMargin } from '../../../machines/preflight/quorum-margin.ts';
+import { memberName } from '../../../machines/quorum.ts';
 import { inSeries } from '../../errors/shown.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import type { Invocation } from '../command.ts';
@@ -27,12 +28,9 @@ export async function run(invocation: Invocation): Promise<number> {
   );
 }
 
-/** Says that nothing can be written while a voter restarts; null where enough others are left. */
+/** Returns what the operator must confirm, or null if the cluster stays available. */
 async function stopOfWrites({ etcd, bounds, known }: Reached): Promise<string | null> {
   const asked = { own: etcd, endpoints: known.endpoints };
-  const { members, statuses } = await lookAtCluster(asked, bounds.signal);
-  const left = healthyVoters(members, statuses).length - 1;
-  return quorumMargin(left, votersOf(members).length) < 0
-    ? 'While it restarts, nothing can be written: too few others are left.'
-    : null;
+  const findings = checkQuorumMargin(await lookAtCluster(asked, bounds.signal));
+  return findings.length === 0 ? null : 'The cluster may be unavailable during the restart.';
 }

@@ -16,6 +16,7 @@ import { harmless, inSeries } from '../../errors/shown.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Terminal } from '../output/terminal.ts';
+import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
 import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
 
 /** Says which members restart their etcd for what a record orders, one by one, and at what risk. */
@@ -91,6 +92,7 @@ export async function untilRestarted(
   { bounds, terminal }: { readonly bounds: Bounds; readonly terminal: Terminal },
 ): Promise<void> {
   let told = '';
+  const watch = new OperatorWatch();
   for (;;) {
     const orders = everywhere.map((etcd) => readOrders(etcd, bounds));
     const found = await Promise.any(orders).catch(() => null);
@@ -113,6 +115,7 @@ export async function untilRestarted(
       if (isKnown && sentence !== told) terminal.err(harmless(sentence).concat('\n'));
       if (isKnown) told = sentence;
     }
+    watch.check(report, unmanagedMember(report));
     await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
       throw new E2dError('The members still restart, and that goes on without you.', {
         code: 'E2D_INTERRUPTED',

@@ -9,7 +9,7 @@ import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { orderChange } from './order-settings.ts';
+import { type Change, orderChange } from './order-settings.ts';
 import { flagsInWords } from './restarts.ts';
 import type { Reached } from './through-quorum.ts';
 
@@ -26,6 +26,15 @@ export async function setSettings(
   session: Session,
   reached: Reached,
 ): Promise<void> {
+  await orderChange(await flagChange(changes, invocation, reached), invocation, session, reached);
+}
+
+/** Validates changed flags, and returns the change to request. Throws `E2D_BAD_CONFIG`. */
+export async function flagChange(
+  changes: Flags,
+  invocation: Invocation,
+  reached: Reached,
+): Promise<Change> {
   const { record } = await readOrders(reached.etcd, reached.bounds);
   const flags = withChanges(settingsOrdered(record).flags, changes);
   const quota = changes[quotaFlag];
@@ -38,7 +47,7 @@ export async function setSettings(
     flags: withChanges(before.flags, changes),
   });
   const what = `etcd with ${flagsInWords(changes)}`;
-  await orderChange({ what, changed, awaited: { flags: changes } }, invocation, session, reached);
+  return { what, changed, awaited: { flags: changes } };
 }
 
 async function largestDatabase({ etcd, bounds, known: { endpoints } }: Reached): Promise<number> {

@@ -1,7 +1,10 @@
 import type { ClusterOrders } from '../../../machines/cluster-orders.ts';
+import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { planSize, type SizePlan, type SizeStep } from '../../../machines/membership/plan-size.ts';
 import { seatsOf } from '../../../machines/membership/size.ts';
+import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
 import { learnersOf, memberName } from '../../../machines/quorum.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -9,6 +12,8 @@ import { harmless } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import { orderSize, readOrders } from '../../etcd/membership/member-orders.ts';
+import { checkSize } from '../../node/preflight/check-request.ts';
+import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { callWith } from '../output/command-line.ts';
@@ -17,6 +22,7 @@ import type { Terminal } from '../output/terminal.ts';
 import { isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { callerOf } from './caller.ts';
+import { OperatorWatch } from './operator-watch.ts';
 import { underWayInWords } from './order-in-words.ts';
 import { standingBy } from './standing-by.ts';
 import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
@@ -33,6 +39,8 @@ export async function setSize(
   const plan = await planFor({ ...record, wantedSize: size }, etcd, { ...known, bounds });
   const steps = [...underWayInWords(orders), ...planInWords(plan)];
   terminal.out(steps.map(harmless).join('\n').concat('\n'));
+  const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
+  enforcePreflight(await checkSize(size, record, parts), terminal.err);
   if (isOn('dry-run', invocation)) return;
   if (plan.steps.length > 0 || seatsOf(record) !== size) {
     await askFor(size, invocation, session.signal);
@@ -41,7 +49,14 @@ export async function setSize(
     await orderSize(etcd, order, bounds);
     terminal.out('Ordered: e2d sees to it, and "e2d cluster show" tells how far it is.\n');
   }
-  if (isOn('wait', invocation)) await untilReached(size, known.everywhere, { bounds, terminal });
+  if (isOn('wait', invocation)) await untilReached(size, known, { bounds, terminal });
+}
+
+/** For a command that changes settings first: it must not stop halfway at a known blocker. */
+export async function refuseBlockedSize(size: number, { etcd, bounds, known }: Reached) {
+  const { record } = await readOrders(etcd, bounds);
+  const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
+  enforcePreflight(await checkSize(size, record, parts));
 }
 
 async function planFor(
@@ -95,10 +110,11 @@ const lookEveryMs = 1_000;
 /** Shows each step as it is done. What was ordered goes on without this command. */
 async function untilReached(
   size: number,
-  asked: readonly EtcdEndpoint[],
+  { everywhere: asked, askAgain }: KnownHere,
   { bounds, terminal }: { readonly bounds: Bounds; readonly terminal: Terminal },
 ): Promise<void> {
   let told = '';
+  const watch = new OperatorWatch();
   for (;;) {
     // Any of them may be the one that leaves.
     const found = await Promise.any(asked.map((etcd) => look(etcd, bounds))).catch(() => null);
@@ -113,6 +129,8 @@ async function untilReached(
       told = sentence;
       if (record.requiredSize === size && record.wantedSize === undefined) return;
     }
+    const report = await askAgain();
+    watch.check(report, found && report && missingNode(found, report));
     await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
       throw new E2dError('The size is still being changed, and that goes on without you.', {
         code: 'E2D_INTERRUPTED',
@@ -120,6 +138,19 @@ async function untilReached(
       });
     });
   }
+}
+
+function missingNode(
+  { record, members }: { readonly record: ClusterRecord; readonly members: readonly Member[] },
+  report: StatusReport,
+): Finding | null {
+  const size = seatsOf(record);
+  if (members.length >= size || learnersOf(members).length > 0) return null;
+  if (standingBy(report, members, record).length > 0) return null;
+  return blocker(
+    `The cluster has ${members.length} of ${size} members, and no node is ready to join.`,
+    'Start e2d on another machine, with --bootstrap-addrs set to a node of this cluster.',
+  );
 }
 
 async function look(etcd: EtcdEndpoint, bounds: Bounds) {

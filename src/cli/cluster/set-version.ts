@@ -5,12 +5,15 @@ import { changeToVersion, newestOf, planVersion } from '../../node/plan-version.
 import type { Invocation } from '../command.ts';
 import type { Session } from '../session.ts';
 import { moveKeys } from './move-keys.ts';
-import { orderChange } from './order-settings.ts';
+import { type Change, orderChange } from './order-settings.ts';
 import type { Reached } from './through-quorum.ts';
 
-/** Orders the version of etcd that every member is to run. Throws as `planVersion` does. */
+/**
+ * Requests a version of etcd for every member. Flags that change with it go into the same request,
+ * because they may suit only the new version. Throws as `planVersion` does.
+ */
 export async function setVersion(
-  asked: string,
+  { asked, flags }: { readonly asked: string; readonly flags: Change | undefined },
   invocation: Invocation,
   session: Session,
   reached: Reached,
@@ -18,7 +21,10 @@ export async function setVersion(
   const { etcd, bounds, known } = reached;
   const cacheDir = cacheDirOf(session.environment);
   const plan = await planVersion(asked, { etcd, endpoints: known.endpoints, cacheDir, bounds });
-  if ('why' in plan) return moveKeys(plan, invocation, session, reached);
+  if ('why' in plan) {
+    if (flags !== undefined) await orderChange(flags, invocation, session, reached);
+    return moveKeys(plan, invocation, session, reached);
+  }
   const { from, to, via, isKnown } = plan;
   const told = [
     from === to
@@ -29,8 +35,13 @@ export async function setVersion(
       : [`This e2d does not know of etcd ${to}: each node has to find it by itself.`]),
     ...wayBack(from, to),
   ];
-  const changed = changeToVersion(plan);
-  const change = { what: `etcd ${to}`, changed, since: from, told, awaited: { version: to } };
+  const change: Change = {
+    what: flags?.what.replace(/^etcd/, `etcd ${to}`) ?? `etcd ${to}`,
+    changed: (before, edition) => changeToVersion(plan)(flags?.changed(before, edition) ?? before),
+    since: from,
+    told,
+    awaited: { ...flags?.awaited, version: to },
+  };
   await orderChange(change, invocation, session, reached);
 }
 

@@ -3,8 +3,9 @@ import { badConfig } from '../../config/bad-config.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
-import { setSettings } from './set-settings.ts';
-import { setSize } from './set-size.ts';
+import { orderChange } from './order-settings.ts';
+import { flagChange } from './set-settings.ts';
+import { refuseBlockedSize, setSize } from './set-size.ts';
 import { setVersion } from './set-version.ts';
 import { throughQuorum } from './through-quorum.ts';
 
@@ -22,8 +23,13 @@ export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, (session) =>
     throughQuorum(invocation, session, async (etcd, bounds, known) => {
       const reached = { etcd, bounds, known };
-      if (flags !== undefined) await setSettings(flags, invocation, session, reached);
-      if (version !== undefined) await setVersion(version, invocation, session, reached);
+      const change = flags && (await flagChange(flags, invocation, reached));
+      if (size !== undefined && (change ?? version) !== undefined) {
+        await refuseBlockedSize(size, reached);
+      }
+      if (version !== undefined) {
+        await setVersion({ asked: version, flags: change }, invocation, session, reached);
+      } else if (change !== undefined) await orderChange(change, invocation, session, reached);
       if (size !== undefined) await setSize(size, invocation, session, reached);
       return 0;
     }),

@@ -7,6 +7,7 @@ import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { isForUsers, toEtcdFault } from '../../etcd/client/etcd-fault.ts';
 import { requireQuorumOf } from '../../etcd/client/quorum-of.ts';
+import type { NodeAddress } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeByShadow, withOwnCluster } from '../etcd/own-cluster.ts';
 import type { Session } from '../session.ts';
@@ -23,6 +24,7 @@ export interface KnownHere {
   readonly everywhere: readonly EtcdEndpoint[];
   /** The word of the e2d that was asked; null where none answers. */
   readonly report: StatusReport | null;
+  readonly address: NodeAddress;
   /** Asks that one anew. */
   readonly askAgain: () => Promise<StatusReport | null>;
 }
@@ -48,7 +50,7 @@ export async function throughQuorum<T>(
   const bounds = { signal: session.signal, timeoutMs: 5_000 };
   return withOwnCluster(invocation, session, async ({ own, endpoints }, node) => {
     const askAgain = async () => (await node()).report;
-    const { report, clusterId: remembered } = await node();
+    const { report, address, clusterId: remembered } = await node();
     const { clientUrls, ...told } = placesIn(report);
     // S22: another etcd may answer at the address of this node.
     const clusterId = told.clusterId ?? remembered;
@@ -61,7 +63,8 @@ export async function throughQuorum<T>(
         (problem: unknown) => ({ problem }),
       );
       bounds.signal.throwIfAborted();
-      if (fault === null) return work(etcd, bounds, { endpoints, everywhere, report, askAgain });
+      if (fault === null)
+        return work(etcd, bounds, { endpoints, everywhere, report, address, askAgain });
       faults.push(fault.problem);
     }
     if (report === null && clusterId === null) throw nobodyHere(own.url);

@@ -13,7 +13,7 @@ import type { EtcdCluster } from '../../etcd/membership/hand-over.ts';
 import { checkClientTls } from '../../node/certificates/check-tls.ts';
 import { endpointTls } from '../../node/certificates/tls.ts';
 import { askHere, askStatus } from '../client/ask-reports.ts';
-import { nodeAddressOf } from '../client/remote-node.ts';
+import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { loadNodeConfig } from '../load-node-config.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
@@ -75,6 +75,8 @@ export async function withOwnEtcd<T>(
 export interface ReachedNode {
   /** The word of its e2d; null where none answers. */
   readonly report: StatusReport | null;
+  /** Where its e2d is asked. */
+  readonly address: NodeAddress;
   /** The cluster that it remembers to be a member of. */
   readonly clusterId: ClusterId | null;
 }
@@ -135,7 +137,7 @@ async function wayHere(invocation: Invocation, session: Session): Promise<Way> {
     async node() {
       const report = await askHere(stateDir).catch(() => null);
       const remembered = await readIdentity(stateDir).catch(() => null);
-      return { report, clusterId: remembered?.clusterId ?? null };
+      return { report, address: stateDir, clusterId: remembered?.clusterId ?? null };
     },
   };
 }
@@ -151,6 +153,7 @@ async function wayThere(
     tls: typeof there === 'string' ? undefined : there,
     node: async () => ({
       report: await askStatus(there, { timeoutMs: 5_000, signal }).catch(() => null),
+      address: there,
       clusterId: report.cluster.id,
     }),
   };

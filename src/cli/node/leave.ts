@@ -1,18 +1,20 @@
 import type { LeavingMember } from '../../../machines/cluster-orders.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { isToLeave } from '../../../machines/membership/size.ts';
+import { checkDeparture } from '../../../machines/preflight/membership.ts';
 import { healthyVoters, memberName, quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { type ClusterSight, lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import { orderDeparture, readOrders } from '../../etcd/membership/member-orders.ts';
+import { enforcePreflight } from '../../preflight/enforce.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { memberMeant } from '../cluster/member-meant.ts';
+import { OperatorWatch, unmanagedMember } from '../cluster/operator-watch.ts';
 import { standingBy } from '../cluster/standing-by.ts';
-import { type Bounds, throughQuorum } from '../cluster/through-quorum.ts';
+import { type Bounds, type KnownHere, throughQuorum } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
 import { callWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
@@ -53,6 +55,7 @@ export async function sendAway(
         : null;
       if (alarm !== null) terminal.out(`${harmless(alarm)}\n`);
       const [, other = etcd] = [...seen.found].find(([id]) => id !== member.id) ?? [];
+      enforcePreflight(checkDeparture(member, seen), terminal.err);
       if (isOn('dry-run', invocation)) return 0;
       const before = record.leaving?.find(({ id }) => id === member.id);
       const isTold = before?.isEnding !== true && before?.mayReturn === after.mayReturn;
@@ -81,7 +84,7 @@ export async function sendAway(
       if (isAwaited) {
         const keepGoing = alarm === null ? async () => {} : () => endCorruptAlarm(other, bounds);
         const needsMe = alarm !== null;
-        await untilGone(member, { asked: known.everywhere, keepGoing, needsMe }, bounds);
+        await untilGone(member, { known, keepGoing, needsMe }, bounds);
         // A check that had begun before may raise it once more.
         await keepGoing().catch(() => undefined);
       }
@@ -119,7 +122,7 @@ function outlook(
 }
 
 interface Watch {
-  readonly asked: readonly EtcdEndpoint[];
+  readonly known: KnownHere;
   /** Removes what is in the way, again and again. */
   readonly keepGoing: () => Promise<void>;
   /** Nobody else does that. */
@@ -128,9 +131,10 @@ interface Watch {
 
 async function untilGone(
   member: Member,
-  { asked, keepGoing, needsMe }: Watch,
+  { known: { everywhere: asked, askAgain }, keepGoing, needsMe }: Watch,
   bounds: Bounds,
 ): Promise<void> {
+  const watch = new OperatorWatch();
   for (;;) {
     // What fails here is tried again with the next look.
     await keepGoing().catch(() => undefined);
@@ -140,6 +144,9 @@ async function untilGone(
     // It was read before the members were: whoever leaves is named in it until then.
     const { leaving = [] } = orders?.record ?? { leaving: [member] };
     if (!leaving.some(({ id }) => id === member.id)) throw stays(member);
+    // With a corruption alarm, this command is the operator's help, so it must keep running.
+    const report = needsMe ? null : await askAgain();
+    watch.check(report, unmanagedMember(report, memberName(member)));
     await pause(500, systemClock, bounds.signal).catch(() => {
       const name = memberName(member);
       throw needsMe

@@ -1,7 +1,9 @@
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
 import type { NodeEffects } from '../../../machines/node/effects.ts';
+import { settingsOrdered } from '../../../machines/settings/next-settings.ts';
 import { writeAgreed } from '../../etcd/membership/agreed-spec.ts';
-import { orderSettings, orderSize } from '../../etcd/membership/member-orders.ts';
+import { orderSettings, orderSize, readOrders } from '../../etcd/membership/member-orders.ts';
+import { enforcePreflight } from '../../preflight/enforce.ts';
 import {
   markCreated,
   removeCommand,
@@ -9,7 +11,9 @@ import {
   writeOwner,
   writeSpec,
 } from '../../snapshots/control/write-control.ts';
+import type { LaunchPlan } from '../host.ts';
 import { changeToVersion, planVersion } from '../plan-version.ts';
+import { checkRestarts, checkSize } from '../preflight/check-request.ts';
 import type { NodeResources } from '../resources.ts';
 import { storeOf } from '../snapshots/store-of.ts';
 import { versionRefused } from '../version-refused.ts';
@@ -80,18 +84,24 @@ const by = 'the control store';
 
 /** Gives the orders that "e2d cluster set" would give. */
 async function order(
-  { own, endpoints, clock, config }: NodeResources,
+  { own, endpoints, clock, config, host }: NodeResources,
   { memberCount, etcdVersion }: Partial<ClusterSpec>,
   signal: AbortSignal,
 ): Promise<void> {
   const bounds = { signal, timeoutMs };
   const at = clock.wallTime();
+  const parts = { own, endpoints, signal };
+  const { record } = await readOrders(own, bounds);
+  if (memberCount !== undefined) enforcePreflight(await checkSize(memberCount, record, parts));
   if (etcdVersion !== undefined) {
     const { cacheDir } = config.etcd;
     const plan = await planVersion(etcdVersion, { etcd: own, endpoints, cacheDir, bounds });
     // Whoever writes to the store has not been told what is lost, and gives no word for it.
     if ('why' in plan) throw versionRefused(plan.why);
     const change = { what: `etcd ${plan.to}`, changed: changeToVersion(plan), since: plan.from };
+    const after = { ...record, wantedSettings: change.changed(settingsOrdered(record)) };
+    const checkNode = async (launches: LaunchPlan) => host.preflight?.(launches, signal) ?? [];
+    enforcePreflight(await checkRestarts({ before: record, after }, parts, checkNode));
     await orderSettings(own, { by, at, ...change }, bounds);
   }
   if (memberCount !== undefined) await orderSize(own, { by, at, size: memberCount }, bounds);

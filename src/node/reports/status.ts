@@ -324,6 +324,7 @@ function peerReports({ context }: NodeSnapshot): readonly PeerReport[] {
       log: logReport(peer),
       ...(peer.salvage && { salvage: peer.salvage }),
       ...(peer.diskFreeBytes === undefined ? {} : { diskFreeBytes: peer.diskFreeBytes }),
+      ...(isStuck(peer) && { needsOperator: true }),
     };
   });
 }

@@ -40,13 +40,12 @@ test('S25: every etcd takes up the settings ordered, one at a time, under a clie
   expect(stdout).toMatch(/etcd with max-txn-ops=200; reached /);
 });
 
-test('a flag that etcd does not know stops at the first member, which goes on as before', async () => {
+test('a flag that etcd does not know is refused before any member restarts', async () => {
+  const before = pids();
   const set = await order('cluster', 'set', '--etcd', 'no-such-flag=1', '--yes', '--wait');
   expect(set.code).toBe(1);
-  expect(set.stderr).toContain('etcd does not start with these settings on ');
-  await cluster.isHealthy();
-  const back = await order('cluster', 'set', '--etcd', 'no-such-flag=', '--yes', '--wait');
-  expect(back, back.stderr).toMatchObject({ code: 0 });
+  expect(set.stderr).toContain('has no flag --no-such-flag');
+  expect(pids()).toEqual(before);
   for (const line of await commandLines()) {
     expect(line).toContain('--max-txn-ops=200\0');
     expect(line).not.toContain('no-such-flag');

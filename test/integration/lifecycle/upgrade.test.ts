@@ -41,7 +41,8 @@ beforeAll(async () => {
   const run = `exec ${real}/etcd "$@"`;
   await admit(version, real, run);
   await admit(later, real, run);
-  await admit(broken, real, 'echo "this machine is too old" >&2; exit 3');
+  const passesPreflight = `case "$*" in *unix://*) ${run};; esac`;
+  await admit(broken, real, `${passesPreflight}\necho "this machine is too old" >&2; exit 3`);
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', version];
   cluster = new TestCluster({ size: 3, flags });

@@ -189,7 +189,8 @@ async function admitBroken(to: string, text: string): Promise<void> {
     const dir = join(workDir, 'programs');
     await mkdir(dir);
     await cp(join(cacheDir, version, 'etcdctl'), join(dir, 'etcdctl'));
-    const script = `#!/bin/sh\n[ "$1" = --version ] && echo "etcd Version: ${version}" && exit\nexit 3\n`;
+    const passesPreflight = `case "$*" in *unix://*) exec ${cacheDir}/${version}/etcd "$@";; esac`;
+    const script = `#!/bin/sh\n[ "$1" = --version ] && echo "etcd Version: ${version}" && exit\n${passesPreflight}\nexit 3\n`;
     await writeFile(join(dir, 'etcd'), script);
     await chmod(join(dir, 'etcd'), 0o755);
     await admitToCache({ cacheDir: to, dir, version, source: 'test', signal });

@@ -24,7 +24,12 @@ export interface ScratchOptions {
 
 interface ProcessOptions extends ScratchOptions {
   /** The flags besides those that isolate it. */
-  readonly flags: readonly string[];
+  readonly flags?: readonly string[];
+  /** Replaces all flags and variables. The caller must then keep etcd on `sockets`. */
+  readonly command?: {
+    readonly args: readonly string[];
+    readonly environment: Readonly<Record<string, string>>;
+  };
 }
 
 const killedWithinMs = 10_000;
@@ -37,7 +42,7 @@ const endedWithinMs = 5 * 60_000;
  */
 export const sockets = { client: 'client:1', peer: 'peer:1' };
 
-function argumentsOf({ binaries, dataDir, name, flags }: ProcessOptions): string[] {
+function argumentsOf({ binaries, dataDir, name, flags = [] }: ProcessOptions): string[] {
   const [client, peer] = [`unix://${sockets.client}`, `unix://${sockets.peer}`];
   return [
     `--name=${name}`,
@@ -74,9 +79,9 @@ export class ScratchProcess {
 
   constructor(options: ProcessOptions) {
     this.#options = options;
-    const child = spawn(options.binaries.etcd, argumentsOf(options), {
+    const child = spawn(options.binaries.etcd, options.command?.args ?? argumentsOf(options), {
       cwd: options.folder,
-      env: etcdEnvironment(process.env),
+      env: options.command?.environment ?? etcdEnvironment(process.env),
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     this.#child = child;
@@ -99,6 +104,11 @@ export class ScratchProcess {
 
   get pid(): number {
     return this.#child.pid ?? 0;
+  }
+
+  /** How etcd exited, and the end of its log. Null while it runs. */
+  get ended(): { readonly exit: RawExit; readonly log: string } | null {
+    return this.#exit === undefined ? null : { exit: this.#exit, log: this.#log() };
   }
 
   async started(): Promise<void> {

@@ -15,7 +15,6 @@ import {
 import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
 import { snapshotTool } from '../../../../src/node/restore/offline/snapshot-tool.ts';
 import { refuseWrittenOn } from '../../../../src/node/restore/version-copy.ts';
-import { refuseUnknownFlags } from '../../../../src/node/unknown-flags.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { binaries, keyCount, type Snapshot, takeSnapshot } from './snapshots.ts';
 
@@ -138,17 +137,4 @@ test('S2: data with a later write than the copy does not make way for it', async
   await refuseWrittenOn(planOf(revision), dataDir);
   const refused = refuseWrittenOn(planOf(revision - 1), dataDir);
   await expect(refused).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
-});
-
-test('a flag that another version does not know is told before anything stops', async () => {
-  await refuseUnknownFlags(binaries, ['--max-txn-ops=200', '--pre-vote'], signal);
-  const refused = refuseUnknownFlags(
-    binaries,
-    ['--max-txn-ops=200', '--no-such-flag', '7'],
-    signal,
-  );
-  await expect(refused).rejects.toMatchObject({
-    code: 'E2D_ETCD_VERSION',
-    message: expect.stringContaining('has no flag --no-such-flag'),
-  });
 });

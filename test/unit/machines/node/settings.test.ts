@@ -188,3 +188,33 @@ describe('S25: settings for every member', () => {
     expect(run.input('launchEtcd').launch).not.toHaveProperty('settings');
   });
 });
+
+describe('S27: a blocker in the preflight of a node', () => {
+  test('leaves its etcd running, and is reported to the other nodes', () => {
+    const run = leader({ settingsMark: mark });
+    expect(run.input('takeTurn').settings).toEqual({ flags: wantedSettings.flags, mark });
+    run.done('takeTurn', { kind: 'blocked', mark, cause: 'Bad flag.' }).elapse('certificateRetry');
+    expect(run.running).not.toContain('takeTurn');
+    expect(run.running).not.toContain('handOverBeforeRestart');
+    expect(announcementOf(run.snapshot)).toMatchObject({
+      refusedSettings: mark,
+      fallback: 'was not restarted: Bad flag.',
+    });
+    expect(restartsUnderWay(run.context)).toMatchObject({
+      refusedBy: ['a'],
+      fallbacks: ['etcd on a was not restarted: Bad flag.'],
+    });
+  });
+
+  test('is a download that fails three times, and ends when it succeeds', () => {
+    const run = leader({}, { wantedSettings: { flags: {}, version: '3.6.15' } });
+    const refusedBy = () => restartsUnderWay(run.context)?.refusedBy;
+    for (const expected of [[], [], ['a']]) {
+      run.fails('fetchEtcd', 'E2D_ETCD_NOT_FOUND');
+      expect(refusedBy()).toEqual(expected);
+      run.elapse('certificateRetry');
+    }
+    run.done('fetchEtcd', '3.6.15');
+    expect(refusedBy()).toEqual([]);
+  });
+});

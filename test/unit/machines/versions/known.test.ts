@@ -26,6 +26,14 @@ describe('what is known against a version of etcd', () => {
     ['3.5.30', /listed as a voter/],
     ['3.5.29', /while another one is down/],
     ['3.6.4', /defragmentation spoils/],
+    ['3.4.37', /defragmentation spoils/],
+    ['3.4.41', /read with old data/],
+    ['3.4.45', /listed as a voter/],
+    ['3.6.3', /fail to restart/],
+    ['3.5.12', /slow watcher/],
+    ['3.4.31', /revision of a member may decrease/],
+    ['3.5.15', /compacts at the revision/],
+    ['3.5.17', /starts at the compaction revision/],
     ['3.4.45', /no more fixes.* since 2026-06-01/],
   ])('of %s: %s', (version, sentence) => {
     const told = knownAgainst(version).map((finding) => finding.sentence);
@@ -52,6 +60,9 @@ describe('what is known against a version of etcd', () => {
 test.each([
   ['defragmentation', ['3.5.22', '3.5.33'], '3.5.22'],
   ['defragmentation', ['3.5.23', '3.6.5'], null],
+  ['defragmentation', ['3.4.37'], '3.4.37'],
+  ['defragmentation', ['3.4.38'], null],
+  ['learner', ['3.4.45'], '3.4.45'],
   ['learner', ['3.6.11'], '3.6.11'],
   ['learner', ['3.6.12', '3.5.31'], null],
   ['membership', ['3.4.45'], '3.4.45'],

@@ -1,0 +1,42 @@
+import { stepBetween } from '../versions/fit.ts';
+import { blocker, type Finding } from './finding.ts';
+
+/** What a member's data directory still holds of etcd's v2 API. */
+export interface V2Content {
+  /** True if the newest Raft snapshot contains v2 keys, users or roles. */
+  readonly hasKeys: boolean;
+  /** The method of a v2 request in the WAL after that snapshot, or null if there is none. */
+  readonly request: string | null;
+}
+
+/** Tells whether an upgrade reaches etcd 3.6, the first version that rejects v2 data. */
+export function dropsV2(from: string, to: string): boolean {
+  return stepBetween(from, '3.6.0') > 0 && stepBetween(to, '3.6.0') <= 0;
+}
+
+const newSnapshot =
+  'run "e2d cluster set --etcd snapshot-count=1 --wait" and "e2d cluster set --etcd snapshot-count= --wait", so that etcd writes a new Raft snapshot.';
+
+/** Blocks an upgrade to etcd 3.6 that would exit on v2 data. `args` are etcd's extra flags. */
+export function checkV2Data(
+  { hasKeys, request }: V2Content,
+  args: readonly string[],
+): readonly Finding[] {
+  // This flag makes etcd 3.6 discard v2 keys, but it still exits on v2 requests in the WAL.
+  const discardsKeys = args.some((arg) => arg.endsWith('write-only-skip-check'));
+  if (hasKeys && !discardsKeys) {
+    return [
+      blocker(
+        'The data directory contains v2 keys, and etcd 3.6 does not start with them.',
+        `Migrate or delete them ("ETCDCTL_API=2 etcdctl rm --recursive KEY"). Then ${newSnapshot}`,
+      ),
+    ];
+  }
+  if (request === null) return [];
+  return [
+    blocker(
+      `The WAL contains a v2 ${request} request, and etcd 3.6 does not start with it.`,
+      `Stop all v2 clients and delete any v2 keys. Then ${newSnapshot}`,
+    ),
+  ];
+}

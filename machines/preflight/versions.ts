@@ -1,0 +1,59 @@
+import type { ClusterOrders, EtcdSettings } from '../cluster-orders.ts';
+import { hasDowngrade, minorOf, misfitOnData, versionOfData } from '../versions/fit.ts';
+import { knownAgainst, notesOn } from '../versions/known.ts';
+import { blocker, type Finding, warning } from './finding.ts';
+
+/** One launch of etcd: the cluster-wide flags, and the version if the cluster has set one. */
+export type LaunchStep = Pick<EtcdSettings, 'flags' | 'version'>;
+
+/** Returns the launches that each member needs to reach the desired settings, in order. */
+export function launchSteps({
+  settings = { flags: {} },
+  wantedSettings = settings,
+}: Pick<ClusterOrders, 'settings' | 'wantedSettings'>): readonly LaunchStep[] {
+  const { via = [], flags, version } = wantedSettings;
+  const ahead = via.slice(via.indexOf(settings.version ?? '') + 1);
+  return [
+    ...ahead.map((stop) => ({ flags: settings.flags, version: stop })),
+    { flags, ...(version !== undefined && { version }) },
+  ];
+}
+
+export interface DataVersions {
+  /** The version of the etcd that last ran on the data. */
+  readonly ran: string;
+  /** The version that is recorded in the data, or null if it cannot be read. */
+  readonly inData: string | null;
+  /** True if e2d downgrades the data before it starts an older etcd. */
+  readonly mayDowngrade: boolean;
+}
+
+/** S23: blocks a version that cannot use the member's data, before the running etcd is stopped. */
+export function checkDataVersion(version: string, data: DataVersions): readonly Finding[] {
+  if (data.mayDowngrade && hasDowngrade(data.ran, version)) return [];
+  const misfit = misfitOnData(version, versionOfData(version, data) ?? data.ran);
+  if (misfit === null) return [];
+  return [
+    blocker(
+      `etcd ${version} cannot use this member's data: ${misfit.sentence} (S23).`,
+      `Stay on etcd ${minorOf(data.ran)}, or ${misfit.remedy}.`,
+    ),
+  ];
+}
+
+/** Warns about the known bugs and vulnerabilities of a version that the cluster is about to use. */
+export function checkHazards(version: string): readonly Finding[] {
+  const notes = notesOn(version).map(({ sentence, remedy }) =>
+    warning(`With etcd ${version}, ${sentence}.`, `To avoid this, ${remedy}.`),
+  );
+  const [first, ...others] = knownAgainst(version);
+  if (first === undefined) return notes;
+  const count = others.length === 0 ? 'a known problem' : `${others.length + 1} known problems`;
+  return [
+    warning(
+      `etcd ${version} has ${count}${others.length === 0 ? ':' : ', for example:'} ${first.sentence}.`,
+      'Prefer the newest patch release. "e2d etcd check" lists the problems of a running cluster.',
+    ),
+    ...notes,
+  ];
+}

@@ -1,0 +1,78 @@
+import { tmpdir } from 'node:os';
+import { checkAlarms } from '../../../machines/preflight/alarms.ts';
+import { asWarning, blocker, type Finding, warning } from '../../../machines/preflight/finding.ts';
+import { minorOf } from '../../../machines/versions/fit.ts';
+import { systemClock } from '../../clock/clock.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import { findEtcd } from '../../etcd/binaries/find.ts';
+import { locateEtcd } from '../../etcd/binaries/locate.ts';
+import { progressLines } from '../../etcd/binaries/progress-lines.ts';
+import type { StatusAnswer } from '../../etcd/client/endpoint.ts';
+import { isLasting, tlsFlaws } from '../../node/certificates/check-tls.ts';
+import { checkLaunch } from '../../node/preflight/check-launch.ts';
+import type { Terminal } from '../output/terminal.ts';
+import type { AdoptionPlan } from './plan.ts';
+
+interface Adoptee {
+  /** The status of the etcd to adopt, or null if it does not run. */
+  readonly running: StatusAnswer | null;
+  readonly terminal: Terminal;
+  readonly signal: AbortSignal;
+}
+
+/** S27: checks that e2d can start this etcd, before its current manager stops it. */
+export async function checkAdoption(
+  plan: AdoptionPlan,
+  adoptee: Adoptee,
+): Promise<readonly Finding[]> {
+  const { tls, urls } = plan.config;
+  const flaws = tls === null ? [] : await tlsFlaws(tls, urls, systemClock.wallTime());
+  const findings = [
+    ...flaws.filter(isLasting).map(({ sentence, remedy }) => blocker(sentence, remedy)),
+    ...(await checkRestart(plan, adoptee)),
+  ];
+  return findings.map((finding) =>
+    finding.severity === 'warning'
+      ? finding
+      : blocker(
+          `etcd stays with its manager: ${finding.cause}`,
+          finding.remedy,
+          'E2D_ADOPT_REFUSED',
+        ),
+  );
+}
+
+async function checkRestart(
+  { config, isKept, unit }: AdoptionPlan,
+  { running, terminal, signal }: Adoptee,
+): Promise<readonly Finding[]> {
+  if (running === null) return [];
+  const { binDir, cacheDir } = config.etcd;
+  const version = config.etcd.version ?? minorOf(running.version);
+  const search = { binDir: binDir ?? undefined, cacheDir, env: process.env, signal, version };
+  const launch = { flags: {}, ran: running.version, mayDowngrade: false, workDir: tmpdir() };
+  const check = (binaries: EtcdBinaries) => checkLaunch({ ...launch, binaries }, config, signal);
+  if (isKept) {
+    // The process keeps running, so a problem matters only at its next restart.
+    try {
+      const { binaries } = await findEtcd(search);
+      return binaries === null ? [] : (await check(binaries)).map(asWarning);
+    } catch (error) {
+      if (!(error instanceof E2dError)) throw error;
+      return [warning(error.message, error.remedy ?? '')];
+    }
+  }
+  if (unit === null) {
+    return [
+      blocker(
+        'it has to be started again for that, and there is no service of e2d to do so.',
+        'Install the service first: see docs/deploy/README.md.',
+      ),
+    ];
+  }
+  const onProgress = progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err });
+  const findings = await check(await locateEtcd({ ...search, onProgress }));
+  // The restart lock is a key with a lease, which etcd cannot grant during an alarm.
+  return [...checkAlarms(running.alarms), ...findings];
+}

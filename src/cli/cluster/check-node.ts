@@ -1,0 +1,60 @@
+import { z } from 'zod';
+import { type Finding, warning } from '../../../machines/preflight/finding.ts';
+import { deadline } from '../../clock/deadline.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { LaunchPlan } from '../../node/host.ts';
+import { wayTo } from '../client/ask-reports.ts';
+import { askNode } from '../client/control-client.ts';
+import type { Terminal } from '../output/terminal.ts';
+import type { Reached } from './through-quorum.ts';
+
+const answerSchema = z.object({
+  findings: z
+    .array(
+      z.object({
+        severity: z.enum(['blocker', 'warning']),
+        cause: z.string(),
+        remedy: z.string(),
+        code: z.string().exactOptional(),
+      }),
+    )
+    .nullable(),
+});
+
+const checkWithinMs = 11 * 60_000;
+
+/**
+ * Has the node's e2d run the preflight, because only it knows its flags, binaries and data. If it
+ * cannot be asked, the request goes ahead: each node repeats these checks before it stops etcd.
+ */
+export async function checkNode(
+  launches: LaunchPlan,
+  { known: { address, report }, bounds }: Reached,
+  terminal: Terminal,
+): Promise<readonly Finding[]> {
+  const name = report?.node.name ?? 'this node';
+  const options = { timeoutMs: 30_000, signal: deadline(checkWithinMs, bounds.signal) };
+  try {
+    for (let round = 0; ; round += 1) {
+      const answer = await askNode(wayTo(address), { method: 'preflight', launches }, options);
+      const { findings } = answerSchema.parse(answer);
+      if (findings !== null) return findings.map((finding) => onNode(name, finding));
+      if (round === 0) terminal.err('Still checking. The node may be downloading etcd.\n');
+    }
+  } catch (error) {
+    bounds.signal.throwIfAborted();
+    if (!(error instanceof E2dError)) throw error;
+    return [
+      warning(
+        `Cannot check the binary, flags and data on ${name}: ${error.message.replace(/\.?$/, '.')}`,
+        'Each node with a current e2d checks them before it stops its etcd.',
+      ),
+    ];
+  }
+}
+
+/** Scripts know this code from `--wait`, which reported such problems after the restart. */
+function onNode(name: string, finding: Finding): Finding {
+  const cause = `Preflight on ${name}: ${finding.cause}`;
+  return { ...finding, cause, code: finding.code ?? 'E2D_SETTINGS_REFUSED' };
+}

@@ -1,0 +1,83 @@
+import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
+import { runsWithQuorum } from '../../../machines/quorum.ts';
+import { adviceText } from '../../../machines/remedy.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { type Clock, systemClock } from '../../clock/clock.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+
+/** A node can report for a moment that it needs an operator, for example while peers restart. */
+const confirmMs = 5_000;
+/** A missing node may be rebooting or about to be started, and lost quorum may return. */
+const graceMs = 60_000;
+
+/** S28: ends `--wait` with the reason once only an operator can let the request continue. */
+export class OperatorWatch {
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #since = new Map<number, number>();
+
+  constructor(clock: Pick<Clock, 'nowMs'> = systemClock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Call this at each poll. `missing` is what the operation itself lacks, such as a spare node.
+   * Throws `E2D_NEEDS_OPERATOR`.
+   */
+  check(report: StatusReport | null, missing: Finding | null): void {
+    const own = report && ownWait(report);
+    const hasQuorum = report?.quorum.state === 'held';
+    const found =
+      this.#lasting(hasQuorum ? (own ?? clusterWait(report)) : null, confirmMs) ??
+      this.#lasting(own ?? missing, graceMs);
+    if (found === null) return;
+    throw new E2dError(`The request cannot continue without an operator. ${found.cause}`, {
+      code: 'E2D_NEEDS_OPERATOR',
+      remedy: `${found.remedy}\nThe request stays active and continues automatically afterwards.`,
+    });
+  }
+
+  #lasting(finding: Finding | null, forMs: number): Finding | null {
+    const nowMs = this.#clock.nowMs();
+    const sinceMs = this.#since.get(forMs) ?? nowMs;
+    if (finding === null) this.#since.delete(forMs);
+    else this.#since.set(forMs, sinceMs);
+    return nowMs - sinceMs >= forMs ? finding : null;
+  }
+}
+
+function ownWait({ node, waitingFor, needsOperator, peers, next }: StatusReport): Finding | null {
+  // A node whose member has left stands by, but it does not hold up the cluster.
+  const standsBy = node.state.includes('deciding') && peers.some(runsWithQuorum);
+  if (!needsOperator || standsBy) return null;
+  const cause = `${node.name}: ${waitingFor?.sentence ?? next}`.replace(/\.?$/, '.');
+  return blocker(cause, adviceText(waitingFor ?? {}) ?? 'Run "e2d status".');
+}
+
+function clusterWait({ pause, peers, members }: StatusReport): Finding | null {
+  if (pause?.isEndless) {
+    return blocker('The cluster is paused without a time limit.', 'Run "e2d cluster resume".');
+  }
+  const isUnhealthy = (name: string) =>
+    members.some((member) => member.name === name && member.health === 'unhealthy');
+  const stuck = peers.find((peer) => peer.needsOperator && isUnhealthy(peer.name));
+  return stuck === undefined
+    ? null
+    : blocker(`etcd on ${stuck.name} is down.`, `Run "e2d status" on ${stuck.name} for the cause.`);
+}
+
+/** Returns a finding if a member has no live e2d, which alone could restart or repair it. */
+export function unmanagedMember(report: StatusReport | null, leaving?: string): Finding | null {
+  if (report === null) return null;
+  const live = report.peers.filter(({ liveness }) => liveness === 'alive');
+  const names = report.members
+    .filter(({ id, name }) => id !== report.etcd.memberId && name !== '' && name !== leaving)
+    // A healthy member needs no e2d for another one to leave.
+    .filter(({ health }) => leaving === undefined || health !== 'healthy')
+    .filter(({ name }) => !live.some((peer) => peer.name === name))
+    .map(({ name }) => name);
+  if (names.length === 0) return null;
+  return blocker(
+    `e2d does not run on ${names.join(', ')}, or is unreachable.`,
+    'Start e2d there ("e2d adopt" if something else manages that etcd), or replace the machine.',
+  );
+}

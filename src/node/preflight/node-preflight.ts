@@ -1,0 +1,61 @@
+import { blocker, blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
+import type { LaunchStep } from '../../../machines/preflight/versions.ts';
+import { minorOf } from '../../../machines/versions/fit.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
+import { readLastEtcd } from '../../etcd/data-dir/last-etcd.ts';
+import type { ChosenEtcd } from '../chosen-etcd.ts';
+import type { LaunchPlan } from '../host.ts';
+import { checkLaunch } from './check-launch.ts';
+
+export interface PreflightParts {
+  readonly config: NodeConfig;
+  readonly etcd: Pick<ChosenEtcd, 'fetch' | 'programs'>;
+}
+
+/** Checks each launch of a plan on this node, and stops at the first one with a blocker. */
+export async function checkPlan(
+  { steps, isCopy = false }: LaunchPlan,
+  parts: PreflightParts,
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const { config } = parts;
+  const findings: Finding[] = [];
+  let ran = await readLastEtcd(config.stateDir);
+  for (const step of steps) {
+    try {
+      const binaries = await binariesFor(step, parts, { ran, signal });
+      const launch = { binaries, flags: step.flags, mayDowngrade: true, workDir: config.stateDir };
+      findings.push(
+        ...(await checkLaunch({ ...launch, ran: isCopy ? null : ran }, config, signal)),
+      );
+      ran = binaries.version;
+    } catch (error) {
+      if (!(error instanceof E2dError)) throw error;
+      findings.push(blocker(error.message, remedyFor(error, step), error.code));
+    }
+    if (blockersIn(findings).length > 0) break;
+  }
+  return findings;
+}
+
+/** Finds or installs the binaries of a step, without choosing them for the next launch. */
+async function binariesFor(
+  { version }: LaunchStep,
+  { config, etcd }: PreflightParts,
+  { ran, signal }: { readonly ran: string | null; readonly signal: AbortSignal },
+): Promise<EtcdBinaries> {
+  if (version === undefined) return etcd.programs(signal);
+  const reached = (await readIdentity(config.stateDir))?.settings?.version;
+  // Without a version change, a launch accepts any patch release of the same minor version.
+  const isUnchanged = version === reached && ran !== null && minorOf(ran) === minorOf(version);
+  return isUnchanged ? etcd.programs(signal, version) : etcd.fetch(version, signal);
+}
+
+function remedyFor({ code, remedy = '' }: E2dError, { version }: LaunchStep): string {
+  return code === 'E2D_ETCD_BIN_DIR' && version !== undefined
+    ? `Put etcd ${version} in that directory, or restart e2d without --etcd-bin-dir.`
+    : remedy;
+}

@@ -1,0 +1,107 @@
+import { describe, expect, test } from 'vitest';
+import { checkAlarms } from '../../../../machines/preflight/alarms.ts';
+import { checkDiskSpace } from '../../../../machines/preflight/disk-space.ts';
+import { blocker, type Finding, warning } from '../../../../machines/preflight/finding.ts';
+import { checkDeparture, checkResize } from '../../../../machines/preflight/membership.ts';
+import { checkQuorumMargin } from '../../../../machines/preflight/quorum-margin.ts';
+import { checkV2Data, dropsV2 } from '../../../../machines/preflight/v2-data.ts';
+import {
+  checkDataVersion,
+  checkHazards,
+  launchSteps,
+} from '../../../../machines/preflight/versions.ts';
+import { enforcePreflight } from '../../../../src/preflight/enforce.ts';
+import { member, status } from '../../../support/builders.ts';
+
+const severities = (findings: readonly Finding[]) => findings.map((one) => one.severity).join();
+
+/** Each letter is one member. */
+function sight(all: string, healthy = all, version = '3.5.30') {
+  const answers = [...healthy].map((name) => [member(name).id, status(name, { version })] as const);
+  return { members: [...all].map((name) => member(name)), statuses: Object.fromEntries(answers) };
+}
+
+describe('S27: the preflight', () => {
+  test.each([
+    ['abc', 'abc', ''],
+    ['abc', 'ab', 'blocker'],
+    ['abcde', 'abcd', 'blocker'],
+    ['a', 'a', 'warning'],
+    ['ab', 'ab', 'warning'],
+  ])('quorum margin of %s with %s healthy: %s', (all, healthy, expected) => {
+    expect(severities(checkQuorumMargin(sight(all, healthy)))).toBe(expected);
+  });
+
+  test('asks for a tenth more disk space than is written, and the reserve', () => {
+    const demand = { directory: '/data', bytes: 500, reserveBytes: 50, operation: 'the restore' };
+    expect(checkDiskSpace(demand, 601)).toEqual([]);
+    expect(checkDiskSpace(demand, 599)).toMatchObject([{ code: 'E2D_DISK_FULL' }]);
+  });
+
+  test.each([
+    ['3.6.14', '3.5.30', '3.5.0', false, ''],
+    ['3.6.14', '3.5.16', '3.5.0', false, 'blocker'],
+    ['3.6.14', '3.4.23', '3.4.0', false, 'blocker'],
+    ['3.5.30', '3.6.14', '3.6.0', false, 'blocker'],
+    ['3.5.30', '3.6.14', '3.6.0', true, ''],
+    ['3.5.30', '3.6.14', '3.5.0', false, ''],
+  ])('etcd %s after %s on data of %s (downgrade: %s): %s', (to, ran, inData, down, expected) => {
+    expect(severities(checkDataVersion(to, { ran, inData, mayDowngrade: down }))).toBe(expected);
+  });
+
+  test('looks for v2 data only on the way from 3.5 to 3.6', () => {
+    expect(dropsV2('3.5.30', '3.6.14')).toBe(true);
+    expect(dropsV2('3.4.23', '3.5.30') || dropsV2('3.6.14', '3.7.4')).toBe(false);
+  });
+
+  test('accepts v2 keys that etcd is told to discard, but no v2 request in the WAL', () => {
+    const args = ['--v2-deprecation=write-only-skip-check'];
+    expect(severities(checkV2Data({ hasKeys: true, request: null }, []))).toBe('blocker');
+    expect(checkV2Data({ hasKeys: true, request: null }, args)).toEqual([]);
+    expect(severities(checkV2Data({ hasKeys: true, request: 'QGET' }, args))).toBe('blocker');
+  });
+
+  test('checks each version that is still ahead, with the flags that it will get', () => {
+    const settings = { flags: { old: '1' }, version: '3.5.30' };
+    const wantedSettings = { flags: {}, version: '3.7.4', via: ['3.5.30', '3.6.14'] };
+    expect(launchSteps({ settings, wantedSettings })).toEqual([
+      { flags: { old: '1' }, version: '3.6.14' },
+      { flags: {}, version: '3.7.4' },
+    ]);
+  });
+
+  test('warns about known problems of the target version', () => {
+    expect(severities(checkHazards('3.6.2'))).toBe('warning,warning');
+    expect(checkHazards('3.6.14')).toMatchObject([{ cause: expect.stringContaining('diverge') }]);
+    expect(checkHazards('3.7.4')).toEqual([]);
+  });
+
+  test('blocks growth only where etcd cannot add a member', () => {
+    expect(severities(checkResize(5, sight('abc', 'ab', '3.5.16')))).toBe('blocker');
+    expect(checkResize(5, sight('abc', 'ab', '3.5.30'))).toEqual([]);
+    expect(checkResize(3, sight('abcde', 'abcd', '3.5.16'))).toEqual([]);
+    expect(severities(checkResize(1, sight('abc')))).toBe('warning');
+  });
+
+  test('warns that a healthy member cannot leave before an unhealthy one', () => {
+    expect(severities(checkDeparture(member('a'), sight('abc', 'ab')))).toBe('warning');
+    expect(checkDeparture(member('c'), sight('abc', 'ab'))).toEqual([]);
+  });
+
+  test('blocks while etcd rejects writes', () => {
+    expect(severities(checkAlarms([{ kind: 'nospace' }, { kind: 'nospace' }]))).toBe('blocker');
+  });
+
+  test('prints warnings, and fails with every blocker', () => {
+    const printed: string[] = [];
+    const findings = [warning('W.', 'w.'), blocker('A.', 'a.'), blocker('B.', 'b.')];
+    expect(() => enforcePreflight(findings, (text) => printed.push(text))).toThrow(
+      expect.objectContaining({
+        message: 'A.',
+        code: 'E2D_PREFLIGHT_FAILED',
+        remedy: 'a.\nAlso blocked: B. b.',
+      }),
+    );
+    expect(printed).toEqual(['Warning: W. w.\n']);
+  });
+});
