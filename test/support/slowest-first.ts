@@ -4,6 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const slowest = [
   'docs/printed-lines',
   'lifecycle/version-walks',
+  'recovery/remedies',
   'recovery/refusals',
   'linearizability/cluster-operations',
   'tls/whole-life',

@@ -1,0 +1,48 @@
+import { expect } from 'vitest';
+import type { Remedy } from '../../machines/remedy.ts';
+import type { Output, TestNode } from './test-node.ts';
+import { waitUntil } from './wait-until.ts';
+
+/**
+ * Waits until the node is in a state and names remedies, and checks that `e2d status` prints each
+ * of them. Returns them, the safest first.
+ */
+export async function awaitRemedies(
+  node: TestNode,
+  state: string,
+  sentence = /./,
+): Promise<readonly Remedy[]> {
+  return waitUntil(
+    async () => {
+      const { node: own, waitingFor } = await node.report();
+      if (!own.state.includes(state) || !sentence.test(waitingFor?.sentence ?? '')) return null;
+      const { stdout } = await node.run('status');
+      const printed = stdout.replaceAll(` --data-dir ${node.dataDir}`, '');
+      const remedies = waitingFor?.remedies ?? [];
+      const isBare = remedies.length === 1 && remedies[0]?.kind === 'command';
+      expect(printed).toContain('What to do: ');
+      for (const { text, args } of remedies) {
+        expect(printed).toContain(isBare ? `e2d ${args.join(' ')}` : text);
+      }
+      return remedies.length > 0 && remedies;
+    },
+    {
+      what: `${node.host} names a remedy in state ${state}`,
+      withinMs: 90_000,
+      everyMs: 300,
+      explain: () => node.explain(),
+    },
+  );
+}
+
+/** Runs a remedy's command. If it asks for confirmation, runs the command that it then prints. */
+export async function runRemedy(node: TestNode, remedy: Remedy | undefined): Promise<Output> {
+  if (remedy?.kind !== 'command') throw new Error(`Not a command: ${JSON.stringify(remedy)}`);
+  let output = await node.run(...remedy.args);
+  const [, confirmed] = /run:? "?e2d (.*--yes[^"\n]*)/.exec(output.stderr) ?? [];
+  if (output.code !== 0 && confirmed !== undefined) {
+    output = await node.run(...confirmed.replace(` --data-dir ${node.dataDir}`, '').split(' '));
+  }
+  expect(output, output.stderr).toMatchObject({ code: 0 });
+  return output;
+}
