@@ -13,9 +13,9 @@ import type {
 } from '../../machines/facts.ts';
 import type { TrustReport } from '../../machines/membership/refuse-restart.ts';
 import type { NodeEffects } from '../../machines/node/effects.ts';
-import type { FailedSettings } from '../../machines/settings/fallback.ts';
 import type { Finding } from '../../machines/preflight/finding.ts';
 import type { LaunchStep } from '../../machines/preflight/versions.ts';
+import type { FailedSettings } from '../../machines/settings/fallback.ts';
 import type {
   FollowedChanges,
   ProofStatus,
