@@ -211,11 +211,7 @@ test('S27, S28: after the data was upgraded, the restore that e2d names works', 
   const reset = await node.runWithMarkers('reset', ...confirmed);
   expect(reset.code, reset.stderr).toBe(0);
   start('--restore-policy', 'manual');
-  await waitUntil(async () => (await node.report()).decision?.kind === 'ask', {
-    what: 'the node waits for an operator',
-    withinMs: 60_000,
-    explain: () => node.explain(),
-  });
+  await node.isInState(/awaitingOperator/, 60_000);
   const restored = await node.run('restore', id, ...confirmed, ...shelf.access);
   expect(restored.code, `${restored.stderr}${await node.explain()}`).toBe(0);
   await serves(node, '3.5.30');
