@@ -283,7 +283,7 @@ function appendedFields(announcement: Announcement): readonly unknown[] {
     seen.fallback,
   ];
   const fields = [parentLineage, fit, end, log?.revision, given, storeUrl, older, ...known];
-  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', 0, ''];
+  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, ''];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
   return fields.slice(0, count).map((field, at) => field ?? empty[at]);
 }
