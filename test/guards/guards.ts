@@ -7,6 +7,7 @@ import { lifecycleGuards } from './lifecycle-guards.ts';
 import { membershipGuards } from './membership-guards.ts';
 import { memoryGuards } from './memory-guards.ts';
 import { nodeGuards } from './node-guards.ts';
+import { operationGuards } from './operation-guards.ts';
 import { orderGuards } from './order-guards.ts';
 import { peerGuards } from './peer-guards.ts';
 import { planGuards } from './plan-guards.ts';
@@ -33,6 +34,7 @@ export const guards: readonly Guard[] = [
   ...corpusGuards,
   ...sizeGuards,
   ...shutdownGuards,
+  ...operationGuards,
 ];
 
 /** Rules that no code enforces yet, and why. */

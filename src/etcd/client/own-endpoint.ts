@@ -1,5 +1,5 @@
 import type { DataOwner } from '../../../machines/disk-facts.ts';
-import type { EtcdEndpoint } from './endpoint.ts';
+import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
 import type { EndpointPool } from './endpoint-pool.ts';
 import { EtcdFault } from './etcd-fault.ts';
 
@@ -26,18 +26,23 @@ export function withOwnEtcd(pool: EndpointPool, own: OwnEtcd): EndpointPool {
   };
 }
 
+async function ownStatus(
+  own: OwnEtcd,
+  open: () => EtcdEndpoint,
+  options: CallOptions | undefined,
+): ReturnType<EtcdEndpoint['status']> {
+  const owner = await own.owner();
+  if (owner === null) throw new EtcdFault('unavailable', 'No etcd of this node runs.');
+  const answer = await open().status(options);
+  const { memberId, clusterId } = answer;
+  if (memberId === owner.memberId && clusterId === owner.clusterId) return answer;
+  const who = `member ${memberId} of cluster ${clusterId}`;
+  const sentence = `${own.clientUrl} is answered by ${who}, which is not the etcd of this node (S22).`;
+  throw new EtcdFault('wrong-member', sentence);
+}
+
 function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
-  const url = own.clientUrl;
-  const status: EtcdEndpoint['status'] = async (options) => {
-    const owner = await own.owner();
-    if (owner === null) throw new EtcdFault('unavailable', 'No etcd of this node runs.');
-    const answer = await open().status(options);
-    const { memberId, clusterId } = answer;
-    if (memberId === owner.memberId && clusterId === owner.clusterId) return answer;
-    const who = `member ${memberId} of cluster ${clusterId}`;
-    const sentence = `${url} is answered by ${who}, which is not the etcd of this node (S22).`;
-    throw new EtcdFault('wrong-member', sentence);
-  };
+  const status: EtcdEndpoint['status'] = (options) => ownStatus(own, open, options);
   let checking: Promise<unknown> | null = null;
   /** Checks who answers. Calls that are made at the same time share one check. */
   const check = (): Promise<unknown> => {
@@ -55,7 +60,7 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
       return ask(open(), ...given);
     };
   return {
-    url,
+    url: own.clientUrl,
     status,
     memberList: after((etcd, options) => etcd.memberList(options)),
     raftProgress: after((etcd, options) => etcd.raftProgress(options)),

@@ -1,0 +1,80 @@
+import type { Guard } from './guard.ts';
+
+const reset = 'machines/lifecycle/reset.ts';
+const inReset = (test: string) => ({ file: 'test/unit/cli/reset.test.ts', test });
+
+/** Exact restores, preflight checks, fallbacks, remedies and resets. */
+export const operationGuards: readonly Guard[] = [
+  {
+    id: 'S26-lost-record',
+    rule: 'S26',
+    guard: 'the end of a history is not restored past a newer snapshot without a record',
+    prevents: 'Older data is returned as the latest, without a warning.',
+    file: 'machines/snapshots/planner/latest.ts',
+    find: '[...unread, ...withoutRecord(first, all)]',
+    without: 'unread',
+    caughtBy: {
+      file: 'test/unit/node/snapshots/planner.test.ts',
+      test: 'if a newer snapshot without a log has lost its record',
+    },
+  },
+  {
+    id: 'S27-blocker',
+    rule: 'S27',
+    guard: 'a blocker in the preflight stops the operation',
+    prevents: 'A healthy etcd is stopped for a change that cannot succeed.',
+    file: 'src/preflight/enforce.ts',
+    find: 'if (first === undefined) return;',
+    without: 'return;',
+    caughtBy: {
+      file: 'test/unit/machines/preflight/checks.test.ts',
+      test: 'prints warnings, and fails with every blocker',
+    },
+  },
+  {
+    id: 'S27-defragmentation-space',
+    rule: 'S27',
+    guard: 'a member is defragmented only if its disk can hold a copy of its data',
+    prevents: 'The disk fills up, and etcd exits on the next write.',
+    file: 'src/etcd/membership/give-back.ts',
+    find: 'return refuseWithoutDiskSpace(member, inUseBytes, (await disks?.()) ?? []);',
+    without: 'return null;',
+    caughtBy: {
+      file: 'test/unit/etcd/membership/defragment.test.ts',
+      test: 'S27: disk space is checked again under the lock',
+    },
+  },
+  {
+    id: 'S27-fallback',
+    rule: 'S27',
+    guard: 'etcd falls back if it does not serve with a new binary or new settings',
+    prevents: 'A failed change leaves the member down.',
+    file: 'machines/node/fallback-guards.ts',
+    find: 'return othersServe && isChange(context) && runsRequested(context);',
+    without: 'return false;',
+    caughtBy: { file: 'test/unit/machines/node/fallback.test.ts', test: 'if it never serves' },
+  },
+  {
+    id: 'S28-recover-on-holder',
+    rule: 'S28',
+    guard: 'a node without data names the node on which to recover',
+    prevents: 'A cluster waits for a quorum that cannot return, and names no way out.',
+    file: 'machines/lifecycle/decide.ts',
+    find: "return { ...wait, reason, ...advise(runCommand(['recover'], { on })) };",
+    without: 'return { ...wait, reason };',
+    caughtBy: {
+      file: 'test/unit/machines/lifecycle/decide.test.ts',
+      test: 'S2: who waits for data that is too little for a quorum says what goes on with it',
+    },
+  },
+  {
+    id: 'S8-reset-while-running',
+    rule: 'S8',
+    guard: 'a node is not reset while its e2d or etcd runs',
+    prevents: 'The data directory is moved from under a running member.',
+    file: reset,
+    find: 'if (running !== null) return',
+    without: 'if (false) return',
+    caughtBy: inReset('it refuses while another process holds the state directory'),
+  },
+];
