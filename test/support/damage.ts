@@ -36,6 +36,14 @@ export function zeroWalPage(member: string, text: string): Promise<void> {
   });
 }
 
+/** Zeroes a page inside the large value that follows a text. All record headers stay intact. */
+export function zeroWalValue(member: string, text: string): Promise<void> {
+  return changeWal(member, text, (bytes, at) => {
+    const start = at - (at % pageBytes) + 2 * pageBytes;
+    bytes.fill(0, start, start + pageBytes);
+  });
+}
+
 async function changeWal(
   member: string,
   text: string,

@@ -19,6 +19,7 @@ import { readDatabaseMembers, readRemovedMembers } from '../../etcd/data-dir/dat
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readLoggedAddresses } from '../../etcd/data-dir/logged-addresses.ts';
 import { surveyDataDir } from '../../etcd/data-dir/own-data.ts';
+import { findHoleIndex } from '../../etcd/data-dir/wal-hole.ts';
 import { isEtcdOn } from '../../etcd/process/adopt.ts';
 import { occupiedAddress } from '../../etcd/process/occupied-address.ts';
 import { lostAddressFinder } from './lost-address.ts';
@@ -142,7 +143,9 @@ async function readContent(
   const isOlder = (logEnd?.index ?? 0) < (reach?.index ?? 0);
   const logged = isOlder ? none : await readLoggedAddresses(walIn(dataDir)).catch(() => none);
   const listed = await listedIn(dataDir, own, { reach, logged });
-  const isShort = isOlder || (logEnd?.index ?? 0) < (applied?.index ?? 0);
+  const hole = await findHoleIndex(walIn(dataDir)).catch(() => null);
+  const usableIndex = hole === null ? (logEnd?.index ?? 0) : hole - 1;
+  const isShort = usableIndex < Math.max(reach?.index ?? 0, applied?.index ?? 0);
   const walDamage = isShort ? await findWalDamage(dataDir) : null;
   return { logEnd, reach, listed, removed, walDamage };
 }

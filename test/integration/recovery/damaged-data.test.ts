@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { readDatabaseEnd } from '../../../src/etcd/data-dir/database-end.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { flipWalByte, zeroLeafPages, zeroWalPage } from '../../support/damage.ts';
+import { flipWalByte, zeroLeafPages, zeroWalPage, zeroWalValue } from '../../support/damage.ts';
 import type { Pair } from '../../support/keyspace.ts';
 import { appPairs } from '../../support/recovery.ts';
 import { fileShelf } from '../../support/shelf.ts';
@@ -37,7 +37,8 @@ class Scenario {
     const { gateway, endpoint } = this.cluster.node(0);
     let revision = 0;
     for (let n = 10; n < 70; n += 1) {
-      revision = await gateway.put(`/app/${this.#round}-${n}`, 'x'.repeat(900), 30_000);
+      const value = 'x'.repeat(n === 20 ? 20_000 : 900);
+      revision = await gateway.put(`/app/${this.#round}-${n}`, value, 30_000);
     }
     for (const node of this.cluster.nodes) {
       const stored = async () => (await readDatabaseEnd(join(memberOf(node), 'snap/db'))).revision;
@@ -178,7 +179,7 @@ test('a damaged database in a cluster of one is replaced by the backup', async (
 test('a damaged WAL in a cluster of one is recovered from its database', async () => {
   const scenario = new Scenario(1);
   const { nodes } = scenario.cluster;
-  for (const damage of [flipWalByte, zeroWalPage]) {
+  for (const damage of [flipWalByte, zeroWalPage, zeroWalValue]) {
     const pairs = await scenario.write();
     await scenario.damage(damage, nodes);
     const [report] = await scenario.diagnosis(nodes);

@@ -1,0 +1,24 @@
+import { join } from 'node:path';
+import { crc32c } from './crc32c.ts';
+import { entryIn } from './unapplied-writes.ts';
+import { readWritten, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+
+const zeroSector = Buffer.alloc(512);
+
+/**
+ * Returns the index of the first entry in the last WAL file that has a zeroed sector and a wrong
+ * checksum, or null. etcd takes it for a torn write, and erases it and all later entries. This is
+ * cheap enough for every start, because it computes the checksum only of such entries.
+ */
+export async function findHoleIndex(directory: string): Promise<number | null> {
+  const name = (await walNamesIn(directory)).at(-1);
+  if (name === undefined) return null;
+  const bytes = await readWritten(join(directory, name));
+  let crc = 0;
+  for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) {
+    const isSuspect = at.type === recordTypes.entry && at.data.includes(zeroSector);
+    if (isSuspect && crc32c(at.data, crc) !== at.crc) return entryIn(at.data).index;
+    crc = at.crc;
+  }
+  return null;
+}
