@@ -74,6 +74,7 @@ describe('the sentence', () => {
     ['bad-flags', 'noip', /203\.0\.113\.9:2380: this machine has no such address/],
     ['newer-data', 'from-3.6', /written by etcd 3\.6 and cannot be used by etcd 3\.5\.30/],
     ['corrupt-data', 'corrupt-db-garbage', /database of this member/],
+    ['corrupt-data', 'corrupt-db-emptied', /database of this member/],
     ['corrupt-data', 'corrupt-wal-middle', /log of this member/],
     ['corrupt-data', 'differs-from-two', /differs from that of its peers/],
     ['disputed-data', 'differs-from-one', /nobody knows yet which is damaged/],
