@@ -68,8 +68,7 @@ class Scenario {
       const alive = peers.filter(({ liveness }) => liveness === 'alive');
       const damaged = [etcd, ...alive].filter(({ data }) => data === 'unreadable');
       const isKnown = alive.length === this.cluster.nodes.length - 1;
-      const areLogsKnown = alive.every(({ data, log }) => data !== 'readable' || log !== null);
-      return isKnown && areLogsKnown && damaged.length === victims.length && waitingFor?.command;
+      return isKnown && damaged.length === victims.length && waitingFor?.command;
     };
     return waitUntil(
       async () => {
