@@ -193,8 +193,8 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'a node tells others that its disk was lost',
     prevents: 'A node that others count as blank, and found a cluster with.',
     file: 'machines/node/announcement.ts',
-    find: 'data: dataClaim(data, identity)',
-    without: 'data: data.kind',
+    find: ': dataClaim(data, identity)',
+    without: ': data.kind',
     caughtBy: caughtBy('of a lost disk'),
   },
   {

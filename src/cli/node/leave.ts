@@ -61,13 +61,9 @@ export async function sendAway(
       const isTold = before?.isEnding !== true && before?.mayReturn === after.mayReturn;
       if (before === undefined || !isTold || alarm !== null) {
         if (!isOn('yes', invocation)) {
-          await confirm({
-            ...{
-              sentence: `${name} is to ${after.mayReturn ? 'be replaced' : 'leave the cluster for good'}.`,
-              word: name,
-            },
-            ...{ command: callWith('--yes', invocation), terminal, signal: session.signal },
-          });
+          const sentence = `${name} will ${after.mayReturn ? 'be replaced' : 'leave permanently'}.`;
+          const command = callWith('--yes', invocation);
+          await confirm({ sentence, word: name, command, terminal, signal: session.signal });
         }
         if (alarm !== null) await endCorruptAlarm(other, bounds);
         const by = callerOf(session.environment);

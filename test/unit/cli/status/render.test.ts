@@ -67,7 +67,9 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     ],
   ])('says first that the cluster is paused: %j', (pause, words) => {
     const [first] = renderStatus({ ...degraded, pause }).split('\n');
-    expect(first?.endsWith(`(2 voters of the 3 that are required), paused${words}, 1 warning`)).toBe(true);
+    expect(
+      first?.endsWith(`(2 voters of the 3 that are required), paused${words}, 1 warning`),
+    ).toBe(true);
     expect(renderStatus({ ...degraded, pause: null })).toBe(renderStatus(degraded));
   });
 
