@@ -5,6 +5,7 @@ import { revisionReached } from '../../../machines/snapshots/past.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { LogPosition } from '../../../machines/snapshots/snapshot-order.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { requirePlan } from '../../node/snapshots/follow-plan.ts';
 import { askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
@@ -48,19 +49,9 @@ export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     if (isOn('call-off', invocation)) return callOff(invocation, session);
     const found = await find(invocation, session);
-    const { report, mode, entry } = found;
-    const { terminal } = invocation;
-    const view = { ...found, nowMs: Date.now() };
-    terminal.out(previews[mode](view));
-    const lineage = report.cluster.lineage ?? lineageOf(entry);
-    const order = { kind: mode, snapshotId: entry.id, lineage, ...rebuildTerms(found) };
-    const held = mode === 'approve' ? heldData(report) : null;
-    if (held !== null) {
-      throw refused(
-        `No snapshot is restored now: ${held}.`,
-        'Nothing was done. Bring that cluster back; if too few of it are left, "e2d recover" there goes on with them.',
-      );
-    }
+    const { report, entry } = found;
+    const { order, leftBehind } = planOrder(found, Date.now(), invocation);
+    const { lineage } = order;
     await preflightRestore({ order, report, source: found.source }, invocation, session);
     if (isOn('dry-run', invocation)) return 0;
     if (givesUp(found) && lineage !== null) {
@@ -73,9 +64,26 @@ export async function run(invocation: Invocation): Promise<number> {
         session,
       );
     }
-    await carryOut({ order, leftBehind: leftBehindOf(view) }, invocation, session);
+    await carryOut({ order, leftBehind }, invocation, session);
     return 0;
   });
+}
+
+/** Prints the preview, and returns the request for the node. Throws `E2D_RESTORE_REFUSED`. */
+export function planOrder(found: Found, nowMs: number, { terminal }: Invocation) {
+  const { report, mode, entry } = found;
+  const view = { ...found, nowMs };
+  terminal.out(previews[mode](view));
+  const lineage = report.cluster.lineage ?? lineageOf(entry);
+  const order = { kind: mode, snapshotId: entry.id, lineage, ...rebuildTerms(found) };
+  const held = mode === 'approve' ? heldData(report) : null;
+  if (held !== null) {
+    throw refused(
+      `No snapshot is restored now: ${held}.`,
+      'Nothing was done. Bring that cluster back; if too few of it are left, "e2d recover" there goes on with them.',
+    );
+  }
+  return { order, leftBehind: leftBehindOf(view) };
 }
 
 /** S15: a rebuild names all that it gives up, as it does in `e2d recover`. */
@@ -108,34 +116,46 @@ async function find(invocation: Invocation, session: Session): Promise<Found> {
   const timeoutMs = Number(ownFlag('timeout', invocation));
   const report = await askStatus(node, { timeoutMs, signal });
   const mode = restoreModeOf(report);
-  const findIn = async (opened: StoreSession) => {
-    const backup = await readBackup(opened, invocation);
-    const { lineage } = report.cluster;
-    const seeker = seekerFor(lineage, backup);
-    const plan = await requirePlan(backup, { request: requestOf(invocation, backup), seeker });
-    tellProblems(plan.warnings, invocation);
-    if (mode !== 'goBack') await warnOfLaterChanges(plan, backup, invocation);
-    const { entry } = plan;
-    const { listing } = backup;
-    const { entries } = listing;
-    const { shown, ...changes } = await shownPlan(plan, backup);
-    // The preview says what the restore discards, so it needs the end of the log.
-    if (entry.kind === 'e2d') await backup.logOf(entry);
-    const storedUpTo = newestListed(lineageOf(entry) ?? '', backup);
-    const position = mode === 'goBack' ? await askLogPosition(node, { timeoutMs, signal }) : null;
-    const inStore = Math.max(revisionReached(listing, lineageOf(entry) ?? ''), storedUpTo);
-    const reached = Math.max(inStore, reachedByDamaged(report));
-    const isOfPast = isBefore(entry, entries, lineage);
-    const undoesRestore = wasReplaced(entry, entries, lineage);
-    const past = {
-      isOfPast,
-      undoesRestore,
-      latest: latestLineage(report.cluster, entries).lineage,
-    };
-    const source = backupSource(shown, plan.legs);
-    return { report, mode, entry: shown, source, position, reached, ...past, ...changes };
-  };
+  const askPosition = () => askLogPosition(node, { timeoutMs, signal });
+  const findIn = async (opened: StoreSession) =>
+    findInBackup(await readBackup(opened, invocation), { report, mode, askPosition }, invocation);
   return withStore(session, invocation, findIn, report);
+}
+
+interface Asked extends Pick<Found, 'report' | 'mode'> {
+  readonly askPosition: () => Promise<LogPosition | null>;
+}
+
+/** Plans the restore that the command names. Throws the planner's refusal. */
+export async function findInBackup(
+  backup: BackupReader,
+  { report, mode, askPosition }: Asked,
+  invocation: Invocation,
+): Promise<Found> {
+  const { lineage } = report.cluster;
+  const seeker = seekerFor(lineage, backup);
+  const plan = await requirePlan(backup, { request: requestOf(invocation, backup), seeker });
+  tellProblems(plan.warnings, invocation);
+  if (mode !== 'goBack') await warnOfLaterChanges(plan, backup, invocation);
+  const { entry } = plan;
+  const { listing } = backup;
+  const { entries } = listing;
+  const { shown, ...changes } = await shownPlan(plan, backup);
+  // The preview says what the restore discards, so it needs the end of the log.
+  if (entry.kind === 'e2d') await backup.logOf(entry);
+  const storedUpTo = newestListed(lineageOf(entry) ?? '', backup);
+  const position = mode === 'goBack' ? await askPosition() : null;
+  const inStore = Math.max(revisionReached(listing, lineageOf(entry) ?? ''), storedUpTo);
+  const reached = Math.max(inStore, reachedByDamaged(report));
+  const isOfPast = isBefore(entry, entries, lineage);
+  const undoesRestore = wasReplaced(entry, entries, lineage);
+  const past = {
+    isOfPast,
+    undoesRestore,
+    latest: latestLineage(report.cluster, entries).lineage,
+  };
+  const source = backupSource(shown, plan.legs);
+  return { report, mode, entry: shown, source, position, reached, ...past, ...changes };
 }
 
 /** Tells whether a lineage came of this snapshot, or of one after it. */

@@ -86,7 +86,7 @@ export async function storedSources(
 }
 
 /** Shows the snapshot of `latest` with its changes, and plans what `--source` names. */
-async function plannedSources(
+export async function plannedSources(
   backup: BackupReader,
   sought: SoughtFor,
   invocation: Invocation,
@@ -133,7 +133,7 @@ async function plannedSources(
 
 const asSource = { optionFor: (point: RestorePoint) => `--source ${nameOfPoint(point)}` };
 
-function withoutStore(problem: string, { cluster }: SoughtFor): StoredSources {
+export function withoutStore(problem: string, { cluster }: SoughtFor): StoredSources {
   const find = (text: string) => {
     throw new E2dError(`Snapshot "${text}" cannot be looked up: ${problem}.`, {
       code: 'E2D_SNAPSHOT_UNKNOWN',

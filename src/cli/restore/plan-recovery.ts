@@ -1,0 +1,125 @@
+import type { RestoreOrder } from '../../../machines/facts.ts';
+import {
+  type RankedSource,
+  type RankedSources,
+  rankSources,
+  type Survivor,
+} from '../../../machines/recovery/rank-sources.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import type { Invocation } from '../command.ts';
+import { callWith } from '../output/command-line.ts';
+import { ownFlag } from '../own-flags.ts';
+import { chosenSource } from './chosen-source.ts';
+import { reachedByDamaged, shownOfDamaged } from './damaged-data.ts';
+import type { LatestLineage } from './latest-lineage.ts';
+import { recoverableLineage, refused } from './refusals.ts';
+import { type RecoveryView, renderIntent, renderRemains } from './render-recovery.ts';
+import type { StoredSources } from './stored-sources.ts';
+
+/** The decisions of `e2d recover`. They do no I/O, so that the simulation can run them too. */
+
+/** The number of snapshots that are shown: older ones are less complete. */
+const shownSnapshots = 5;
+
+/** What the command found on the nodes and in the backup store. */
+export interface RecoveryFindings {
+  readonly survivors: readonly Survivor[];
+  readonly stored: StoredSources;
+  readonly parentLineage: string | undefined;
+  /** The paths of data that was moved aside on this node. */
+  readonly movedAside: readonly string[];
+}
+
+interface Remains {
+  /** The daemon's report, without the command's own check of the data. */
+  readonly told: StatusReport;
+  readonly view: RecoveryView;
+  readonly stored: StoredSources;
+}
+
+interface RecoveryPlan {
+  readonly order: RestoreOrder & { readonly lineage: string };
+  readonly chosen: RankedSource;
+}
+
+/** Ranks the sources that were found. */
+export function viewOf(report: StatusReport, findings: RecoveryFindings): RecoveryView {
+  const { survivors, stored, parentLineage, movedAside } = findings;
+  const { cluster } = report;
+  const { latest, snapshots } = stored;
+  const isOwn = latest.lineage === cluster.lineage;
+  const reached = Math.max(stored.reached, isOwn ? reachedByDamaged(report) : 0);
+  const clusterId = isOwn ? cluster.id : (cluster.successor?.clusterId ?? 'unknown');
+  const lineage = latest.lineage ?? 'unknown';
+  const known = { clusterId, lineage, reached, ...(parentLineage && isOwn && { parentLineage }) };
+  const ranked = rankSources({ survivors, snapshots, ...known });
+  return { report, latest, ...shownOf(ranked), storeProblem: stored.problem, movedAside };
+}
+
+/** Prints the sources and what the chosen one loses. Throws `E2D_RESTORE_REFUSED`. */
+export function planRecovery(
+  { told, view, stored }: Remains,
+  invocation: Invocation,
+): RecoveryPlan {
+  const { terminal } = invocation;
+  const { report } = view;
+  const lineage = recoverableLineage(told);
+  terminal.out(renderRemains(view));
+  const named = ownFlag('source', invocation);
+  const withOwnData = callWith('--source this-node', invocation);
+  if (named === undefined) refuseWithoutLineage(stored.latest, withOwnData);
+  const source = typeof named === 'string' ? named : null;
+  const chosen = chosenSource(view.ranked, source, stored.find, withOwnData);
+  if (source === null && chosen.source.kind === 'snapshot' && stored.refusal) throw stored.refusal;
+  terminal.out(renderIntent(chosen, view));
+  if (named === undefined) refuseWithoutStore(report, stored.problem, withOwnData);
+  const latest = stored.latest.lineage ?? lineage;
+  const snapshotId = chosen.source.kind === 'snapshot' ? chosen.source.snapshot.id : null;
+  const successor = latest === lineage ? {} : { successor: latest };
+  const seen =
+    report.etcd.data === 'unreadable' ? shownOfDamaged(told) : ownRevisionIn(view.ranked);
+  const shown = snapshotId === null ? {} : seen;
+  return { order: { kind: 'rebuild', snapshotId, lineage, ...successor, ...shown }, chosen };
+}
+
+/** Returns how far the data of this node has come, as the operator was shown it. */
+function ownRevisionIn({ sources }: RankedSources): Pick<RestoreOrder, 'ownRevision'> {
+  const own = sources.flatMap(({ source }) =>
+    source.kind === 'survivor' && source.survivor.isOwn ? [source.survivor] : [],
+  )[0];
+  const ownRevision = own?.hasData === false ? 0 : own?.status?.revision;
+  return ownRevision == null ? {} : { ownRevision };
+}
+
+/** Leaves out all but the first snapshots, once all of them have been compared. */
+function shownOf(ranked: RankedSources): Pick<RecoveryView, 'ranked' | 'olderSnapshots'> {
+  const snapshots = ranked.sources.filter(({ source }) => source.kind === 'snapshot');
+  const left = new Set(snapshots.slice(shownSnapshots));
+  const sources = ranked.sources.filter((one) => !left.has(one));
+  return { ranked: { ...ranked, sources }, olderSnapshots: left.size };
+}
+
+/** Throws `E2D_RESTORE_REFUSED` where nobody knows which lineage is the latest (S15). */
+function refuseWithoutLineage({ lineage, sentence }: LatestLineage, withOwnData: string): void {
+  if (lineage !== null) return;
+  throw refused(
+    sentence,
+    `Bring back the disk that was in use last; or go on with what is here: "${withOwnData}", or with a snapshot: --source ID.`,
+  );
+}
+
+/**
+ * Throws `E2D_RESTORE_REFUSED` when the store of the cluster cannot be read: it may hold more than
+ * the source that is proposed (S15).
+ */
+function refuseWithoutStore(
+  { snapshots }: StatusReport,
+  problem: string | null,
+  withOwnData: string,
+): void {
+  if (snapshots === null || problem === null) return;
+  throw refused(
+    `The snapshots of this cluster may hold more than what is left here, and cannot be read: ${problem.replace(/\.$/, '')}.`,
+    `Have the store readable for this command; or go on with what is here: "${withOwnData}".`,
+  );
+}
