@@ -15,6 +15,8 @@ type Action =
   /** Pick a snapshot from `e2d snapshot list`, and pass it to `e2d restore`. */
   | 'choose-backup'
   | 'repair-backup-store'
+  /** Reset all nodes, and start them with a new, empty backup store. The old data is given up. */
+  | 'replace-backup-store'
   | 'repair-network'
   | 'remove-member'
   | 'disable-auth'
@@ -66,6 +68,14 @@ export function resetNodes({ when, on }: Circumstances = {}): Remedy {
   const where = on ? ` on ${on.join(' and ')}` : '';
   const text = sentence(`stop e2d, run "e2d reset"${where}, and start e2d again`, when);
   return { kind: 'command', args: ['reset'], offline: true, text, ...(on && { on }) };
+}
+
+/** A reset alone does not help here, because no new cluster starts while the store has snapshots. */
+export function abandonBackup(): Remedy {
+  return takeAction(
+    'replace-backup-store',
+    'Only if all snapshots are permanently unusable and you want an empty cluster: stop e2d on all nodes, run "e2d reset" on each, and start them with a new --snapshot-backup-url.',
+  );
 }
 
 export function takeAction(action: Action, text: string, on?: readonly string[]): Remedy {

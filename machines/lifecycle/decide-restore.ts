@@ -1,7 +1,7 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer } from '../facts.ts';
 import { isEverybodys } from '../quorum.ts';
-import { advise, runCommand, takeAction } from '../remedy.ts';
+import { abandonBackup, advise, runCommand, takeAction } from '../remedy.ts';
 import type { SnapshotOrigin } from '../snapshots/snapshot-facts.ts';
 import { isOwnData } from '../snapshots/snapshot-id.ts';
 import {
@@ -209,6 +209,7 @@ function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | nul
         'choose-backup',
         'If it is permanently lost, pick another from "e2d snapshot list" and run "e2d restore ID".',
       ),
+      abandonBackup(),
     ),
     facts: cite(facts, { present: presentNodes(facts) }),
   };

@@ -1,7 +1,7 @@
 import type { ClusterSketch, Peer } from '../facts.ts';
 import { isToLeave, leftByOrder } from '../membership/size.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
-import { advise, resetNodes, runCommand, takeAction } from '../remedy.ts';
+import { abandonBackup, advise, resetNodes, runCommand, takeAction } from '../remedy.ts';
 import { hazardBeside, misfitOnData } from '../versions/fit.ts';
 import { decideAdmission } from './admission.ts';
 import { waitForAllClusters, waitForOwnCluster } from './choose-cluster.ts';
@@ -390,6 +390,7 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
             'repair-backup-store',
             'Make the backup store readable. e2d retries automatically.',
           ),
+          abandonBackup(),
         ],
         facts: cited,
       };

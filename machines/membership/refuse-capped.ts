@@ -1,6 +1,6 @@
 import { inWords } from '../durations.ts';
 import type { Member } from '../facts.ts';
-import { advise, takeAction } from '../remedy.ts';
+import { advise, type Remedy, restartWith, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence, LostBefore, MembershipPolicy } from './evidence.ts';
 
@@ -21,12 +21,13 @@ export function refuseCapped(
     rule: 'S14',
     sentence: `${removals} members were removed in the last hour, and the cap is ${maxRemovalsPerHour}`,
     ...advise(
-      takeAction(
-        'change-flags',
-        'Restart e2d with a higher --max-removals-per-hour, or wait an hour.',
-      ),
+      raiseCap(removals + 1, 'Restart e2d with a higher --max-removals-per-hour, or wait an hour.'),
     ),
   };
+}
+
+function raiseCap(cap: number, text: string): Remedy {
+  return { ...restartWith(['--max-removals-per-hour', String(cap)]), text };
 }
 
 const minuteMs = 60_000;
@@ -40,6 +41,9 @@ function refuseHasty(lost: LostBefore | undefined, cap: number): Refusal | null 
   return {
     rule: 'S14',
     sentence: `this disk was lost ${times} times within the hour before, and is replaced again in ${inWords(leftMs)}`,
-    ...advise(takeAction('repair-disk', 'Find out why this machine loses its disk.')),
+    ...advise(
+      takeAction('repair-disk', 'Find out why this machine loses its disk.'),
+      raiseCap(times + 1, 'To replace it now, restart e2d with a higher --max-removals-per-hour.'),
+    ),
   };
 }

@@ -39,7 +39,7 @@ export function chosenSource(
   return { source, revision: snapshot.revision, lost: lossOf(source, ranked), unfit: null };
 }
 
-function proposed({ best, unfathomed }: RankedSources, withOwnData: string): RankedSource {
+function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: string): RankedSource {
   if (unfathomed.length > 0) {
     throw refused(
       `${unfathomedInWords(unfathomed)}: it may be more than all that is known.`,
@@ -47,9 +47,16 @@ function proposed({ best, unfathomed }: RankedSources, withOwnData: string): Ran
     );
   }
   if (best === null) {
+    // A learner's data, or that of a cluster which was lost at its start, can still be used.
+    const hasOwn = sources.some(
+      ({ source }) => source.kind === 'survivor' && source.survivor.isOwn && source.survivor.status,
+    );
+    const otherwise = hasOwn
+      ? `To continue with the data on this node, run "${withOwnData}".`
+      : '"e2d status" lists the other options.';
     throw refused(
       'Nothing is left that the cluster could be rebuilt from.',
-      'Bring a member or the backup store back, or name a snapshot with --source. "e2d status" lists the other options.',
+      `Bring a member or the backup store back, or name a snapshot with --source. ${otherwise}`,
     );
   }
   const { source } = best;

@@ -76,7 +76,8 @@ async function reportOrNull({ ask, watch, signal }: FollowOptions): Promise<Insp
 function failed(sentence: string): E2dError {
   return new E2dError(`The restore came to nothing: ${sentence}.`, {
     code: 'E2D_RESTORE_FAILED',
-    remedy: 'The data is where it was. Look at "e2d status", remove the cause, and try again.',
+    remedy:
+      'The data is where it was. Look at "e2d status", remove the cause, and try again. If the snapshot is damaged, name an older one from "e2d snapshot list".',
   });
 }
 

@@ -3,7 +3,13 @@ import { claimantOf } from '../../../machines/node/claims.ts';
 import { clusterIsForeign } from '../../../machines/node/guards.ts';
 import { liveDataFills, writesAreRefused } from '../../../machines/node/space-readings.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
-import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
+import {
+  type Advice,
+  abandonBackup,
+  advise,
+  runCommand,
+  takeAction,
+} from '../../../machines/remedy.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
 import { fullOfLiveData } from './database-news.ts';
 import { withoutQuorum } from './lost-quorum.ts';
@@ -56,7 +62,8 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
     const isRetried = order === null || order.kind === 'approve';
     const free = takeAction('repair-disk', 'Free disk space. The restore continues automatically.');
     const isFull = isRetried && fault?.code === 'E2D_DISK_FULL';
-    return { rule: 'S4', sentence, command: null, ...(isFull && advise(free)) };
+    const advice = isFull ? advise(free) : backupRemedies(snapshot.context);
+    return { rule: 'S4', sentence, command: null, ...advice };
   }
   const isFetching = (['choosing', 'fetchingAhead'] as const).some((step) =>
     snapshot.matches({ active: { restoringFromSnapshot: step } }),
@@ -67,11 +74,32 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
       rule: 'S1',
       sentence: `the store is looked at again: ${fault.message}`,
       command: null,
+      ...backupRemedies(snapshot.context),
     };
   }
   const isAgreeing = snapshot.matches({ active: { restoringFromSnapshot: 'agreeing' } });
   if (!isAgreeing || planStep?.kind !== 'wait') return null;
   return { rule: 'S4', sentence: planStep.reason, ...wayOut(snapshot.context) };
+}
+
+/** S28: retrying does not help if the restore failed because the backup is damaged or incomplete. */
+function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitReport, 'remedies'> {
+  const isOfBackup = /^E2D_(SNAPSHOT_|CHAIN_BROKEN)/.test(fault?.code ?? '');
+  if (!isOfBackup || order?.kind === 'goBack') return {};
+  const command = order?.kind === 'rebuild' ? 'e2d recover --source ID' : 'e2d restore ID';
+  return {
+    remedies: [
+      takeAction(
+        'repair-backup-store',
+        'Put the missing or damaged files back into the backup store.',
+      ),
+      takeAction(
+        'choose-backup',
+        `If they are permanently lost, pick an earlier point from "e2d snapshot list --ranges" and run "${command}".`,
+      ),
+      abandonBackup(),
+    ],
+  };
 }
 
 /** Returns the advice that frees a node from a plan whose coordinator is unreachable. */

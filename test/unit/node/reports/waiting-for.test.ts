@@ -54,6 +54,14 @@ describe('a node that waits says by which rule', () => {
     const again = lost('0').fails('fetchAhead', 'E2D_CHAIN_BROKEN').elapse('planRetry');
     expect(again.running).toContain('fetchAhead');
     expect(waitingFor(again.snapshot)).toMatchObject({ rule: 'S1' });
+
+    // S28: a restore that fails on a damaged backup names a way out.
+    const remedies = ['repair-backup-store', 'choose-backup', 'replace-backup-store'].map(
+      (action) => ({ action }),
+    );
+    const damaged = lost('b').fails('chooseSnapshot', 'E2D_SNAPSHOT_CORRUPT');
+    expect(waitingFor(damaged.snapshot)).toMatchObject({ remedies });
+    expect(waitingFor(again.snapshot)).toMatchObject({ remedies });
   });
 
   test('for a change that fails', () => {
