@@ -53,8 +53,15 @@ module.exports = {
       name: 'node-does-not-know-its-users',
       comment: 'cli, simulation and playground run nodes; nodes know nothing of them.',
       severity: 'error',
-      from: { path: '^src/(node|simulation|playground)/' },
+      from: { path: '^src/(node|simulation|playground)/', pathNot: '^src/simulation/operator/' },
       to: { path: '^src/(cli|playground|simulation)/', pathNot: '^src/$1/' },
+    },
+    {
+      name: 'simulated-operator-runs-only-restore-commands',
+      comment: 'It uses the real decisions of "e2d restore" and "e2d recover".',
+      severity: 'error',
+      from: { path: '^src/simulation/operator/' },
+      to: { path: '^src/(cli|playground)/', pathNot: '^src/cli/(restore/|command[.]ts$)' },
     },
     {
       name: 'shadows-have-nothing-to-act-with',

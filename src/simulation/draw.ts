@@ -21,7 +21,29 @@ export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKi
   const random = new SeededRandom(seed);
   const draft = drawDraft(random);
   const scenario = { seed, draft, faults: drawFaults(random, draft, kinds) };
-  return drawChanges(random, scenario, kinds);
+  const withChanges = drawChanges(random, scenario, kinds);
+  const choice = { size: draft.size, drawn: kinds };
+  const added = [...drawDamage(random, choice), ...drawAdoption(random, withChanges, choice)];
+  const faults = [...withChanges.faults, ...added].sort((a, b) => a.atMs - b.atMs);
+  return { ...withChanges, faults };
+}
+
+function drawDamage(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
+  if (!drawn.includes('database-damaged') || !random.chance(0.2)) return [];
+  return [drawFault(random, { kind: 'database-damaged', size, fromMs: 20_000 })];
+}
+
+/** `e2d adopt` accepts only a healthy cluster, so the adoption ends before the first fault. */
+function drawAdoption(
+  random: SeededRandom,
+  { faults }: Scenario,
+  choice: Choice,
+): readonly Fault[] {
+  const calmMs = Math.min(20_000, ...faults.map(({ atMs }) => atMs));
+  if (!choice.drawn.includes('members-adopted') || calmMs < 12_000 || !random.chance(0.3))
+    return [];
+  const fault = drawFault(random, { kind: 'members-adopted', size: choice.size, fromMs: 0 });
+  return [{ ...fault, atMs: 0, forMs: calmMs - 4_000 }];
 }
 
 /** Has most clusters with a store keep their changes there, and draws what strikes these. */
@@ -92,6 +114,9 @@ const ofChanges: readonly FaultKind[] = changeKinds;
 
 const ofTls: readonly FaultKind[] = ['authority-change', 'tls-migration'];
 
+/** These are drawn last, so that they leave the other faults of a seed unchanged. */
+const drawnLast: readonly FaultKind[] = ['database-damaged', 'members-adopted'];
+
 /** Faults that can only strike machines on which no cluster has formed yet. */
 const ofNewMachines: readonly FaultKind[] = ['machines-cloned'];
 
@@ -123,6 +148,7 @@ function drawFaults(
 ): readonly Fault[] {
   const sensible = drawn.filter(
     (kind) =>
+      !drawnLast.includes(kind) &&
       !ofTls.includes(kind) &&
       !ofOperators.includes(kind) &&
       !ofChanges.includes(kind) &&

@@ -1,6 +1,13 @@
 import type { BootstrapPlan, RestoreOrder } from '../../machines/facts.ts';
 import type { ClientEndpoint } from '../../machines/kubernetes-facts.ts';
+import type { RevisionRange } from '../../machines/recovery/rank-sources.ts';
 import type { Keyspace } from './etcd/keyspace.ts';
+
+/**
+ * The revisions that a confirmation says will be lost; null if it names none. The range ends at
+ * infinity if the confirmation warns that an unknown amount is lost.
+ */
+export type StatedLoss = RevisionRange | null;
 
 /** An event of a restore or of the snapshot store, as told to those who watch the whole world. */
 export type WorldEvent =
@@ -33,4 +40,8 @@ export type WorldEvent =
       readonly machine: string;
       readonly endpoints: readonly ClientEndpoint[];
     }
+  /** The faults are over, and the operator starts to repair the cluster. */
+  | { readonly kind: 'operatorArrived' }
+  /** The operator accepted the loss that a command announced. */
+  | { readonly kind: 'confirmed'; readonly loss: StatedLoss }
   | { readonly kind: 'ordered'; readonly machine: string; readonly order: RestoreOrder };

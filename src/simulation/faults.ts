@@ -1,3 +1,4 @@
+import { adoptMembers } from './adoption.ts';
 import { authorityChange } from './certificates/authority-change.ts';
 import { tlsMigration } from './certificates/tls-migration.ts';
 import { changeFaults, changeKinds } from './change-faults.ts';
@@ -56,6 +57,8 @@ export const faultKinds = [
   'tls-migration',
   ...orderKinds,
   ...changeKinds,
+  'database-damaged',
+  'members-adopted',
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
@@ -228,6 +231,8 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   'tls-migration': tlsMigration,
   ...orderFaults,
   ...changeFaults,
+  'database-damaged': damageDatabases,
+  'members-adopted': adoptMembers,
 };
 
 /** 400 days: a clock without a battery, or one that somebody set by hand. */
@@ -263,6 +268,24 @@ function loseDisk(
   // In one of four cases the state dir was on the same disk.
   if (fault.strength < 0.25 && machine.disk.isEmpty) machine.identity = null;
   return start;
+}
+
+/**
+ * Damages the databases of some members, or of all, during a power cut. The files look intact, so
+ * the damage shows only when etcd opens them.
+ */
+function damageDatabases(world: World, { machines, strength }: Fault): (() => void) | null {
+  const struck = world.machines
+    .filter((_, index) => strength >= 0.7 || machines.includes(index))
+    .filter(({ disk }) => disk.isMounted && disk.state === 'readable');
+  const starts = struck.map((machine) => {
+    const start = machine.powerOff();
+    world.noteLoss(machine);
+    machine.isDamageHidden = true;
+    machine.disk.corrupt();
+    return start;
+  });
+  return starts.length === 0 ? null : both(...starts);
 }
 
 function addressesOf({ machines }: World, indexes: readonly number[]): readonly string[] {

@@ -61,6 +61,10 @@ export function servingMachines(world: World): readonly SimulatedMachine[] {
   });
 }
 
+export function servingClusters(world: World): readonly ClusterId[] {
+  return [...new Set(servingMachines(world).flatMap(({ disk }) => disk.data?.clusterId ?? []))];
+}
+
 /** Tells whether all expected nodes serve in one cluster without learners. Does not ask e2d. */
 export function isClusterHealthy(world: World): boolean {
   const expected = expectedMachines(world);

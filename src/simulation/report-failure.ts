@@ -5,16 +5,22 @@ import type { ScenarioResult } from './run-scenario.ts';
  * Returns the report on a seed that failed: the broken rules, the last transitions, and the command
  * that reproduces it.
  */
-export function failureLines({ seed, size, violations, tail }: ScenarioResult): readonly string[] {
+export function failureLines(result: ScenarioResult): readonly string[] {
+  const { seed, size, violations, tail } = result;
   return [
     `Seed ${seed} (${size} nodes) fails:`,
     ...violations.map(
       ({ rule, sentence, atMs }) => `  ${rule} at ${(atMs / 1_000).toFixed(1)}s: ${sentence}`,
     ),
+    ...remedyLines(result),
     'The last transitions:',
     ...tail.map((line) => `  ${line}`),
     `Reproduce it: npm run simulate -- --seed ${seed}`,
   ];
+}
+
+export function remedyLines({ remedies }: ScenarioResult): readonly string[] {
+  return remedies.length === 0 ? [] : ['The operator:', ...remedies.map((line) => `  ${line}`)];
 }
 
 /** Returns one line for each fault of a list. */

@@ -2,6 +2,7 @@ import { AcknowledgedWrites } from './checkers/acknowledged-writes.ts';
 import type { Checker, Violation } from './checkers/checker.ts';
 import { Duties } from './checkers/duties.ts';
 import { InService } from './checkers/in-service.ts';
+import { LeastLoss } from './checkers/least-loss.ts';
 import { Liveness } from './checkers/liveness.ts';
 import { MemberChanges } from './checkers/member-changes.ts';
 import { NewLineage } from './checkers/new-lineage.ts';
@@ -19,8 +20,18 @@ import { Client } from './client.ts';
 import { Coverage, type CoverageData } from './coverage.ts';
 import { durationMs, healAtMs, type Scenario } from './draw.ts';
 import { type Fault, type FaultKind, inject } from './faults.ts';
+import { isOneHealthyCluster, type Repair, repair } from './repair.ts';
 import { Trace } from './trace.ts';
-import { World, type WorldWatcher } from './world.ts';
+import { type ClusterDraft, World, type WorldWatcher } from './world.ts';
+
+/**
+ * How a run ended:
+ * - `healed`: the cluster became healthy without an operator
+ * - `repaired`: it became healthy after an operator followed the remedies in status
+ * - `nothing-left`: the same, but no disk was readable and no backup was usable
+ * - `unhealthy`: it did not become healthy, which is a violation
+ */
+export type Outcome = 'healed' | 'repaired' | 'nothing-left' | 'unhealthy';
 
 /** The result of the run of one seed. */
 export interface ScenarioResult {
@@ -35,12 +46,13 @@ export interface ScenarioResult {
   /** The number of steps that all charts have taken. */
   readonly steps: number;
   readonly acknowledged: number;
-  /**
-   * True when the whole cluster was healthy at the end; if not, every other node waits by a rule.
-   */
+  /** True if the whole cluster was healthy before an operator acted. */
   readonly isWell: boolean;
-  /** For each node that is not healthy at the end: its name, its state and what it waits for. */
+  /** For each node that was not healthy then: its name, its state and what it waited for. */
   readonly stands: readonly string[];
+  readonly outcome: Outcome;
+  /** What the operator did, and what e2d refused. */
+  readonly remedies: readonly string[];
   /** The last transitions, one a line. */
   readonly tail: readonly string[];
   readonly coverage: CoverageData;
@@ -54,25 +66,10 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   const trace = new Trace();
   const coverage = new Coverage();
   const liveness = new Liveness();
-  const changes = new MemberChanges(draft, () => world);
-  const checkers: readonly Checker[] = [
-    new AcknowledgedWrites(),
-    new OneLineage(),
-    changes,
-    new OwnDataKept(),
-    new Restores(() => world),
-    new StoreKept(() => world),
-    new Shutdowns(() => world),
-    new TrueState(() => world),
-    new StoredChanges(() => world),
-    new NewLineage(),
-    new Reasons(),
-    new Strangers(),
-    new InService(),
-    new Duties(() => world),
-    new Replay(coverage),
-    liveness,
-  ];
+  const leastLoss = new LeastLoss(() => world);
+  const safety = safetyCheckers(draft, () => world);
+  const replay = new Replay(coverage);
+  const checkers: readonly Checker[] = [...safety, replay, liveness, leastLoss];
   const world = new World(seed, draft, [trace, watcherOf(checkers)]);
   world.hasCertificates = faults.some(({ kind }) => kind === 'authority-change');
   const injected = scheduleFaults(world, faults, trace);
@@ -86,22 +83,63 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   };
   look();
   await world.time.runUntil(durationMs);
-  for (const checker of checkers) checker.finish?.(world);
+  for (const checker of [...safety, liveness]) checker.finish?.(world);
+  const note = (line: string) => trace.note(world, line);
+  const repaired = isOneHealthyCluster(world) ? null : await repair(world, note);
+  if (repaired !== null) for (const checker of [...safety, leastLoss]) checker.finish?.(world);
+  replay.finish(world);
+  const violations = [...checkers, ...(repaired ? [repaired] : [])].flatMap(
+    (one) => one.violations,
+  );
   trace.note(world, `${client.acknowledged.length} acknowledged, ${client.failures} not`);
   return {
     seed,
     size: draft.size,
     traceHash: trace.digest(),
-    violations: checkers.flatMap(({ violations }) => violations),
+    violations: withoutRepeats(violations),
     faults: injected,
-    virtualMs: durationMs,
+    virtualMs: world.time.nowMs(),
     steps: trace.steps,
     acknowledged: client.acknowledged.length,
     isWell: liveness.isWell,
     stands: liveness.stands,
+    outcome: outcomeOf(repaired, leastLoss),
+    remedies: repaired?.log ?? [],
     tail: trace.tail,
     coverage: coverage.data(),
   };
+}
+
+function safetyCheckers(draft: ClusterDraft, world: () => World): readonly Checker[] {
+  return [
+    new AcknowledgedWrites(),
+    new OneLineage(),
+    new MemberChanges(draft, world),
+    new OwnDataKept(),
+    new Restores(world),
+    new StoreKept(world),
+    new Shutdowns(world),
+    new TrueState(world),
+    new StoredChanges(world),
+    new NewLineage(),
+    new Reasons(),
+    new Strangers(),
+    new InService(),
+    new Duties(world),
+  ];
+}
+
+function outcomeOf(repaired: Repair | null, { wasNothingLeft }: LeastLoss): Outcome {
+  if (repaired === null) return 'healed';
+  if (!repaired.isHealthy) return 'unhealthy';
+  return wasNothingLeft ? 'nothing-left' : 'repaired';
+}
+
+/** The safety checkers judge the world before and after a repair, and may find a problem twice. */
+function withoutRepeats(violations: readonly Violation[]): readonly Violation[] {
+  return violations.filter(
+    ({ sentence }, at) => violations.findIndex((one) => one.sentence === sentence) === at,
+  );
 }
 
 /**

@@ -1,4 +1,10 @@
-import type { DataOwner, HostSurvey, LogReach, OwnData } from '../../machines/disk-facts.ts';
+import type {
+  DataCheck,
+  DataOwner,
+  HostSurvey,
+  LogReach,
+  OwnData,
+} from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { BootstrapPlan, EtcdLaunch, Identity } from '../../machines/facts.ts';
 import { withAbsentees } from '../../machines/lifecycle/absentees.ts';
@@ -18,7 +24,7 @@ import type {
 } from '../node/host.ts';
 import { seenByRestore } from '../node/snapshots/read-store.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
-import { lastIndex, termAt } from './etcd/disk.ts';
+import { endOfLog } from './etcd/log-end.ts';
 import type { EtcdProcess as SimulatedEtcd } from './etcd/process.ts';
 import { restoredData } from './etcd/restored-data.ts';
 import type { E2dProcess, Machine } from './machine.ts';
@@ -111,6 +117,15 @@ export class SimulatedHost implements Host {
       const isFree = etcd?.isRunning === true || !world.etcd.isTaken(url);
       return isFree ? seen : { ...seen, occupied: `${url} is taken by another program` };
     });
+  }
+
+  /** Simulated damage is total: nothing can be salvaged from a damaged disk. */
+  checkData(): Promise<DataCheck> {
+    return this.#ask(({ disk: { state, data } }) =>
+      state === 'readable' && data !== null
+        ? { damaged: null, end: endOfLog(data) }
+        : { damaged: 'database', problem: 'the database is damaged' },
+    );
   }
 
   /** Records how far the log has come, on another disk than the data. */
@@ -363,8 +378,7 @@ function dataOn(
   }
   const member = ownerOf(data);
   if (data === null) return { kind: 'readable', member };
-  const index = lastIndex(data);
-  const logEnd = { term: termAt(data, index), index };
+  const logEnd = endOfLog(data);
   const seen = withAbsentees({ kind: 'readable', member, logEnd }, reach);
   return withLastMember(withReach(seen, reach), reach);
 }

@@ -39,6 +39,8 @@ export class SimulatedMachine implements Machine {
   readonly #ownConfig: NodeConfig;
   /** The cluster size that an operator gives by mistake; null for the right one. */
   wrongSize: 3 | 5 | null = null;
+  /** The limit that an operator has restarted e2d with; null for the one of the scenario. */
+  maxRemovalsPerHour: number | null = null;
   /** True when e2d was given no name here: it uses its node id as its name. */
   isNameless = false;
   readonly world: SharedWorld;
@@ -104,11 +106,16 @@ export class SimulatedMachine implements Machine {
   }
 
   get config(): NodeConfig {
-    const { wrongSize, isNameless, tlsStep } = this;
+    const { wrongSize, isNameless, tlsStep, maxRemovalsPerHour } = this;
     const own = configAt(tlsStep, this.#ownConfig);
-    if (wrongSize === null && !isNameless) return own;
+    if (wrongSize === null && !isNameless && maxRemovalsPerHour === null) return own;
     const name = isNameless ? null : own.name;
-    return { ...own, name, requiredSize: wrongSize ?? own.requiredSize };
+    return {
+      ...own,
+      name,
+      requiredSize: wrongSize ?? own.requiredSize,
+      maxRemovalsPerHour: maxRemovalsPerHour ?? own.maxRemovalsPerHour,
+    };
   }
 
   get identity(): Identity | null {
@@ -202,6 +209,13 @@ export class SimulatedMachine implements Machine {
       if (hurry) life.node.driver.send({ type: 'operator.hurry.requested' });
     });
     return () => this.#release();
+  }
+
+  /** Starts an e2d that would otherwise never come back. */
+  repairService(): void {
+    this.isE2dGone = false;
+    this.#heldDown = 0;
+    this.#restartLater();
   }
 
   #release(): void {

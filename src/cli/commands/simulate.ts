@@ -4,8 +4,8 @@ import { Coverage, type CoverageData } from '../../simulation/coverage.ts';
 import { type CampaignFigures, renderCoveragePage } from '../../simulation/coverage-page.ts';
 import { drawScenario } from '../../simulation/draw.ts';
 import type { FaultKind } from '../../simulation/faults.ts';
-import { failureLines, faultLines } from '../../simulation/report-failure.ts';
-import { runScenario, type ScenarioResult } from '../../simulation/run-scenario.ts';
+import { failureLines, faultLines, remedyLines } from '../../simulation/report-failure.ts';
+import { type Outcome, runScenario, type ScenarioResult } from '../../simulation/run-scenario.ts';
 import { shrink } from '../../simulation/shrink.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
@@ -28,7 +28,7 @@ async function runOne(seed: number, invocation: Invocation): Promise<number> {
   } else {
     terminal.out(`${[`Faults of seed ${seed}:`, ...faultLines(scenario.faults), ''].join('\n')}`);
     terminal.out(
-      `${(hasFailed(result) ? failureLines(result) : [sentenceOf(result)]).join('\n')}\n`,
+      `${(hasFailed(result) ? failureLines(result) : [...remedyLines(result), sentenceOf(result)]).join('\n')}\n`,
     );
   }
   if (!hasFailed(result)) return 0;
@@ -41,15 +41,22 @@ function withoutSamples({ samples: _, ...counts }: CoverageData): Omit<CoverageD
   return counts;
 }
 
+const outcomeTexts: Readonly<Record<Outcome, string>> = {
+  healed: 'healthy without an operator',
+  repaired: 'healthy after a remedy',
+  'nothing-left': 'healthy after a remedy, with nothing left to restore',
+  unhealthy: 'not healthy',
+};
+
 function sentenceOf({
   seed,
   size,
   traceHash,
   steps,
   acknowledged,
-  isWell,
+  outcome,
 }: ScenarioResult): string {
-  const end = isWell ? 'the cluster is well' : 'every node says by which rule it waits';
+  const end = outcomeTexts[outcome];
   return `Seed ${seed} holds: ${size} nodes, ${steps} steps, ${acknowledged} writes acknowledged; ${end} (trace ${traceHash}).`;
 }
 
@@ -96,14 +103,21 @@ function hasFailed({ violations }: ScenarioResult): boolean {
 /** The sum of the results of a campaign, seed by seed. It reports each failure as it comes. */
 class Sum {
   readonly failed: ScenarioResult[] = [];
-  readonly #all: Pick<ScenarioResult, 'seed' | 'size' | 'traceHash' | 'isWell' | 'violations'>[] =
-    [];
+  readonly #all: Pick<
+    ScenarioResult,
+    'seed' | 'size' | 'traceHash' | 'isWell' | 'outcome' | 'violations'
+  >[] = [];
   readonly #coverage = new Coverage();
   readonly #faults = new Map<FaultKind, number>();
   readonly #terminal: Terminal;
   readonly #wanted: number;
   #virtualMs = 0;
-  #well = 0;
+  readonly #outcomes: Record<Outcome, number> = {
+    healed: 0,
+    repaired: 0,
+    'nothing-left': 0,
+    unhealthy: 0,
+  };
 
   constructor(wanted: number, terminal: Terminal) {
     this.#wanted = wanted;
@@ -111,11 +125,11 @@ class Sum {
   }
 
   add(result: ScenarioResult): void {
-    const { seed, size, traceHash, isWell, violations } = result;
-    this.#all.push({ seed, size, traceHash, isWell, violations });
+    const { seed, size, traceHash, isWell, outcome, violations } = result;
+    this.#all.push({ seed, size, traceHash, isWell, outcome, violations });
     this.#coverage.add(result.coverage);
     this.#virtualMs += result.virtualMs;
-    if (isWell) this.#well += 1;
+    this.#outcomes[outcome] += 1;
     for (const [kind, times] of Object.entries(result.faults) as [FaultKind, number][]) {
       this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + times);
     }
@@ -141,6 +155,7 @@ class Sum {
     return {
       ...figures,
       failed: this.failed.length,
+      outcomes: this.#outcomes,
       coverage: withoutSamples(coverage),
       results: seeds,
     };
@@ -151,7 +166,14 @@ class Sum {
     const faults = [...this.#faults].sort(([a], [b]) => a.localeCompare(b));
     return [
       `${this.#all.length} seeds, ${hours} virtual hours in ${(tookMs / 1_000).toFixed(1)} s (${Math.round(this.#virtualMs / tookMs)} times real time).`,
-      `${this.#well} clusters were well at the end, in ${this.#all.length - this.#well - this.failed.length} every node said by which rule it waits, ${this.failed.length} failed${this.failed.length === 0 ? '' : `: ${this.failed.map(({ seed }) => seed).join(', ')}`}.`,
+      ...table(
+        ['OUTCOME', 'SEEDS'],
+        (Object.keys(outcomeTexts) as Outcome[]).map((outcome) => [
+          outcomeTexts[outcome],
+          String(this.#outcomes[outcome]),
+        ]),
+      ),
+      `${this.failed.length} failed${this.failed.length === 0 ? '' : `: ${this.failed.map(({ seed }) => seed).join(', ')}`}.`,
       '',
       ...table(
         ['FAULT', 'INJECTED'],

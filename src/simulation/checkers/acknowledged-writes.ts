@@ -10,6 +10,11 @@ import type { Checker, Violation } from './checker.ts';
 import { lineageIn } from './store-kept.ts';
 import { intactSnapshots } from './stored-changes.ts';
 
+interface Origin {
+  readonly keyspace: Keyspace;
+  readonly atMs: number;
+}
+
 /**
  * Checks that no acknowledged write is missing from the log that the voters would elect, unless
  * more disks were lost than quorum allows. A restored cluster must have every write up to its
@@ -19,7 +24,7 @@ import { intactSnapshots } from './stored-changes.ts';
 export class AcknowledgedWrites implements Checker {
   readonly violations: Violation[] = [];
   /** The keyspace that each restored cluster began with, and the time at which this was seen. */
-  readonly #origins = new Map<ClusterId, { readonly keyspace: Keyspace; readonly atMs: number }>();
+  readonly #origins = new Map<ClusterId, Origin>();
 
   /** The writes that intact snapshots held when e2d automatically chose a content, by its hash. */
   readonly #available = new Map<string, ReadonlySet<string>>();
@@ -58,14 +63,18 @@ export class AcknowledgedWrites implements Checker {
     // A restore that was undone with the whole cluster has left nothing behind.
     const heirs = [...this.#origins.values()]
       .filter((origin) => !world.isForgotten(origin))
-      .map(({ keyspace }) => keyspace)
-      .filter((keyspace) => keyspace.clusterId === clusterId);
+      .filter(({ keyspace }) => keyspace.clusterId === clusterId);
     for (const heir of heirs) this.#checkHeir(world, writes, heir);
     if (heirs.length > 0 || lostClusters.has(clusterId)) return;
     this.#blame(world, missing(writes, etcd.durableWrites(clusterId)));
   }
 
-  #checkHeir(world: World, writes: readonly AcknowledgedWrite[], heir: Keyspace): void {
+  #checkHeir(world: World, writes: readonly AcknowledgedWrite[], origin: Origin): void {
+    const heir = origin.keyspace;
+    // A recovered log can end with uncommitted entries. If the old cluster returns, it gives the
+    // same revisions to other writes, and those come after the recovery.
+    const isLater = ({ revision, atMs }: AcknowledgedWrite) =>
+      Number(revision) > heir.revision || atMs > origin.atMs;
     const kept = new Set(heir.writes);
     // A cluster that is lost just after a roll-back may have stored only the undone history.
     // That excuses the loss of later writes, except those that a snapshot already held.
@@ -76,13 +85,13 @@ export class AcknowledgedWrites implements Checker {
         kept.has(writeName(write.key, write.value ?? '')),
     )?.atMs;
     const available = this.#available.get(heir.sha256);
-    const before = writes.filter(({ key, value, revision, atMs }) =>
-      atMs <= (undoneAtMs ?? atMs)
-        ? Number(revision) <= heir.revision
-        : available?.has(writeName(key, value ?? '')),
+    const before = writes.filter((write) =>
+      write.atMs <= (undoneAtMs ?? write.atMs)
+        ? !isLater(write)
+        : available?.has(writeName(write.key, write.value ?? '')),
     );
     this.#blame(world, missing(before, kept));
-    const after = writes.filter(({ revision }) => Number(revision) > heir.revision);
+    const after = writes.filter(isLater);
     if (world.lostClusters.has(heir.clusterId)) return;
     if (world.givenUp.has(lineageIn(heir) ?? '')) return;
     this.#blame(world, missing(after, kept));

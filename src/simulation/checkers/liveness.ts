@@ -1,7 +1,6 @@
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { statusReport } from '../../node/reports/status.ts';
 import type { ConfigChangeEvent } from '../etcd/events.ts';
 import {
   expectedMachines,
@@ -12,6 +11,7 @@ import {
   votersOf,
 } from '../health.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
+import { statusOf } from '../status-of.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { Isolation } from './isolation.ts';
@@ -52,11 +52,11 @@ export class Liveness implements Checker {
     const unhealthy = expectedMachines(world).filter(
       (machine) => !serving.includes(machine) || !reportsHealthy(machine),
     );
-    this.stands = unhealthy.map(describe);
+    this.stands = unhealthy.map(describeNode);
     const isSplit = clustersOf(serving).length > 1;
     if (isSplit) this.#checkSplit(world, serving);
     const stuck = unhealthy.filter((one) => isUnresponsive(one) || waitOf(one) === null);
-    for (const machine of stuck) this.#blame(world, describe(machine));
+    for (const machine of stuck) this.#blame(world, describeNode(machine));
     if (stuck.length > 0 || (isSplit && unhealthy.length === 0)) return;
     const stall = this.#stall(world, { serving, unhealthy });
     if (stall !== null) this.#blame(world, `${stall}: ${this.stands.join('; ')}`);
@@ -174,22 +174,11 @@ function isBootstrapBlocked({ clusterIds, store }: World): boolean {
 }
 
 /** Returns what `e2d status` shows that the node waits for. */
-function waitOf({ life }: SimulatedMachine): StatusReport['waitingFor'] {
-  if (life === null) return null;
-  return statusReport(life.node.driver.snapshot, {
-    processId: 0,
-    stateSinceMs: 0,
-    faultAgeMs: 0,
-    quorumSinceMs: 0,
-    certificates: [],
-    search: null,
-    room: null,
-    warnings: [],
-    clock: life.time,
-  }).waitingFor;
+function waitOf(machine: SimulatedMachine): StatusReport['waitingFor'] {
+  return statusOf(machine)?.waitingFor ?? null;
 }
 
-function describe(machine: SimulatedMachine): string {
+export function describeNode(machine: SimulatedMachine): string {
   const { life, name } = machine;
   if (life === null) return `${name} does not run`;
   const state = statePath(life.node.driver.snapshot.value);

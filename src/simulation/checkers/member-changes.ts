@@ -134,7 +134,8 @@ export class MemberChanges implements Checker {
       // A machine that loses its disk repeatedly counts once, and does not block its replacement.
       .filter((one) => one.memberId !== memberId && (hadData || one.peerUrl !== peerUrl));
     const { size } = new Set(counted.map((one) => (one.hadData ? one.memberId : one.peerUrl)));
-    const cap = this.#draft.maxRemovalsPerHour;
+    const raised = world.machines.map(({ maxRemovalsPerHour }) => maxRemovalsPerHour ?? 0);
+    const cap = Math.max(this.#draft.maxRemovalsPerHour, ...raised);
     if (size < cap) return;
     this.#blame('S14', event, `${size} were removed within the hour, of ${cap} allowed`);
   }

@@ -1,5 +1,6 @@
 import type { BootstrapPlan, ClusterId, Identity, RestoreOrder } from '../../../machines/facts.ts';
 import type { RuleId } from '../../../machines/rules.ts';
+import { parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
 import type { DriverEntry } from '../../node/driver.ts';
 import type { DataDir } from '../etcd/disk.ts';
 import { clusterIdOf, memberIdOf } from '../etcd/identifiers.ts';
@@ -86,6 +87,8 @@ export class Restores implements Checker {
       this.#blame('S2', `${machine} acts on a request to ${order.kind} that no operator made`);
     }
     if (order.snapshotId === null || order.snapshotId === snapshotId) return;
+    // `ID@REVISION` names a state, and an older snapshot with its changes may lead there too.
+    if (parseMomentName(order.snapshotId).revision === keyspace.revision) return;
     this.#blame(
       'S4',
       `${machine} was told ${order.snapshotId}, and took ${snapshotId} (${keyspace.sha256})`,

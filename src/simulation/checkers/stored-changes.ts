@@ -93,7 +93,7 @@ function segmentFolder({ id, record }: E2dEntry): string {
   return `${lineageFolder(record.lineage)}${id}/`;
 }
 
-function segmentsBehind(entry: E2dEntry, { segments }: SimulatedStore) {
+export function segmentsBehind(entry: E2dEntry, { segments }: SimulatedStore) {
   return segments.filter(([key]) => key.startsWith(segmentFolder(entry)));
 }
 

@@ -91,7 +91,7 @@ async function listed(lineages: readonly string[], parts: RestoreParts) {
   return { listing, contents };
 }
 
-function openBackup(parts: RestoreParts): Promise<BackupReader> {
+export function openBackup(parts: RestoreParts): Promise<BackupReader> {
   const { view, hasChanges } = accessOf(parts);
   if (hasChanges) return BackupReader.open(view, parts);
   const objects = { ...view.catalogue.store.objects, list: async () => [] };

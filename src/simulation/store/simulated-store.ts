@@ -207,6 +207,15 @@ export class SimulatedStore {
     this.changed();
   }
 
+  /** Models a new backup store URL: from now on, all machines see an empty store. */
+  replaceWithEmpty(): void {
+    this.#objects.clear();
+    this.#beneath.clear();
+    this.#foreign.length = 0;
+    this.damagedSegments.clear();
+    this.changed();
+  }
+
   putForeign(entry: SnapshotEntry): void {
     this.#foreign.push(entry);
     this.changed();

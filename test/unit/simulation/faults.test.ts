@@ -38,6 +38,8 @@ const elsewhere: readonly FaultKind[] = [
   ...[...diskKinds, ...neighbourKinds, ...lastingKinds, ...orderKinds, ...changeKinds],
   'authority-change',
   'tls-migration',
+  'database-damaged',
+  'members-adopted',
 ];
 const lasting = faultKinds.filter((kind) => ![...instant, ...grave, ...elsewhere].includes(kind));
 

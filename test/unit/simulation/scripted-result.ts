@@ -15,6 +15,8 @@ export function scriptedResult(changes: Partial<ScenarioResult> = {}): ScenarioR
     acknowledged: 10,
     isWell: false,
     stands: [],
+    outcome: 'healed',
+    remedies: [],
     tail: [],
     coverage: new Coverage().data(),
     ...changes,

@@ -1,0 +1,90 @@
+import { filesOfOld } from '../certificates/trust.ts';
+import type { SimulatedMachine } from '../simulated-machine.ts';
+import type { World } from '../world.ts';
+import { type Node, risks, type Step } from './step.ts';
+
+/** The time after which a service manager kills a service that it is stopping. */
+const stopTimeoutMs = 30_000;
+
+export function raiseRemovalLimit(machine: SimulatedMachine, limit: number): void {
+  machine.maxRemovalsPerHour = limit;
+  machine.stopService(false)();
+}
+
+/** Gossip is not encrypted here, so the other cluster's hosts are cut off instead. */
+export function changeGossipKey({ machines, links }: World, strangers: readonly string[]): void {
+  const own = machines.map(({ address }) => address);
+  links.cut(own, strangers);
+  links.cut(strangers, own);
+  for (const machine of machines) machine.stopService(false)();
+}
+
+/** Stops e2d and etcd on these nodes, does some work, and starts e2d again. */
+export async function whileStopped(
+  world: World,
+  nodes: readonly Node[],
+  work: () => void,
+): Promise<void> {
+  const machines = nodes.map(({ machine }) => machine);
+  const starts = machines.map((machine) => machine.stopService(false));
+  const deadlineMs = world.time.nowMs() + stopTimeoutMs;
+  while (machines.some(({ life }) => life !== null) && world.time.nowMs() < deadlineMs) {
+    await world.passed(500);
+  }
+  starts.push(...machines.map((machine) => machine.powerOff()));
+  try {
+    work();
+  } finally {
+    for (const start of starts) start();
+  }
+}
+
+export function moveDataAside(world: World, nodes: readonly Node[]): Promise<void> {
+  return whileStopped(world, nodes, () => {
+    for (const node of nodes) discardData(world, node, 'by the operator');
+  });
+}
+
+/** Moves a node's data aside, and records for the checkers that the operator gave it up. */
+export function discardData(world: World, { machine, report }: Node, reason: string): void {
+  world.noteLoss(machine);
+  if (report.cluster.lineage !== null) world.givenUp.add(report.cluster.lineage);
+  machine.disk.moveAside(reason);
+}
+
+/** Removes the identity and the markers that e2d keeps outside of etcd's data. */
+export function forgetCluster(machine: SimulatedMachine): void {
+  machine.identity = null;
+  machine.reach = null;
+  machine.lastSeen = undefined;
+  machine.tlsListing = null;
+  machine.unheard = new Map();
+  machine.etcdSettings = undefined;
+}
+
+/** Whoever rotates the CA must issue certificates for the nodes that were not members meanwhile. */
+export function finishRotation({ authorityPhase, absentFromRotation }: World): readonly Step[] {
+  if (authorityPhase !== 'done') return [];
+  return [...absentFromRotation]
+    .filter(({ isGone, certificates }) => !isGone && certificates.issuer === 'old')
+    .map((machine) => ({
+      text: `issue new certificates for ${machine.name}`,
+      risk: risks.none,
+      take: async () => {
+        const start = machine.powerOff();
+        machine.certificates = { trusted: 'new', issuer: 'new', inEtcd: 'new' };
+        start();
+      },
+    }));
+}
+
+/** Sets up an empty machine with the name and the address of a lost one. */
+export function replaceMachine(world: World, machine: SimulatedMachine): void {
+  world.noteLoss(machine);
+  machine.disk.wipe();
+  forgetCluster(machine);
+  const peer = world.machines.find(({ isGone }) => !isGone);
+  machine.certificates = peer?.certificates ?? filesOfOld();
+  machine.isGone = false;
+  machine.repairService();
+}

@@ -1,0 +1,31 @@
+import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import { shellOn } from './shell.ts';
+import type { Node } from './step.ts';
+
+const snapshotName = String.raw`\d{4}-\d\d-\d\dT[\w:-]+(?:@\d+)?`;
+const suggestion = new RegExp(
+  `(?:--source|e2d restore|Use(?: snapshot)?|use(?: snapshot)?|does restore is) (${snapshotName})|--to-revision (\\d+)`,
+  'g',
+);
+
+/** Returns the restore points that a message suggests, as arguments of `e2d restore`. */
+export function pointsIn(message: string): readonly (readonly string[])[] {
+  return [...message.matchAll(suggestion)].map(([, name, revision = '']) =>
+    name === undefined ? ['--to-revision', revision] : [name],
+  );
+}
+
+/**
+ * Reads `e2d snapshot list`, and returns the snapshots in the order in which to try them: the
+ * newest first, and those of other clusters only if this cluster has none.
+ */
+export async function listedBackups({ machine, report }: Node): Promise<readonly string[]> {
+  const backup = await shellOn(machine).openBackup();
+  const entries = backup?.listing.entries ?? [];
+  const urls = [report.etcd, ...report.peers].map(({ clientUrl }) => clientUrl);
+  const own = entries
+    .filter(isE2dEntry)
+    .filter(({ record }) => record.members.some((one) => urls.includes(one.clientUrls[0] ?? '')));
+  if (own.length > 0) return own.map(({ id }) => `${id}@latest`);
+  return entries.map(({ id }) => id);
+}

@@ -1,0 +1,19 @@
+import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
+import type { E2dProcess } from '../machine.ts';
+import { ProcessTime } from '../process-time.ts';
+import type { SimulatedMachine } from '../simulated-machine.ts';
+import { openBackup } from '../store/simulated-restore.ts';
+
+/** Returns what a command can reach when the operator runs it on this machine. */
+export function shellOn(machine: SimulatedMachine) {
+  const { store, time } = machine.world;
+  const { signal } = new AbortController();
+  const life: E2dProcess = { machine, time: new ProcessTime(time, 1), reach: (act) => act() };
+  return {
+    signal,
+    nowMs: life.time.wallTime().getTime(),
+    /** Resolves to null if no backup store is configured. */
+    openBackup: async (): Promise<BackupReader | null> =>
+      store && openBackup({ life, store, signal }),
+  };
+}

@@ -1,0 +1,34 @@
+import type { StatusReport } from '../../../machines/status-report.ts';
+import type { E2dError } from '../../errors/e2d-error.ts';
+import type { SimulatedMachine } from '../simulated-machine.ts';
+
+/** A machine, and what `e2d status` prints there. */
+export interface Node {
+  readonly machine: SimulatedMachine;
+  readonly report: StatusReport;
+}
+
+/** How much a step can discard. The operator takes the least risky step that any node offers. */
+export const risks = {
+  none: 0,
+  /** Keeps the source that e2d proposes. */
+  proposed: 1,
+  /** Uses a source that a refusal named instead of the proposed one. */
+  suggested: 2,
+  /** Uses a source that the operator picked. */
+  picked: 3,
+  replaceMachine: 4,
+  reset: 5,
+  abandonBackup: 6,
+} as const;
+
+/** One concrete thing that the operator can try. */
+export interface Step {
+  /** Identifies the step, and describes it in the output. */
+  readonly text: string;
+  readonly risk: number;
+  /** Throws `E2dError` if e2d refuses. */
+  readonly take: () => Promise<void>;
+  /** Returns the steps that an error suggests instead. */
+  readonly instead?: (error: E2dError) => Promise<readonly Step[]>;
+}

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { LeastLoss } from '../../../../src/simulation/checkers/least-loss.ts';
+import { restorableSources } from '../../../../src/simulation/checkers/restorable.ts';
+import { inject } from '../../../../src/simulation/faults.ts';
+import { runE2d } from '../../../../src/simulation/operator/commands.ts';
+import { isOneHealthyCluster } from '../../../../src/simulation/repair.ts';
+import { answerOf, clientOf, machineAt, settledWorld, storeOf, withStore } from './run-world.ts';
+
+/** Returns a cluster of one whose disk is damaged. Its first snapshot lacks a later one's write. */
+async function damagedCluster() {
+  const checker = new LeastLoss(() => run.world);
+  const run = await settledWorld([checker], { ...withStore, size: 1 });
+  const { world, pass } = run;
+  const machine = machineAt(world, 0);
+  const older = storeOf(world).entries[0]?.id ?? '';
+  await answerOf(run, clientOf(world, machine).put('backed-up', '1'), 12_000);
+  await answerOf(run, clientOf(world, machine).put('only-on-disk', '2'), 50);
+  inject(world, { kind: 'database-damaged', atMs: 0, forMs: 0, machines: [0], strength: 0 })?.();
+  await pass(15_000);
+  world.happened({ kind: 'operatorArrived' });
+  const recover = async (...flags: string[]) => {
+    await answerOf(run, runE2d(world, machine, ['recover', ...flags]), 15_000);
+    expect(isOneHealthyCluster(world)).toBe(true);
+  };
+  const verdict = () => {
+    checker.finish(world);
+    return checker.violations.map(({ sentence }) => sentence);
+  };
+  return { world, checker, older, recover, verdict };
+}
+
+test('accepts the most complete source, although it lacks a write', async () => {
+  const { world, checker, recover, verdict } = await damagedCluster();
+  await recover();
+  const keys = world.etcd.durable(world.clusterIds.at(-1) ?? '');
+  expect([keys.has('backed-up'), keys.has('only-on-disk')]).toEqual([true, false]);
+  expect(verdict()).toEqual([]);
+  expect(checker.wasNothingLeft).toBe(false);
+});
+
+test('fails a worse source, even if the confirmation states its loss', async () => {
+  const { older, recover, verdict } = await damagedCluster();
+  await recover('--source', older);
+  expect(verdict()).toEqual([expect.stringMatching(/lost 2 acknowledged .* lacked only 1$/)]);
+});
+
+test.each([
+  ['names no loss', null],
+  ['names too few revisions', { from: 1, to: 1 }],
+])('fails a confirmation that %s', async (_, loss) => {
+  const { world, older, recover, verdict } = await damagedCluster();
+  const happened = world.happened.bind(world);
+  world.happened = (event) => happened(event.kind === 'confirmed' ? { ...event, loss } : event);
+  await recover('--source', older);
+  expect(verdict()).toContainEqual(expect.stringContaining('its confirmation did not mention'));
+});
+
+test('counts neither damaged disks nor damaged snapshots as sources', async () => {
+  const { world, checker } = await damagedCluster();
+  expect(restorableSources(world)).not.toEqual([]);
+  for (const body of storeOf(world).objects.values()) {
+    if (body.kind === 'data') body.damage = 'flipped';
+  }
+  world.happened({ kind: 'operatorArrived' });
+  expect(checker.wasNothingLeft).toBe(true);
+});
