@@ -70,7 +70,7 @@ export function resetNodes({ when, on }: Circumstances = {}): Remedy {
   return { kind: 'command', args: ['reset'], offline: true, text, ...(on && { on }) };
 }
 
-/** A reset alone does not help here, because no new cluster starts while the store has snapshots. */
+/** A reset alone does not help, because no new cluster starts while the store has snapshots. */
 export function abandonBackup(): Remedy {
   return takeAction(
     'replace-backup-store',

@@ -82,7 +82,7 @@ function unrestored(snapshot: NodeSnapshot): WaitReport | null {
   return { rule: 'S4', sentence: planStep.reason, ...wayOut(snapshot.context) };
 }
 
-/** S28: retrying does not help if the restore failed because the backup is damaged or incomplete. */
+/** S28: retrying does not help if the backup is damaged or incomplete. */
 function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitReport, 'remedies'> {
   const isOfBackup = /^E2D_(SNAPSHOT_|CHAIN_BROKEN)/.test(fault?.code ?? '');
   if (!isOfBackup || order?.kind === 'goBack') return {};
