@@ -19,7 +19,6 @@ import type { Chosen } from '../snapshots/read-store.ts';
 import { chooseFromListing, findFit, queryForPinned } from './choose-from-listing.ts';
 import { type FetchingParts, fetchInto } from './fetch-into-staging.ts';
 import { refuseWhileMembersAnswer } from './living-mates.ts';
-import { collectSurvivingData } from './offline/surviving-data.ts';
 import type { RestoreStaging } from './staging.ts';
 import { blamingOnlySteadyFaults } from './steady-fault.ts';
 
@@ -96,6 +95,7 @@ export async function chooseOwnData({
   const { size } = await stat(join(member, 'snap', 'db')).catch(noData);
   await staging.requireRoom(2 * size);
   const file = join(staging.folder, 'survived');
+  const { collectSurvivingData } = await import('./offline/surviving-data.ts');
   await collectSurvivingData({ member, file, workDir: staging.folder, binaries, signal });
   const sha256 = await hashOf(file, signal);
   await staging.keep(file, sha256);

@@ -8,7 +8,6 @@ import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { type FetchRequest, fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
 import { SnapshotTooNew } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { replayChanges } from './offline/replay-changes.ts';
 import { refuseNewer } from './refuse-newer.ts';
 
 export interface PlanFetch extends FetchRequest {
@@ -74,6 +73,7 @@ async function replay(
       yield change;
     }
   }
+  const { replayChanges } = await import('./offline/replay-changes.ts');
   const reached = await replayChanges({
     file,
     changes: changes(),

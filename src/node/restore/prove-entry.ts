@@ -17,7 +17,6 @@ import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { contentBytesOf, requireRoom, roomForChanges } from './disk-room.ts';
 import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
-import { proveSnapshot } from './offline/prove-snapshot.ts';
 import { planToTest } from './plan-to-test.ts';
 import { refuseNewer } from './refuse-newer.ts';
 import { blamingOnlySteadyFaults } from './steady-fault.ts';
@@ -122,6 +121,7 @@ async function attempt(
     const { hasTrailer, hashKv, problem } = await blamingOnlySteadyFaults(fetch, { signal });
     const fetchedMs = clock.nowMs() - begunMs;
     const proof = { file, hasTrailer, hashKv, binaries, workDir, signal, clock };
+    const { proveSnapshot } = await import('./offline/prove-snapshot.ts');
     const { outcome, sentence, keys, revision, servingMs } = await proveSnapshot(proof);
     const rtoMs = servingMs === null ? null : Math.round(fetchedMs + servingMs);
     const changes = problem === null ? {} : { withoutChanges: problem };

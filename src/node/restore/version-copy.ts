@@ -23,7 +23,7 @@ import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { sourceOf } from '../snapshots/source-of.ts';
 import { writtenOn } from '../snapshots/take-snapshot.ts';
 import { type ChoosingParts, chooseFromStore } from './choose-snapshot.ts';
-import { type CopiedDatabase, copyForVersion } from './offline/copy-for-version.ts';
+import type { CopiedDatabase } from './offline/copy-for-version.ts';
 
 interface VersionParts extends ChoosingParts {
   readonly etcd: Pick<ChosenEtcd, 'programs' | 'fetch'>;
@@ -91,6 +91,7 @@ async function storeCopy(lineage: string, parts: CopyingParts) {
   const last = await saveToFile({ source: sourceOf(own), path, compression: 'none', signal });
   const seenRevision = largest(await manager.revisionsSeen(signal), last.revision);
   const request = { ...parts, file: path, seenRevision, workDir: staging.folder };
+  const { copyForVersion } = await import('./offline/copy-for-version.ts');
   const id = await copyForVersion(request, (copy) => upload(copy, lineage, parts));
   return { id, ofRevision: last.revision };
 }

@@ -43,7 +43,7 @@ import { type OpenSnapshots, openSnapshots } from './open-snapshots.ts';
 import { proofStatus, proofTold } from './proof-status.ts';
 import { candidatesIn, readingOf, seenByRestore } from './read-store.ts';
 import { recogniser, rememberNewest, storeKnown } from './recognise-store.ts';
-import { SnapshotSchedule } from './schedule.ts';
+import type { SnapshotSchedule } from './schedule.ts';
 import { type ClusterNow, StoreWatch } from './store-watch.ts';
 import { type TakeRequest, takeInto } from './take-into.ts';
 
@@ -79,7 +79,7 @@ export class StoreManager implements SnapshotManager {
   readonly health: BackupHealth;
   readonly #watch: StoreWatch;
   readonly #changes: ChangeKeeper;
-  readonly #schedule: SnapshotSchedule | null;
+  #schedule: SnapshotSchedule | null = null;
   readonly #toTake = new ListToTake();
   /** The number of snapshots that retention gave up, and that the service keeps for a time. */
   #lockedCount = 0;
@@ -96,7 +96,9 @@ export class StoreManager implements SnapshotManager {
     this.#parts = parts;
     const files = segmentFilesIn(parts.stateDir);
     this.#changes = new ChangeKeeper({ ...parts, files, open: () => this.open() });
-    this.#schedule = scheduleOf(parts);
+    void scheduleOf(parts).then((schedule) => {
+      this.#schedule = schedule;
+    });
     this.#watch = new StoreWatch(parts, {
       open: () => this.open(),
       remember: (record) => this.#remember(record),
@@ -378,11 +380,13 @@ export class StoreManager implements SnapshotManager {
   }
 }
 
-function scheduleOf({ config, clock }: ManagerParts): SnapshotSchedule | null {
+/** Most nodes have no schedule, so the cron library is loaded on demand. */
+async function scheduleOf({ config, clock }: ManagerParts): Promise<SnapshotSchedule | null> {
   const { schedule, intervalMs } = config;
   if (schedule === null) return null;
   // Cron has whole minutes, so this is a whole number.
   const lateMs = randomInt(Math.min(longestLateMs, intervalMs / 10));
+  const { SnapshotSchedule } = await import('./schedule.ts');
   return new SnapshotSchedule(schedule, { clock, lateMs });
 }
 
