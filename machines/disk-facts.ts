@@ -74,7 +74,12 @@ export type OwnData =
       /** The member that this machine was last, where the data here is another one's. */
       readonly ranLast?: DataOwner & { readonly name?: string };
     }
-  | { readonly kind: 'unreadable'; readonly problem: string; readonly check?: CheckProgress }
+  | {
+      readonly kind: 'unreadable';
+      readonly problem: string;
+      readonly check?: CheckProgress;
+      readonly checkError?: string;
+    }
   /** There may be data, but it cannot be looked at now: this node can only wait (S1). */
   | {
       readonly kind: 'unknown';
@@ -95,6 +100,8 @@ export interface HostSurvey {
   readonly stamp: string | null;
   /** Present for data that is unreadable, or that etcd has rejected. */
   readonly check?: CheckProgress;
+  /** Why the check failed, if it did. */
+  readonly checkError?: string;
   /** A sentence that names another program at an address that etcd is to listen at, if any. */
   readonly occupied?: string;
   /** A sentence that names an address of this node which the machine has lost for good, if any. */

@@ -92,8 +92,10 @@ export interface Peer {
   readonly fit?: string;
   /** The end of its log, while it knows of no quorum. */
   readonly log?: PeerLog;
-  /** What is still readable of its unreadable data. Absent if nothing is. */
+  /** What is still readable of its unreadable data. Absent if nothing is, or if that is unknown. */
   readonly salvage?: Salvage;
+  /** Present if a completed check found nothing readable in its damaged data. */
+  readonly hasNothingReadable?: true;
   /** The members as it last knew them, each as a mark of its id and address; its own first. */
   readonly memberMarks?: readonly string[];
   /** Set while the snapshots that it has to take fail, again and again. */

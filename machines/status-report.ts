@@ -239,8 +239,10 @@ export interface PeerReport {
   readonly log: LogReport | null;
   /** The free space on its disk, rounded down. Absent if it reports none. */
   readonly diskFreeBytes?: number;
-  /** What is still readable of unreadable data. Absent if nothing is. */
+  /** What is still readable of unreadable data. Absent if nothing is, or if that is unknown. */
   readonly salvage?: Salvage;
+  /** Present if a completed check found nothing readable in its damaged data. */
+  readonly hasNothingReadable?: true;
   /** Present if the peer is alive and waits for an operator. */
   readonly needsOperator?: true;
 }

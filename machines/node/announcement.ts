@@ -4,7 +4,7 @@ import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
 import { logOf } from '../lifecycle/older-copy.ts';
 import { proposalOf } from '../lifecycle/plan.ts';
 import { diskOf, memberMarksOf, type SecondDisk, secondDisk } from '../lifecycle/second-disk.ts';
-import { checkOf, isBeingChecked, salvageOf } from '../recovery/survivor.ts';
+import { checkOf, isBeingChecked, reportOfCheck } from '../recovery/survivor.ts';
 import { snapshotsAreOurs } from './backup-guards.ts';
 import { cannotGoBack } from './claims.ts';
 import type { NodeContext } from './context.ts';
@@ -42,7 +42,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     ...(claimsShutdown(snapshot) ? { claimsShutdown: true } : {}),
     // Peers must not write the data off before it is known what can be salvaged (S1).
     data: isBeingChecked(data) && status === 'surveying' ? 'unknown' : dataClaim(data, identity),
-    ...salvageFor(snapshot.context),
+    ...reportOfCheck(checkOf(data)),
     clusterId: identity.clusterId,
     lineage: lineageOfNode(identity),
     ...(parentLineage === undefined ? {} : { parentLineage }),
@@ -140,11 +140,6 @@ export function logFor(context: NodeContext): Pick<Peer, 'log'> {
 
 function diskSpaceOf({ probe }: NodeContext): Pick<Peer, 'diskFreeBytes'> {
   return probe?.diskFreeBytes === undefined ? {} : { diskFreeBytes: probe.diskFreeBytes };
-}
-
-function salvageFor({ data }: NodeContext): Pick<Peer, 'salvage'> {
-  const salvage = salvageOf(checkOf(data));
-  return salvage === undefined ? {} : { salvage };
 }
 
 function marksFor(context: NodeContext): Pick<Peer, 'memberMarks'> {

@@ -50,7 +50,7 @@ function stillCondemned(
 
 function dataSeen(
   { adoptedPid }: NodeContext,
-  { data, check }: HostSurvey,
+  { data, check, checkError }: HostSurvey,
   condemned: NodeContext['condemned'],
 ): OwnData {
   // Whatever its files look like: an etcd runs on them.
@@ -59,7 +59,8 @@ function dataSeen(
   if (seen.kind !== 'unreadable' || check === undefined) return seen;
   // etcd's last error often names the wrong file, so the check has precedence.
   const isExplained = typeof check === 'object' && check.damaged !== null;
-  return { kind: 'unreadable', problem: isExplained ? check.problem : seen.problem, check };
+  const problem = isExplained ? check.problem : seen.problem;
+  return { kind: 'unreadable', problem, check, ...(checkError !== undefined && { checkError }) };
 }
 
 export function noteUnreadable(_: NodeContext, problem: string): Update {

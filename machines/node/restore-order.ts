@@ -2,13 +2,21 @@ import type { Peer, RestoreOrder } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
 import { seatsOf } from '../membership/size.ts';
 import { isBeside, memberName, runsWithQuorum, votersOf } from '../quorum.ts';
-import { checkOf, isBeingChecked, salvageOf } from '../recovery/survivor.ts';
+import { checkOf, salvageOf } from '../recovery/survivor.ts';
 import { isOwnData } from '../snapshots/snapshot-id.ts';
 import { logFor } from './announcement.ts';
 import type { NodeContext } from './context.ts';
 import { lineageHere } from './identities.ts';
 import { isSettled, ownStatus, quorumIsHeld } from './readings.ts';
 import { writesAreRefused } from './space-readings.ts';
+
+const notSettled = 'this node is no settled voter of a cluster with quorum';
+const allMustRun = 'to go back, every one of them must';
+
+/** Tells whether a refusal is one that also occurs for a few seconds after nodes have started. */
+export function mayPassAfterStart(refusal: string): boolean {
+  return refusal === notSettled || refusal.endsWith(allMustRun);
+}
 
 /** Returns a sentence on why an operator's order cannot be carried out now; null when it can. */
 export function refuseOrder(context: NodeContext, order: RestoreOrder): string | null {
@@ -82,7 +90,7 @@ function refuseGoingBack(context: NodeContext, order: RestoreOrder): string | nu
   const unnamed = refuseLineage(context, order);
   if (unnamed !== null) return unnamed;
   if (!isSettled(context)) {
-    return 'this node is no settled voter of a cluster with quorum';
+    return notSettled;
   }
   const { requiredSize } = identity;
   const listed = votersOf(context.observation?.members ?? []).length;
@@ -103,7 +111,7 @@ function refuseGoingBack(context: NodeContext, order: RestoreOrder): string | nu
     .filter((member) => !mates.some((mate) => isBeside(mate, member)))
     .map(memberName);
   const missing = away.length === 0 ? '' : ` (missing: ${away.join(', ')})`;
-  return `${present} of ${requiredSize} nodes run${missing}: to go back, every one of them must`;
+  return `${present} of ${requiredSize} nodes run${missing}: ${allMustRun}`;
 }
 
 function refuseCopying(context: NodeContext, mates: readonly Peer[]): string | null {
@@ -142,12 +150,13 @@ function refuseUnseenWrites(context: NodeContext, { ownRevision }: RestoreOrder)
   return `the data of this node has come to revision ${revision}, and you were shown ${ownRevision}: run "e2d recover" again`;
 }
 
-/** Returns 0 for data that is beyond use, which therefore never blocks a restore from backup. */
+/** Returns 0 only if a completed check found nothing readable, and undefined if it is unknown. */
 function recoverableRevision(context: NodeContext): number | undefined {
   const { data } = context;
   if (data.kind !== 'unreadable')
     return ownStatus(context)?.revision ?? logFor(context).log?.revision;
-  return isBeingChecked(data) ? undefined : (salvageOf(checkOf(data))?.revision ?? 0);
+  const check = checkOf(data);
+  return check === undefined ? undefined : (salvageOf(check)?.revision ?? 0);
 }
 
 function refuseLineage(context: NodeContext, { lineage }: RestoreOrder): string | null {

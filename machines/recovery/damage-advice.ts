@@ -13,7 +13,13 @@ import {
 } from '../remedy.ts';
 import type { StoreFact } from '../snapshots/snapshot-facts.ts';
 import { rankSources, type Survivor } from './rank-sources.ts';
-import { checkOf, isBeingChecked, type ReportedData, salvageOf, survivorOf } from './survivor.ts';
+import {
+  checkOf,
+  isBeingChecked,
+  type ReportedData,
+  reportOfCheck,
+  survivorOf,
+} from './survivor.ts';
 
 export interface DamageFacts {
   readonly data: OwnData;
@@ -86,7 +92,7 @@ function nodesOf({ data, identity, peers, log }: DamageFacts): readonly Node[] {
     lineage: lineageOfNode(identity),
     data: dataClaim(data, identity),
     log: log ?? null,
-    salvage: salvageOf(checkOf(data)),
+    ...reportOfCheck(checkOf(data)),
     isOwn: true,
   };
   const others = peers
@@ -101,10 +107,15 @@ function causeOf(damaged: readonly Node[], size: number): string {
 }
 
 /** Returns null until the backup store has been read, if the answer depends on it. */
-function wayOut(nodes: readonly Node[], { store }: DamageFacts): WayOut | null {
+function wayOut(nodes: readonly Node[], { store, data }: DamageFacts): WayOut | null {
   // "e2d recover" needs the node's lineage. Intact data is never passed over for lack of one.
   const able = nodes.filter(({ lineage, data }) => lineage !== null || data === 'readable');
   const survivors = able.map((node) => survivorOf(node, node.isOwn));
+  const on = nodes.filter((node) => node.data !== 'none').map(({ name }) => name);
+  const reset = (when: string) => resetNodes({ when, on });
+  if (survivors.some(({ damage }) => damage === 'unchecked')) {
+    return withUnchecked(survivors, { store, data }, reset);
+  }
   const best = bestOf(survivors);
   if (best !== undefined) {
     const reason =
@@ -114,8 +125,6 @@ function wayOut(nodes: readonly Node[], { store }: DamageFacts): WayOut | null {
     return { reason, remedy: (when) => [recoverOn(best, when)] };
   }
   if (store === 'unread') return null;
-  const on = nodes.filter(({ data }) => data !== 'none').map(({ name }) => name);
-  const reset = (when: string) => resetNodes({ when, on });
   const [host] = able;
   if (store === 'none' || store === 'empty') return withoutBackup(survivors, reset);
   const restore = (when?: string) =>
@@ -130,6 +139,41 @@ function wayOut(nodes: readonly Node[], { store }: DamageFacts): WayOut | null {
   return {
     reason: 'No usable data is left here, and the backup store cannot be read',
     remedy: () => [repair, ...withoutBackup(survivors, reset).remedy('If the backup is lost too')],
+  };
+}
+
+/**
+ * S1: unchecked data may be the most complete, so "e2d recover" examines it first. Only the node
+ * that has it advises a backup or a reset, as the last resort if its check never succeeds (S28).
+ */
+function withUnchecked(
+  survivors: readonly Survivor[],
+  { store, data }: Pick<DamageFacts, 'store' | 'data'>,
+  reset: (when: string) => Remedy,
+): WayOut | null {
+  const unchecked = survivors.filter(({ damage }) => damage === 'unchecked');
+  const best = bestOf(survivors.filter(({ damage }) => damage !== 'unchecked'));
+  if (best === undefined && store === 'unread') return null;
+  const error = data.kind === 'unreadable' ? data.checkError : undefined;
+  const failure =
+    error === undefined ? '' : `. The check on this node failed (${error}), and e2d retries it`;
+  const fix = takeAction('fix-cause', 'Fix the cause of the failed check.');
+  const ifLost = 'If that data is permanently unreadable';
+  const lastResort = (): readonly Remedy[] => {
+    if (best !== undefined) return [recoverOn(best, ifLost, ['--source', 'this-node'])];
+    if (!unchecked.some(({ isOwn }) => isOwn)) return [];
+    if (store === 'none' || store === 'empty')
+      return withoutBackup(survivors, reset).remedy(ifLost);
+    const text = `${ifLost}, pick a snapshot from "e2d snapshot list", and run "e2d recover --source ID" on a node with a working disk.`;
+    return [takeAction('choose-backup', text)];
+  };
+  return {
+    reason: `The database on ${namesOf(unchecked)} may still be readable${failure}`,
+    remedy: (when) => [
+      ...(error === undefined ? [] : [fix]),
+      ...unchecked.map((node) => recoverOn(node, when)),
+      ...lastResort(),
+    ],
   };
 }
 
@@ -178,7 +222,7 @@ function recoverOn(
   });
 }
 
-function namesOf(nodes: readonly Node[]): string {
+function namesOf(nodes: readonly Pick<Node, 'name'>[]): string {
   const names = nodes.map(({ name }) => name).sort();
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }

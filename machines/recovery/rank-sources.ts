@@ -15,8 +15,9 @@ export interface Survivor {
   /**
    * Set if etcd cannot start on its data. With `wal` the database is still a source. `unexplained`
    * data is readable but may be wrong, so it is used only if an operator names it.
+   * `unchecked` data may hold anything.
    */
-  readonly damage?: 'total' | 'wal' | 'unexplained';
+  readonly damage?: 'total' | 'wal' | 'unexplained' | 'unchecked';
 }
 
 export interface SurvivorStatus {
@@ -182,7 +183,8 @@ function isUnfathomed(survivor: Survivor, clusterId: string | null): boolean {
   const { status, hasData, damage } = survivor;
   const of = status === null ? survivor.clusterId : status.clusterId;
   const isOurs = of === null || clusterId === null || of === clusterId;
-  return hasData && isOurs && damage === undefined && (status?.revision ?? null) === null;
+  const isChecked = damage !== undefined && damage !== 'unchecked';
+  return hasData && isOurs && !isChecked && (status?.revision ?? null) === null;
 }
 
 function flawOfData(

@@ -1,5 +1,5 @@
 import type { DataCheck, OwnData } from '../disk-facts.ts';
-import type { DataClaim, Salvage } from '../facts.ts';
+import type { DataClaim, Peer, Salvage } from '../facts.ts';
 import type { LogReport } from '../status-report.ts';
 import type { Survivor, SurvivorStatus } from './rank-sources.ts';
 
@@ -11,6 +11,7 @@ export interface ReportedData {
   readonly data?: DataClaim | undefined;
   readonly log?: (Omit<LogReport, 'revision'> & { readonly revision?: number | null }) | null;
   readonly salvage?: Salvage | undefined;
+  readonly hasNothingReadable?: true;
 }
 
 /** Returns the finished check of unreadable data, if there is one. */
@@ -28,6 +29,25 @@ export function salvageOf(check: DataCheck | undefined): Salvage | undefined {
   return { ...check.end, isSuspect: check.damaged === null };
 }
 
+/** Returns what a node reports about its check. Both fields are absent until one has completed. */
+export function reportOfCheck(
+  check: DataCheck | undefined,
+): Pick<Peer, 'salvage' | 'hasNothingReadable'> {
+  if (check === undefined) return {};
+  const salvage = salvageOf(check);
+  return salvage === undefined ? { hasNothingReadable: true } : { salvage };
+}
+
+/**
+ * S1: tells whether damaged data may hold a readable database that its node does not report. Its
+ * check may have failed, its e2d may be older, or the result may not have fitted into gossip.
+ */
+export function isUnchecked(
+  node: Pick<ReportedData, 'data' | 'salvage' | 'hasNothingReadable'>,
+): boolean {
+  return node.data === 'unreadable' && node.salvage === undefined && !node.hasNothingReadable;
+}
+
 /** Judges a node's data as a source for recovery. The daemon's advice and the CLI share this. */
 export function survivorOf(node: ReportedData, isOwn: boolean): Survivor {
   const { name, clientUrl, clusterId, data, log, salvage } = node;
@@ -36,6 +56,10 @@ export function survivorOf(node: ReportedData, isOwn: boolean): Survivor {
   if (data !== 'unreadable') {
     const status = log && clusterId !== null ? statusAtRest(clusterId, log) : null;
     return { ...known, status, problem: hasData ? null : 'it has no data' };
+  }
+  if (isUnchecked(node)) {
+    const problem = 'it is damaged, and how much of it is readable is unknown';
+    return { ...known, damage: 'unchecked', status: null, problem };
   }
   if (salvage === undefined || clusterId === null) {
     return { ...known, damage: 'total', status: null, problem: 'it is damaged' };

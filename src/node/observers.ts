@@ -199,7 +199,7 @@ function surveyHost(resources: NodeSight, isRejected: boolean): Observable<NodeE
     from(host.surveyData()).pipe(map((survey) => ({ ...survey, ...placeTold(resources) })));
   return repeatProbe$({ everyMs$: of(hostSurveyEveryMs), scheduler }, look).pipe(
     distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
-    switchMap((survey) => withCheck$(survey, host, isRejected)),
+    switchMap((survey) => withCheck$(survey, resources, isRejected)),
     map((survey) => ({ type: 'host.surveyed', atMs: clock.nowMs(), survey })),
   );
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { RestoreOrder } from '../../../machines/facts.ts';
-import { salvageOf } from '../../../machines/recovery/survivor.ts';
+import { isUnchecked, reportOfCheck, salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { inSeries } from '../../errors/shown.ts';
 import { checkData } from '../../etcd/data-dir/check-data.ts';
@@ -46,12 +46,15 @@ export function reachedByDamaged({ etcd: { check } }: StatusReport): number {
 
 /** Warns that damaged data may hold more than can be read. Empty if no data is damaged. */
 export function damageLines({ node, etcd, peers }: StatusReport): readonly string[] {
-  const names = [{ name: node.name, data: etcd.data }, ...peers]
-    .filter(({ data }) => data === 'unreadable')
-    .map(({ name }) => name);
+  const nodes = [{ name: node.name, data: etcd.data, ...reportOfCheck(etcd.check) }, ...peers];
+  const names = nodes.filter(({ data }) => data === 'unreadable').map(({ name }) => name);
+  const unchecked = nodes.filter(isUnchecked).map(({ name }) => name);
   if (names.length === 0) return [];
   return [
     `The data on ${inSeries(names)} is damaged. Later writes that only it holds will be lost.`,
     'Their number is unknown.',
+    ...unchecked.map(
+      (name) => `The database on ${name} may still be readable. "e2d recover" there checks it.`,
+    ),
   ];
 }

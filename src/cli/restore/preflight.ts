@@ -15,6 +15,7 @@ import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { nodeOf, obstacleTo } from './carry-out.ts';
+import { settledObstacle } from './settled-obstacle.ts';
 
 interface Intended {
   readonly order: RestoreOrder;
@@ -31,7 +32,10 @@ export async function preflightRestore(
 ): Promise<void> {
   const options = { timeoutMs: Number(ownFlag('timeout', invocation)), signal: session.signal };
   const disk = await askRestoreDisk(await nodeOf(invocation, session), options);
-  const obstacle = await obstacleTo(order, invocation, session);
+  const obstacle = await settledObstacle(() => obstacleTo(order, invocation, session), report, {
+    tell: invocation.terminal.err,
+    signal: session.signal,
+  });
   const refusal = blocker(
     `The node would refuse this request: ${obstacle}.`,
     'Nothing was changed. "e2d status" shows what the node is waiting for.',

@@ -1,5 +1,5 @@
 import type { Survivor, SurvivorStatus } from '../../../machines/recovery/rank-sources.ts';
-import { salvageOf, survivorOf } from '../../../machines/recovery/survivor.ts';
+import { reportOfCheck, survivorOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
@@ -10,7 +10,7 @@ import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
  */
 export function survivorsIn(report: StatusReport): readonly Candidate[] {
   const { node, etcd, cluster, peers, members } = report;
-  const own = { ...etcd, name: node.name, clusterId: cluster.id, salvage: salvageOf(etcd.check) };
+  const own = { ...etcd, name: node.name, clusterId: cluster.id, ...reportOfCheck(etcd.check) };
   const heard = [
     survivorOf(own, true),
     ...peers.filter(mayLive).map((one) => survivorOf(one, false)),

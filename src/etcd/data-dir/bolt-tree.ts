@@ -11,6 +11,9 @@ const deepest = 64;
 /** A page with its overflow pages, or a page that lies in the value of its bucket. */
 export type Page = Buffer;
 
+/** The content of a file is not a valid database. */
+export class InvalidDatabase extends Error {}
+
 interface Element {
   readonly key: Buffer;
   readonly value: Buffer;
@@ -48,6 +51,7 @@ export class Tree {
 
   async page(id: number): Promise<Page> {
     const { pageSize, pageCount } = this.#meta;
+    if (id >= pageCount) throw damaged();
     const header = await readAt(this.#file, id * pageSize, headerBytes);
     const pages = 1 + (header?.readUInt32LE(12) ?? 0);
     if (id + pages > pageCount) throw damaged();
@@ -105,9 +109,12 @@ export class Tree {
 }
 
 function elementsOf(page: Page): Element[] {
+  if (page.length < headerBytes) throw damaged();
   const flags = page.readUInt16LE(8);
+  const count = page.readUInt16LE(10);
   if ((flags & (leafFlag | branchFlag)) === 0) throw damaged();
-  return Array.from({ length: page.readUInt16LE(10) }, (_, index) => {
+  if (headerBytes + count * elementBytes > page.length) throw damaged();
+  return Array.from({ length: count }, (_, index) => {
     const at = headerBytes + index * elementBytes;
     if ((flags & branchFlag) !== 0) {
       const start = at + page.readUInt32LE(at);
@@ -122,5 +129,5 @@ function elementsOf(page: Page): Element[] {
 }
 
 function damaged(): never {
-  throw new Error('it is not the database of a member');
+  throw new InvalidDatabase('it is not the database of a member');
 }

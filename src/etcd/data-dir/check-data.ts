@@ -1,13 +1,14 @@
 import { join } from 'node:path';
 import type { DataCheck } from '../../../machines/disk-facts.ts';
 import { textOf } from '../../errors/e2d-error.ts';
+import { InvalidDatabase } from './bolt-tree.ts';
 import { findDatabaseDefect } from './check-database.ts';
 import { checkWal, walProblem } from './check-wal.ts';
 import { readDataEnd } from './data-end.ts';
 import { type DatabaseEnd, readDatabaseEnd } from './database-end.ts';
 
-/** These errors describe the file. Any other system error says nothing about the data (S1). */
-const codesOfDamage = new Set(['EIO', 'EISDIR', 'ENOTDIR', 'ERR_OUT_OF_RANGE']);
+/** A directory is where a file belongs, or the reverse. */
+const codesOfWrongLayout = new Set(['EISDIR', 'ENOTDIR']);
 
 /**
  * Reads all of a member's database and WAL, and finds out what a cluster could be rebuilt from.
@@ -35,11 +36,11 @@ async function checkDatabase(path: string, signal: AbortSignal): Promise<Databas
   return (await findDatabaseDefect(path, signal)) ?? readDatabaseEnd(path);
 }
 
+/** S1: rethrows any error that says nothing about the data. Even EIO can be temporary. */
 function defectOf(error: unknown): string {
-  const isUnrelated =
-    error instanceof Error && 'code' in error && !codesOfDamage.has(`${error.code}`);
-  if (isUnrelated) throw error;
-  return textOf(error);
+  const code = error instanceof Error && 'code' in error ? `${error.code}` : '';
+  if (error instanceof InvalidDatabase || codesOfWrongLayout.has(code)) return textOf(error);
+  throw error;
 }
 
 async function damagedDatabase(member: string, defect: string): Promise<DataCheck> {

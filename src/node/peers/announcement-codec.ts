@@ -44,6 +44,7 @@ const signs = [
   'readsChanges',
   'claimsShutdown',
   'etcdCrashLoops',
+  'hasNothingReadable',
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 

@@ -323,6 +323,7 @@ function peerReports({ context }: NodeSnapshot): readonly PeerReport[] {
       clusterId,
       log: logReport(peer),
       ...(peer.salvage && { salvage: peer.salvage }),
+      ...(peer.hasNothingReadable && { hasNothingReadable: true }),
       ...(peer.diskFreeBytes === undefined ? {} : { diskFreeBytes: peer.diskFreeBytes }),
       ...(isStuck(peer) && { needsOperator: true }),
     };

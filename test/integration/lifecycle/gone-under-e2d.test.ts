@@ -34,9 +34,8 @@ test('the preview of a restore asks etcd for what would be left behind', async (
   const { gateway } = cluster.node(0);
   const { id, revision } = await store.shelf.hasSnapshot(await fill(gateway, 10), { cluster });
   const last = await fill(gateway, 41);
-  // The dry run is blocked until gossip shows that every node runs.
-  await expect.poll(async () => (await preview(id)).exit, { timeout: 60_000 }).toBe(0);
-  const { out } = await preview(id);
+  const { exit, out } = await preview(id);
+  expect(exit).toBe(0);
   const [, from, to] = /What is left behind: revisions (\d+) to (\d+)/.exec(out) ?? [];
   expect(Number(from), out).toBe(revision + 1);
   expect(Number(to)).toBeGreaterThanOrEqual(last);

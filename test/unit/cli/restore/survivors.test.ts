@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { SurvivorStatus } from '../../../../machines/recovery/rank-sources.ts';
+import { rankSources, type SurvivorStatus } from '../../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import { askSurvivors, survivorsIn } from '../../../../src/cli/restore/survivors.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
@@ -60,4 +60,15 @@ test('S15: of two accounts of the own data the higher one is shown, as the node 
   const shown = async (revision: number | null) =>
     (await found([], { ...inFiles, revision }, log))[0]?.[2];
   expect([await shown(104), await shown(106), await shown(null)]).toEqual([105, 106, 105]);
+});
+
+test('S1: damaged data blocks a proposal until its node reports the result of a check', () => {
+  const unknown = (result: { readonly hasNothingReadable?: true }) => {
+    const etcd = { ...degraded.etcd, data: 'none' } as const;
+    const peers = [{ ...peer, data: 'unreadable', ...result } as const];
+    const survivors = survivorsIn({ ...degraded, etcd, peers, members: [] });
+    return rankSources({ survivors, snapshots: [], clusterId: null, lineage: 'l1' }).unfathomed;
+  };
+  expect(unknown({})).toMatchObject([{ name: 'm2' }]);
+  expect(unknown({ hasNothingReadable: true })).toEqual([]);
 });

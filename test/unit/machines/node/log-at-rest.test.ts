@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { HostSurvey } from '../../../../machines/disk-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { refuseOrder } from '../../../../machines/node/restore-order.ts';
+import { survivorOf } from '../../../../machines/recovery/survivor.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
@@ -80,4 +81,17 @@ test('S1: data counts as unknown while it is being checked', () => {
   const { context, snapshot } = rejected('pending');
   expect(announcementOf(snapshot).data).toBe('unknown');
   expect(refuseOrder(context, fromBackup)).toContain('is not known now');
+});
+
+test('S1: after a failed check, only an operator who was shown no revision can discard data', () => {
+  const { context, snapshot } = rejected('failed');
+  expect(survivorOf(announcementOf(snapshot), false).damage).toBe('unchecked');
+  expect(refuseOrder(context, fromBackup)).toContain('is not known now');
+  expect(refuseOrder(context, { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1' })).toBeNull();
+});
+
+test('peers learn that a check found nothing readable', () => {
+  const told = announcementOf(rejected({ damaged: 'database', problem: 'x' }).snapshot);
+  const heard = decodeAnnouncement(encodeAnnouncement(told) ?? new Uint8Array());
+  expect(heard && survivorOf(heard, false).damage).toBe('total');
 });

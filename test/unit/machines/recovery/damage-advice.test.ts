@@ -16,9 +16,12 @@ const own = (check: DataCheck | 'pending'): OwnData => ({
 const database = own({ damaged: 'database', problem: 'page 7 is invalid' });
 const wal = (revision: number) => own({ damaged: 'wal', problem: 'x', end: end(revision) });
 
-const broken = (name: string) => peer(name, { ...ofCluster, data: 'unreadable' });
+const failed: OwnData = { kind: 'unreadable', problem: 'x', check: 'failed', checkError: 'EIO' };
+
+const unchecked = (name: string) => peer(name, { ...ofCluster, data: 'unreadable' });
+const broken = (name: string): Peer => ({ ...unchecked(name), hasNothingReadable: true });
 const salvageable = (name: string, revision: number, isSuspect = false): Peer => ({
-  ...broken(name),
+  ...unchecked(name),
   salvage: { ...end(revision), isSuspect },
 });
 const intact = (name: string, revision = 50) =>
@@ -85,6 +88,23 @@ describe('S28: advice on damaged data', () => {
       { peers: [salvageable('b', 60, true), broken('c')], store: 'empty' },
       'ask, recover --source this-node on b',
     ],
+    ['its own check fails', { data: failed, peers: all }, 'ask, fix-cause, recover, choose-backup'],
+    [
+      'its own check fails, and there is no backup',
+      { data: failed, peers: all, store: 'none' },
+      'ask, fix-cause, recover, repair-disk, reset on a b c',
+    ],
+    ['a peer reports no check', { peers: [unchecked('b'), broken('c')] }, 'ask, recover on b'],
+    [
+      'a peer reports no check, and there is no backup',
+      { peers: [unchecked('b'), broken('c')], store: 'none' },
+      'ask, recover on b',
+    ],
+    [
+      'a peer reports no check, and another is intact',
+      { peers: [unchecked('b'), intact('c')] },
+      'ask, recover on b, recover --source this-node on c',
+    ],
     ['its own check is running', { data: own('pending'), peers: all }, 'wait'],
     ['a peer’s data is unknown', { peers: [broken('b'), peer('c', { data: 'unknown' })] }, 'wait'],
     [
@@ -99,6 +119,12 @@ describe('S28: advice on damaged data', () => {
     ],
   ])('%s', (_, changes, expected) => {
     expect(advised(changes)).toBe(expected);
+  });
+
+  test('a failed check is reported with its error', () => {
+    expect(adviseOnDamage(factsOf({ data: failed, peers: all }))?.reason).toContain(
+      'The database on a may still be readable. The check on this node failed (EIO)',
+    );
   });
 
   test('the intact member is told to recover, without reading the store', () => {

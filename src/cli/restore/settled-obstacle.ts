@@ -1,0 +1,27 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { mayPassAfterStart } from '../../../machines/node/restore-order.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { systemClock } from '../../clock/clock.ts';
+
+const settledWithinMs = 20_000;
+const askEveryMs = 250;
+
+/**
+ * Returns why the node would refuse a request, or null. A cluster serves before gossip shows that
+ * all its nodes run, so such a refusal is final only after a while, or if a node is down.
+ */
+export async function settledObstacle(
+  ask: () => Promise<string | null>,
+  { peers, cluster }: StatusReport,
+  { tell, signal }: { readonly tell: (text: string) => void; readonly signal: AbortSignal },
+): Promise<string | null> {
+  const present = 1 + peers.filter(({ liveness }) => liveness === 'alive').length;
+  const endMs = systemClock.nowMs() + (present < cluster.requiredSize ? 0 : settledWithinMs);
+  for (let isFirst = true; ; isFirst = false) {
+    const obstacle = await ask();
+    if (obstacle === null || !mayPassAfterStart(obstacle)) return obstacle;
+    if (systemClock.nowMs() >= endMs) return obstacle;
+    if (isFirst) tell(`Waiting up to ${settledWithinMs / 1_000} s for all nodes to be ready.\n`);
+    await pause(askEveryMs, undefined, { signal });
+  }
+}

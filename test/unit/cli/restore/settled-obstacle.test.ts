@@ -1,0 +1,18 @@
+import { expect, test, vi } from 'vitest';
+import { settledObstacle } from '../../../../src/cli/restore/settled-obstacle.ts';
+import { degraded } from '../status-example.ts';
+
+const notAll = '2 of 3 nodes run: to go back, every one of them must';
+const other = 'this node belongs to no cluster yet';
+const whole = { ...degraded, peers: [...degraded.peers, ...degraded.peers] };
+
+test.each([
+  ['waits for nodes that have just started', whole, notAll, null],
+  ['does not wait for a node that is down', degraded, notAll, notAll],
+  ['does not wait after any other refusal', whole, other, other],
+])('the preflight of a restore %s', async (_, report, first, expected) => {
+  const ask = vi.fn<() => Promise<string | null>>();
+  ask.mockResolvedValueOnce(first).mockResolvedValue(null);
+  const options = { tell: vi.fn(), signal: new AbortController().signal };
+  expect(await settledObstacle(ask, report, options)).toBe(expected);
+});
