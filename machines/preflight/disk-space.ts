@@ -1,3 +1,4 @@
+import { mebibytes } from '../mebibytes.ts';
 import { blocker, type Finding } from './finding.ts';
 
 /** Sizes are estimates, so the check asks for a tenth more. */
@@ -19,16 +20,13 @@ export function checkDiskSpace(demand: SpaceDemand, freeBytes: number): readonly
   const { directory, bytes, reserveBytes = 0, operation } = demand;
   const neededBytes = Math.ceil(bytes * safetyFactor) + reserveBytes;
   if (freeBytes >= neededBytes) return [];
-  const reserve = reserveBytes === 0 ? '' : `, including a reserve of ${mebibytes(reserveBytes)}`;
+  const reserve =
+    reserveBytes === 0 ? '' : `, including a reserve of ${mebibytes(reserveBytes, 0)}`;
   return [
     blocker(
-      `Not enough disk space in ${directory}: ${mebibytes(freeBytes)} is free, and ${operation} needs ${mebibytes(neededBytes)}${reserve}.`,
+      `Not enough disk space in ${directory}: ${mebibytes(freeBytes, 0)} is free, and ${operation} needs ${mebibytes(neededBytes, 0)}${reserve}.`,
       'Enlarge the disk or delete files, such as old data that e2d moved aside (member.* in the data directory).',
       'E2D_DISK_FULL',
     ),
   ];
-}
-
-function mebibytes(bytes: number): string {
-  return `${Math.round(bytes / 2 ** 20)} MiB`;
 }

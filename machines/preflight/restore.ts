@@ -5,8 +5,8 @@ import { blocker, type Finding, warning } from './finding.ts';
 /** The disk of the node that carries out a restore. */
 export interface RestoreDisk {
   readonly dataDir: string;
-  /** Includes the leftovers of earlier restores, which the node removes first. */
-  readonly freeBytes: number;
+  /** Includes the leftovers of earlier restores, which the node removes first. Null if unknown. */
+  readonly freeBytes: number | null;
   readonly databaseBytes: number;
   /** The version of etcd that the node's own data needs; null if unknown. */
   readonly dataVersion: string | null;
@@ -30,7 +30,7 @@ export function checkRestore(
   const demand = { bytes: source.neededBytes, operation: 'the restore' };
   return [
     ...checkVersion(source, etcdVersion),
-    ...(disk === null
+    ...(disk === null || disk.freeBytes === null
       ? []
       : checkDiskSpace({ ...demand, directory: disk.dataDir }, disk.freeBytes)),
   ];

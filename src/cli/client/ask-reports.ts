@@ -116,7 +116,12 @@ export async function askObstacle(
 }
 
 const restoreDiskShape = {
-  fields: { dataDir: 'text', freeBytes: 'number', databaseBytes: 'number', dataVersion: maybeText },
+  fields: {
+    dataDir: 'text',
+    freeBytes: maybeNumber,
+    databaseBytes: 'number',
+    dataVersion: maybeText,
+  },
 } satisfies Shape<RestoreDisk>;
 
 function isRestoreDisk(value: unknown): value is RestoreDisk {

@@ -3,6 +3,7 @@ import { get as httpGet, type IncomingMessage } from 'node:http';
 import { get as httpsGet } from 'node:https';
 import { z } from 'zod';
 import type { MemberProbe } from '../../../machines/lifecycle/reset.ts';
+import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { TlsFiles } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
@@ -29,7 +30,7 @@ export async function probeMember(
   signal: AbortSignal,
 ): Promise<MemberProbe> {
   const url = new URL('/members', peerUrl);
-  const options = { agent: false, signal };
+  const options = { agent: false, signal: deadline(timeoutMs, signal) };
   const request =
     url.protocol === 'https:'
       ? httpsGet(url, { ...options, ...(await credentialsOf(tls)) })
@@ -42,16 +43,15 @@ export async function probeMember(
   );
   // An error after the headers also fails the response, where it is handled.
   request.on('error', () => undefined);
-  const timer = setTimeout(() => request.destroy(new Error('the request timed out')), timeoutMs);
   try {
     const [response] = await once(request, 'response');
     return await readReply(response);
   } catch (error) {
     signal.throwIfAborted();
     if (!isConnected) return { kind: 'unreachable' };
-    return { kind: 'unidentified', problem: textOf(error).trim() };
+    const problem = hasExpired(options.signal) ? 'the request timed out' : textOf(error).trim();
+    return { kind: 'unidentified', problem };
   } finally {
-    clearTimeout(timer);
     request.destroy();
   }
 }

@@ -1,7 +1,8 @@
 import { constants } from 'node:fs';
-import { chmod, copyFile, mkdir, open, rename, rm, stat, statfs } from 'node:fs/promises';
+import { chmod, copyFile, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { syncFolder } from '../../files/sync-folder.ts';
+import { freeBytesIn } from '../../preflight/free-space.ts';
 import { ensureDataDir } from '../data-dir/ensure-data-dir.ts';
 import { askVersion, firstExecutable } from './probe-binaries.ts';
 
@@ -46,8 +47,8 @@ export async function keepCopy(request: CopyRequest, signal: AbortSignal): Promi
 async function refuseFullDisk(directory: string, files: readonly string[]): Promise<void> {
   const sizes = await Promise.all(files.map(async (file) => (await stat(file)).size));
   const neededBytes = sizes.reduce((sum, size) => sum + size, reservedBytes);
-  const { bavail, bsize } = await statfs(directory);
-  if (bavail * bsize >= neededBytes) return;
+  const freeBytes = await freeBytesIn(directory);
+  if (freeBytes === null || freeBytes >= neededBytes) return;
   throw new Error(`less than ${Math.ceil(neededBytes / 2 ** 20)} MiB of disk space is free`);
 }
 

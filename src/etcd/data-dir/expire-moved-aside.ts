@@ -1,6 +1,7 @@
-import { lstat, readdir, readFile, rm, statfs } from 'node:fs/promises';
+import { lstat, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { freeShareIn } from '../../preflight/free-space.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 import { movedAsideAt } from './move-aside.ts';
 
@@ -126,6 +127,5 @@ async function movedDirectories(dataDir: string): Promise<readonly Moved[]> {
 }
 
 async function freeShareOf(directory: string): Promise<number> {
-  const { bavail, blocks } = await statfs(directory);
-  return blocks === 0 ? 1 : bavail / blocks;
+  return (await freeShareIn(directory)) ?? 1;
 }

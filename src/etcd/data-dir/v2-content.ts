@@ -4,7 +4,14 @@ import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import { z } from 'zod';
 import type { V2Content } from '../../../machines/preflight/v2-data.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { readFields, readWritten, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+import {
+  bytesIn,
+  readFields,
+  readWritten,
+  recordAt,
+  recordTypes,
+  walNamesIn,
+} from './wal-records.ts';
 
 /**
  * Finds the v2 data on which etcd 3.6 exits at startup. It only reads, so etcd can keep running.
@@ -88,9 +95,4 @@ function rejectedMethodOf(data: Buffer): string | null {
   const request = /^[A-Z]+$/.test(second.toString('latin1')) ? data : second;
   const method = bytesIn(request, 2).toString();
   return method === 'PUT' && internalPath.test(bytesIn(request, 3).toString()) ? null : method;
-}
-
-function bytesIn(message: Buffer, field: number): Buffer {
-  const value = readFields(message).get(field);
-  return Buffer.isBuffer(value) ? value : Buffer.alloc(0);
 }

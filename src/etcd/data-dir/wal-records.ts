@@ -104,3 +104,9 @@ export function readFields(message: Buffer): Map<number, bigint | Buffer> {
     } else return fields;
   }
 }
+
+/** Returns the bytes in a field of a protobuf message. As in protobuf, an absent field is empty. */
+export function bytesIn(message: Buffer, field: number): Buffer {
+  const value = readFields(message).get(field);
+  return Buffer.isBuffer(value) ? value : Buffer.alloc(0);
+}

@@ -1,6 +1,7 @@
-import { mkdir, rm, statfs } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { neededFreeBytes } from '../../../machines/room/disk-space.ts';
+import { freeBytesIn } from '../../preflight/free-space.ts';
 import { pointBefore } from '../../snapshots/chain/read-chain.ts';
 import type { ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';
 import { SegmentWriter } from '../../snapshots/chain/segment-writer.ts';
@@ -34,8 +35,8 @@ export function segmentFilesIn(stateDir: string): SegmentFiles {
       await mkdir(folder, { mode: 0o700 }).catch((problem: NodeJS.ErrnoException) => {
         if (problem.code !== 'EEXIST') throw problem;
       });
-      const disk = await statfs(folder).catch(() => null);
-      isDiskLow = disk !== null && disk.blocks > 0 && disk.bavail * disk.bsize < neededFreeBytes(0);
+      const freeBytes = await freeBytesIn(folder).catch(() => null);
+      isDiskLow = freeBytes !== null && freeBytes < neededFreeBytes(0);
       count += 1;
       return SegmentWriter.create(join(folder, `${count}.gz`), start, hash);
     },

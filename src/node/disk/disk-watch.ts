@@ -1,10 +1,10 @@
-import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../clock/clock.ts';
 import { startLooking } from '../../clock/keep-looking.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { leftoverRemover } from '../../etcd/data-dir/defrag-leftovers.ts';
 import type { Log } from '../../log/create-log.ts';
+import { freeBytesIn } from '../../preflight/free-space.ts';
 import { tellOnce } from '../tell-once.ts';
 
 const checkEveryMs = 3_000;
@@ -40,11 +40,9 @@ export class DiskWatch {
     return startLooking(check, { clock, firstAfterMs: 0 });
   }
 
-  async #measure(): Promise<number | null> {
-    const disk = await statfs(join(this.#dataDir, 'member', 'snap'))
-      .catch(() => statfs(this.#dataDir))
+  #measure(): Promise<number | null> {
+    return freeBytesIn(join(this.#dataDir, 'member', 'snap'))
+      .catch(() => freeBytesIn(this.#dataDir))
       .catch(() => null);
-    // Some network and FUSE file systems report no size at all.
-    return disk === null || disk.blocks === 0 ? null : disk.bavail * disk.bsize;
   }
 }

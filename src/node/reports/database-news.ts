@@ -1,3 +1,4 @@
+import { mebibytes } from '../../../machines/mebibytes.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { ownStatus } from '../../../machines/node/readings.ts';
 import {
@@ -163,8 +164,4 @@ function remedy({ sizeBytes, inUseBytes, quotaBytes }: RoomReport): string {
     return `"e2d defrag" gives back ${mebibytes(sizeBytes - inUseBytes)} of it, which are free`;
   }
   return `delete keys that nobody needs, or raise the quota by "e2d cluster set --etcd quota-backend-bytes=${2 * quotaBytes}"`;
-}
-
-function mebibytes(bytes: number): string {
-  return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }

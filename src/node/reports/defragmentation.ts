@@ -1,3 +1,4 @@
+import { mebibytes } from '../../../machines/mebibytes.ts';
 import type { DefragmentationFacts, NodeContext } from '../../../machines/node/context.ts';
 import { databaseUse, isFragmented } from '../../../machines/room/defragmentation.ts';
 import type { DefragmentationOutcome } from '../../../machines/room/outcomes.ts';
@@ -86,8 +87,4 @@ export function fragmentedWarning({
   const longest = Math.max(0, ...databases.map(({ expectedMs }) => expectedMs));
   if (longest <= defragMaxStallMs) return null;
   return `${freeIn({ databases })}, and are not given back by themselves, for a member would serve nobody for about ${formatDuration(longest)}, longer than --defrag-max-stall: run "e2d defrag" when that suits`;
-}
-
-function mebibytes(bytes: number): string {
-  return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }

@@ -1,3 +1,4 @@
+import { mebibytes } from '../../../machines/mebibytes.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { ownStatus, tendsCluster } from '../../../machines/node/readings.ts';
 import { memberName } from '../../../machines/quorum.ts';
@@ -29,11 +30,9 @@ export function lowDiskWarnings(context: NodeContext, freeBytes: number | null):
 
 function lowDisk(where: string, disk: DiskSpaceReport | null): readonly string[] {
   if (disk === null || disk.freeBytes >= disk.neededBytes) return [];
-  const [free, needed] = [disk.freeBytes, disk.neededBytes].map((bytes) =>
-    Math.round(bytes / 2 ** 20),
-  );
+  const [free, needed] = [disk.freeBytes, disk.neededBytes].map((bytes) => mebibytes(bytes, 0));
   return [
-    `low disk space on ${where}: ${free} MiB is free, and etcd needs ${needed} MiB for its WAL and for defragmentation. etcd exits when the disk is full. Enlarge the disk, or delete files such as member.* in the data directory`,
+    `low disk space on ${where}: ${free} is free, and etcd needs ${needed} for its WAL and for defragmentation. etcd exits when the disk is full. Enlarge the disk, or delete files such as member.* in the data directory`,
   ];
 }
 

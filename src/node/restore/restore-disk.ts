@@ -1,17 +1,18 @@
-import { readdir, stat, statfs } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RestoreDisk } from '../../../machines/preflight/restore.ts';
 import { readDataVersion } from '../../etcd/data-dir/data-version.ts';
+import { freeBytesIn } from '../../preflight/free-space.ts';
 
 /** Reads what the preflight of a restore needs. The CLI may run on another machine. */
 export async function readRestoreDisk(dataDir: string): Promise<RestoreDisk> {
   const staging = join(dataDir, 'restoring');
   const names = await readdir(staging, { recursive: true }).catch(() => []);
   const leftovers = await Promise.all(names.map((name) => sizeOf(join(staging, name))));
-  const { bavail, bsize } = await statfs(dataDir);
+  const freeBytes = await freeBytesIn(dataDir);
   return {
     dataDir,
-    freeBytes: leftovers.reduce((sum, bytes) => sum + bytes, bavail * bsize),
+    freeBytes: freeBytes === null ? null : leftovers.reduce((sum, bytes) => sum + bytes, freeBytes),
     databaseBytes: await sizeOf(join(dataDir, 'member', 'snap', 'db')),
     dataVersion: await readDataVersion(dataDir),
   };

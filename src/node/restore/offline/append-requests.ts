@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { crc32c } from '../../../etcd/data-dir/crc32c.ts';
 import { type Field, message } from '../../../etcd/data-dir/protobuf.ts';
 import {
+  bytesIn,
   readFields,
   readWritten,
   recordAt,
@@ -80,19 +81,15 @@ export async function renewLog(member: string, index: number): Promise<void> {
 /** Returns a file {Crc = 1, Data = 2} whose snapshot {Metadata {Index = 2} = 2} has this index. */
 function snapshotAt(index: number, file: Buffer): Buffer {
   const snapshot = bytesIn(file, 2);
-  const data = withField(snapshot, 2, withField(bytesIn(snapshot, 2), 2, index));
+  const metadata = bytesIn(snapshot, 2);
+  if (metadata.length === 0) throw new Error('its snapshot cannot be read');
+  const data = withField(snapshot, 2, withField(metadata, 2, index));
   return message([1, crc32c(data, 0)], [2, data]);
 }
 
 function withField(whole: Buffer, field: number, value: number | Uint8Array): Buffer {
   const fields = new Map<number, Field[1]>(readFields(whole));
   return message(...fields.set(field, value));
-}
-
-function bytesIn(whole: Buffer, field: number): Buffer {
-  const found = readFields(whole).get(field);
-  if (!Buffer.isBuffer(found)) throw new Error('its snapshot cannot be read');
-  return found;
 }
 
 const hexadecimal = (value: number) => value.toString(16).padStart(16, '0');
