@@ -29,7 +29,10 @@ export function takeTurn(context: NodeContext, outcome: TurnOutcome): Update {
     const vainTurns = context.certificates.vainTurns + 1;
     return {
       ...known(context, { turn: null, lastTurn: outcome, vainTurns }),
-      ...(outcome.kind === 'blocked' && { refusedSettings: outcome.mark }),
+      ...(outcome.kind === 'blocked' && {
+        refusedSettings: outcome.mark,
+        settingsBlocker: { mark: outcome.mark, cause: outcome.cause },
+      }),
     };
   }
   const { leaseId, untilMs } = outcome;
@@ -73,6 +76,7 @@ export function forgetOrderFault(context: NodeContext): Update {
   return {
     ...known(context, { fault: isOver ? null : fault, vainTurns: 0 }),
     refusedSettings: null,
+    ...(context.settingsBlocker && { settingsBlocker: null }),
     // The binary may have been the cause, so it is checked again before the next attempt.
     ...(context.fallback && { fallback: null, fetchedEtcd: null }),
   };

@@ -227,6 +227,8 @@ export interface NodeContext {
   readonly loweredSettings?: string;
   /** The mark of shared settings that etcd did not start with here; null for none. */
   readonly refusedSettings: string | null;
+  /** The preflight blocker that made this node refuse settings. Null or absent if none did. */
+  readonly settingsBlocker?: { readonly mark: string; readonly cause: string } | null;
   /** Why requested settings failed here, and how the fallback went. Null or absent if none did. */
   readonly fallback?: Fallback | null;
   /** True once the etcd that was last started has answered. */

@@ -33,9 +33,10 @@ const downloadAttempts = 3;
  * words that follow "etcd on NAME". Returns null if it does not.
  */
 function ownBlocker(context: NodeContext): string | null {
-  const { lastTurn, fault, vainTurns } = context.certificates;
-  if (lastTurn?.kind === 'blocked' && refusesSettings(context)) {
-    return `was not restarted: ${lastTurn.cause}`;
+  const { settingsBlocker, refusedSettings } = context;
+  const { fault, vainTurns } = context.certificates;
+  if (settingsBlocker?.mark === refusedSettings && refusesSettings(context)) {
+    return `was not restarted: ${settingsBlocker.cause}`;
   }
   if (fault?.work !== 'order' || !etcdIsMissing(context)) return null;
   const mayPass = fault.code === 'E2D_ETCD_NOT_FOUND' && vainTurns < downloadAttempts;

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { EtcdLaunch } from '../../machines/facts.ts';
 import { withFullStop } from '../../machines/settings/fallback.ts';
 import {
@@ -29,14 +30,19 @@ import type { FoundEtcd } from './host.ts';
 import { LastWorkingEtcd, type WatchedEtcd } from './last-working-etcd.ts';
 import { refuseOldEtcd } from './tls-migration/refuse-old-etcd.ts';
 
+export interface PreviewedEtcd {
+  readonly binaries: EtcdBinaries;
+  readonly problem: string | null;
+}
+
 /**
  * The etcd of this node: found at the start, and again where its cluster runs another version, or
  * where another program lies in its place when it is needed (S23).
  */
 export class ChosenEtcd {
   readonly #config: NodeConfig;
-  readonly #log: Log;
-  readonly #lastWorking: LastWorkingEtcd;
+  readonly #log: Pick<Log, 'info' | 'warn'>;
+  #lastWorking: LastWorkingEtcd;
   #binaries: EtcdBinaries | null = null;
   /** That of the program when its version was read. */
   #stamp: string | null = null;
@@ -45,7 +51,7 @@ export class ChosenEtcd {
   #problem: string | null = null;
   #installing: string | null = null;
 
-  constructor(config: NodeConfig, log: Log) {
+  constructor(config: NodeConfig, log: Pick<Log, 'info' | 'warn'>) {
     this.#config = config;
     this.#log = log;
     const cacheDir = cacheDirOf({ cacheDir: config.etcd.cacheDir, env: process.env });
@@ -91,6 +97,18 @@ export class ChosenEtcd {
    */
   programs(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
     return this.#orLastWorking(this.#current(signal, ordered), signal, ordered);
+  }
+
+  /**
+   * Returns what `programs` would return, and the problem that it would report. It works on a
+   * copy of this object, so it changes neither the chosen binaries nor the status.
+   */
+  async preview(signal: AbortSignal, ordered?: string): Promise<PreviewedEtcd> {
+    const copy = new ChosenEtcd(this.#config, { info: () => undefined, warn: () => undefined });
+    copy.#lastWorking = this.#lastWorking;
+    [copy.#binaries, copy.#stamp, copy.#ordered] = [this.#binaries, this.#stamp, this.#ordered];
+    const binaries = await copy.programs(signal, ordered);
+    return { binaries, problem: copy.#problem };
   }
 
   async #current(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
@@ -144,6 +162,9 @@ export class ChosenEtcd {
   ): Promise<EtcdBinaries | null> {
     const { version } = (await this.#lastWorking.newest()) ?? {};
     if (version === undefined) return null;
+    // Without data there is no member to keep running, and the copy would decide the version of
+    // new data against the operator's options.
+    if ((await fileStamp(join(this.#config.dataDir, 'member'))) === null) return null;
     const last = (await dataVersionFor(version, this.#config)) ?? version;
     if (misfitOnData(version, last) !== null) {
       const { message, remedy } = cannotFallBack(version, last);

@@ -31,6 +31,13 @@ export interface WatchedEtcd extends Omit<RunningBinary, 'stamp'> {
   readonly probe: () => Promise<void>;
 }
 
+interface Running {
+  readonly binary: RunningBinary;
+  readonly signal: AbortSignal;
+  /** Resolves to true if the process has answered before, or answers now. */
+  readonly hasServed: () => Promise<boolean>;
+}
+
 interface Failure {
   readonly stamp: string | null;
   readonly count: number;
@@ -41,7 +48,7 @@ interface Failure {
 export class LastWorkingEtcd {
   readonly #copies: KeptCopies;
   readonly #log: Pick<Log, 'warn'>;
-  #running: { readonly binary: RunningBinary; readonly signal: AbortSignal } | null = null;
+  #running: Running | null = null;
   #copying: Promise<void> = Promise.resolve();
   #failure: Failure | null = null;
 
@@ -65,32 +72,37 @@ export class LastWorkingEtcd {
   async watch(etcd: WatchedEtcd): Promise<void> {
     const { pid, exe, version, isAdopted, signal } = etcd;
     const stamp = await this.#stampOf(etcd);
-    this.#running = { binary: { pid, exe, version, stamp }, signal };
+    let hasAnswered = false;
     const answers = () =>
       etcd.probe().then(
         () => true,
         () => false,
       );
-    let hasAnswered = false;
+    const hasServed = async () => {
+      if (!hasAnswered && (await answers())) hasAnswered = true;
+      return hasAnswered;
+    };
+    this.#running = { binary: { pid, exe, version, stamp }, signal, hasServed };
     void etcd.exited.then(({ reason }) => hasAnswered || this.#noteFailure(exe, stamp, reason));
     void (async () => {
-      hasAnswered = isAdopted && (await answers());
+      if (isAdopted) await hasServed();
       while (!hasAnswered) {
         if (!(await pause(checkEveryMs, true, { ref: false, signal }).catch(() => false))) return;
-        hasAnswered = await answers();
+        await hasServed();
       }
       if (!isKeptCopy(exe)) this.#failure = null;
       if (!signal.aborted) await this.keepRunning();
     })();
   }
 
-  /** Makes sure that the running etcd has a copy, if one can be made. Never rejects. */
+  /** Makes sure that the running etcd has a copy, if it has ever answered. Never rejects. */
   keepRunning(): Promise<void> {
     if (this.#running === null) return this.#copying;
-    const { binary, signal } = this.#running;
+    const { binary, signal, hasServed } = this.#running;
     this.#copying = this.#copying.then(async () => {
       try {
-        if (!signal.aborted) await this.#copies.keep(binary, signal);
+        if (signal.aborted || !(await hasServed())) return;
+        await this.#copies.keep(binary, signal);
       } catch (error) {
         if (signal.aborted) return;
         this.#log.warn(

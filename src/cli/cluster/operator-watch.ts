@@ -9,6 +9,8 @@ import { E2dError } from '../../errors/e2d-error.ts';
 const confirmMs = 5_000;
 /** A missing node may be rebooting or about to be started, and lost quorum may return. */
 const graceMs = 60_000;
+/** An autoscaler often needs several minutes to start a machine. */
+const newMachineMs = 15 * 60_000;
 
 /** S28: ends `--wait` with the reason once only an operator can let the request continue. */
 export class OperatorWatch {
@@ -20,15 +22,20 @@ export class OperatorWatch {
   }
 
   /**
-   * Call this at each poll. `missing` is what the operation itself lacks, such as a spare node.
-   * Throws `E2D_NEEDS_OPERATOR`.
+   * Call this at each poll. `missing` is what the operation itself lacks, such as a running e2d.
+   * `noSpare` is set while it waits for a new machine. Throws `E2D_NEEDS_OPERATOR`.
    */
-  check(report: StatusReport | null, missing: Finding | null): void {
+  check(
+    report: StatusReport | null,
+    missing: Finding | null,
+    noSpare: Finding | null = null,
+  ): void {
     const own = report && ownWait(report);
     const hasQuorum = report?.quorum.state === 'held';
     const found =
       this.#lasting(hasQuorum ? (own ?? clusterWait(report)) : null, confirmMs) ??
-      this.#lasting(own ?? missing, graceMs);
+      this.#lasting(own ?? missing, graceMs) ??
+      this.#lasting(noSpare, newMachineMs);
     if (found === null) return;
     throw new E2dError(`The request cannot continue without an operator. ${found.cause}`, {
       code: 'E2D_NEEDS_OPERATOR',

@@ -1,6 +1,5 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
-import { checkQuorumMargin } from '../../../machines/preflight/quorum-margin.ts';
-import { memberName } from '../../../machines/quorum.ts';
+import { healthyVoters, memberName, quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import { inSeries } from '../../errors/shown.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import type { Invocation } from '../command.ts';
@@ -31,6 +30,10 @@ export async function run(invocation: Invocation): Promise<number> {
 /** Returns what the operator must confirm, or null if the cluster stays available. */
 async function stopOfWrites({ etcd, bounds, known }: Reached): Promise<string | null> {
   const asked = { own: etcd, endpoints: known.endpoints };
-  const findings = checkQuorumMargin(await lookAtCluster(asked, bounds.signal));
-  return findings.length === 0 ? null : 'The cluster may be unavailable during the restart.';
+  const { members, statuses } = await lookAtCluster(asked, bounds.signal);
+  const margin = quorumMargin(
+    healthyVoters(members, statuses).length - 1,
+    votersOf(members).length,
+  );
+  return margin >= 0 ? null : 'The cluster may be unavailable during the restart.';
 }

@@ -130,7 +130,7 @@ async function untilReached(
       if (record.requiredSize === size && record.wantedSize === undefined) return;
     }
     const report = await askAgain();
-    watch.check(report, found && report && missingNode(found, report));
+    watch.check(report, null, found && report && missingNode(found, report));
     await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
       throw new E2dError('The size is still being changed, and that goes on without you.', {
         code: 'E2D_INTERRUPTED',

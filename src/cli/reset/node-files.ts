@@ -23,6 +23,7 @@ const stateFiles = [
   'dispute.json',
   'etcd.launch',
   'etcd.pid',
+  'kept-etcd.json',
   'last-end.json',
   'last-etcd.json',
   'peers.json',

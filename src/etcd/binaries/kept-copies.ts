@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { rm, stat } from 'node:fs/promises';
+import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { textOf } from '../../errors/e2d-error.ts';
@@ -14,9 +14,12 @@ const directoryName = 'kept-etcd';
 /** A node keeps the binary that it runs and the one before. */
 const keptCount = 2;
 
+/** Nodes can share a cache, so each one puts an empty marker file into the copies that it lists. */
+const markerPrefix = '.used-by-';
+
 const copySchema = z.object({
   version: z.string(),
-  /** Pruning removes this directory, so no other kind of path is accepted. */
+  /** e2d runs the binary in this directory, so no other kind of path is accepted. */
   dir: z.string().regex(new RegExp(`^/.*/${directoryName}/\\d+\\.\\d+\\.\\d+-\\d+$`)),
   /** The path of the original binary, and its stamp when it was started. */
   source: z.string(),
@@ -53,11 +56,14 @@ export class KeptCopies {
   readonly #record: string;
   readonly #places: readonly string[];
   readonly #temporaryName: string;
+  readonly #marker: string;
 
   constructor({ stateDir, cacheDir }: Readonly<Record<'stateDir' | 'cacheDir', string>>) {
     this.#record = join(stateDir, 'kept-etcd.json');
     this.#places = [cacheDir, stateDir].map((dir) => join(dir, directoryName));
-    this.#temporaryName = `.${createHash('sha256').update(stateDir).digest('hex').slice(0, 16)}`;
+    const node = createHash('sha256').update(stateDir).digest('hex').slice(0, 16);
+    this.#temporaryName = `.${node}`;
+    this.#marker = `${markerPrefix}${node}`;
   }
 
   /** Lists this node's copies, newest first. A damaged record counts as empty. */
@@ -90,12 +96,25 @@ export class KeptCopies {
     const before = await this.list();
     const known = before.find((copy) => copy.dir === dir);
     const newest = known && isKeptCopy(source) ? known : { version, dir, source, stamp };
+    const copies = [newest, ...before.filter((copy) => copy !== known)].slice(0, keptCount);
+    // The copy is usable without a marker, for example in a cache that has become read-only.
+    await writeFile(join(dir, this.#marker), '', { mode: 0o600 }).catch(() => undefined);
     if (JSON.stringify(newest) === JSON.stringify(before[0])) return;
-    const all = [newest, ...before.filter((copy) => copy !== known)];
-    // Removing first leaves no unlisted copy behind if e2d is killed here.
-    for (const old of all.slice(keptCount)) await rm(old.dir, { recursive: true, force: true });
-    const copies = all.slice(0, keptCount);
     await writeFileAtomically(this.#record, `${JSON.stringify({ copies })}\n`);
+    await this.#prune(copies);
+  }
+
+  /** Releases the copies that this node no longer lists, and removes those that no node uses. */
+  async #prune(listed: readonly KeptCopy[]): Promise<void> {
+    for (const place of this.#places) {
+      for (const dir of (await namesIn(place)).map((name) => join(place, name))) {
+        if (listed.some((copy) => copy.dir === dir)) continue;
+        if (!(await namesIn(dir)).includes(this.#marker)) continue;
+        await rm(join(dir, this.#marker), { force: true });
+        const isUsed = (await namesIn(dir)).some((name) => name.startsWith(markerPrefix));
+        if (!isUsed) await rm(dir, { recursive: true, force: true });
+      }
+    }
   }
 
   /**
@@ -136,6 +155,10 @@ export class KeptCopies {
     }
     throw new Error(errors.join('; '));
   }
+}
+
+function namesIn(dir: string): Promise<readonly string[]> {
+  return readdir(dir).catch(() => []);
 }
 
 async function versionOf(etcd: string, signal: AbortSignal) {

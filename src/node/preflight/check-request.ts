@@ -1,6 +1,6 @@
 import type { ClusterOrders } from '../../../machines/cluster-orders.ts';
 import { checkAlarms } from '../../../machines/preflight/alarms.ts';
-import { asWarning, type Finding } from '../../../machines/preflight/finding.ts';
+import { type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { checkResize } from '../../../machines/preflight/membership.ts';
 import { checkQuorumMargin } from '../../../machines/preflight/quorum-margin.ts';
 import { checkHazards, launchSteps } from '../../../machines/preflight/versions.ts';
@@ -30,11 +30,22 @@ export async function checkRestarts(
   const isNewVersion = version !== undefined && version !== settingsOrdered(before).version;
   return [
     ...(await probeAlarms(parts)),
-    // S28: an unfinished request may be why a member is down, so it can always be replaced.
-    ...(before.wantedSettings === undefined ? margin : margin.map(asWarning)),
+    ...margin.map(asWaiting),
     ...ofNode,
     ...(isNewVersion ? checkHazards(version) : []),
   ];
+}
+
+/**
+ * S28: an unhealthy member does not block a request, because the request may be what repairs it.
+ * No node stops a healthy etcd until that member is back (S14).
+ */
+function asWaiting(finding: Finding): Finding {
+  if (finding.severity === 'warning') return finding;
+  return warning(
+    finding.cause,
+    'Healthy members restart only when all members are healthy again. See "e2d status --cluster".',
+  );
 }
 
 /** Checks a resize. Going back to the size that the cluster last reached is never blocked. */

@@ -1,18 +1,18 @@
-import { blocker, blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
+import { blocker, blockersIn, type Finding, warning } from '../../../machines/preflight/finding.ts';
 import type { LaunchStep } from '../../../machines/preflight/versions.ts';
+import { withFullStop } from '../../../machines/settings/fallback.ts';
 import { minorOf } from '../../../machines/versions/fit.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readLastEtcd } from '../../etcd/data-dir/last-etcd.ts';
-import type { ChosenEtcd } from '../chosen-etcd.ts';
+import type { ChosenEtcd, PreviewedEtcd } from '../chosen-etcd.ts';
 import type { LaunchPlan } from '../host.ts';
 import { checkLaunch } from './check-launch.ts';
 
 export interface PreflightParts {
   readonly config: NodeConfig;
-  readonly etcd: Pick<ChosenEtcd, 'fetch' | 'programs'>;
+  readonly etcd: Pick<ChosenEtcd, 'fetch' | 'preview'>;
 }
 
 /** Checks each launch of a plan on this node, and stops at the first one with a blocker. */
@@ -26,9 +26,11 @@ export async function checkPlan(
   let ran = await readLastEtcd(config.stateDir);
   for (const step of steps) {
     try {
-      const binaries = await binariesFor(step, parts, { ran, signal });
+      const found = await binariesFor(step, parts, { ran, signal });
+      const { binaries } = found;
       const launch = { binaries, flags: step.flags, mayDowngrade: true, workDir: config.stateDir };
       findings.push(
+        ...checkInstalled(found),
         ...(await checkLaunch({ ...launch, ran: isCopy ? null : ran }, config, signal)),
       );
       ran = binaries.version;
@@ -46,12 +48,26 @@ async function binariesFor(
   { version }: LaunchStep,
   { config, etcd }: PreflightParts,
   { ran, signal }: { readonly ran: string | null; readonly signal: AbortSignal },
-): Promise<EtcdBinaries> {
-  if (version === undefined) return etcd.programs(signal);
+): Promise<PreviewedEtcd> {
+  if (version === undefined) return etcd.preview(signal);
   const reached = (await readIdentity(config.stateDir))?.settings?.version;
   // Without a version change, a launch accepts any patch release of the same minor version.
   const isUnchanged = version === reached && ran !== null && minorOf(ran) === minorOf(version);
-  return isUnchanged ? etcd.programs(signal, version) : etcd.fetch(version, signal);
+  if (isUnchanged) return etcd.preview(signal, version);
+  return { binaries: await etcd.fetch(version, signal), problem: null };
+}
+
+/** This is not a blocker, because etcd does start from the kept copy. */
+function checkInstalled({ binaries, problem }: PreviewedEtcd): readonly Finding[] {
+  const { origin, version, dir } = binaries;
+  if (origin !== 'kept') return [];
+  const why = problem === null ? '' : ` ${withFullStop(problem)}`;
+  return [
+    warning(
+      `No working etcd ${version} is installed, so etcd will start from the copy in ${dir}.${why}`,
+      `Install etcd ${version} on this node again.`,
+    ),
+  ];
 }
 
 function remedyFor({ code, remedy = '' }: E2dError, { version }: LaunchStep): string {

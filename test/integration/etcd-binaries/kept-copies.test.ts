@@ -67,6 +67,27 @@ test('S27: a damaged copy is not used, and a deleted one is made again', async (
   expect(await copies.open(copy, signal)).not.toBeNull();
 });
 
+test('S27: a copy in a shared cache is removed only when no node lists it', async () => {
+  await using folder = await temporaryFolder();
+  const cacheDir = join(folder.path, 'cache');
+  const first = nodeIn(join(folder.path, 'n1'), cacheDir);
+  const second = nodeIn(join(folder.path, 'n2'), cacheDir);
+  await second.run('3.4.23');
+  for (const version of ['3.4.23', '3.5.30', '3.6.14'] as const) await first.run(version);
+  expect(await readdir(first.kept)).toHaveLength(3);
+  for (const version of ['3.5.30', '3.6.14'] as const) await second.run(version);
+  expect(await readdir(first.kept)).toHaveLength(2);
+});
+
+test('S27: the copies of a node that was reset are removed with its next copy', async () => {
+  await using folder = await temporaryFolder();
+  const { run, kept } = nodeIn(folder.path);
+  await run('3.6.14');
+  await rm(join(folder.path, 'kept-etcd.json'));
+  await run('3.5.30');
+  expect(await readdir(kept)).toEqual([expect.stringMatching(/^3\.5\.30-/)]);
+});
+
 test('pruning never removes a directory that is not a kept copy', async () => {
   await using folder = await temporaryFolder();
   const { run } = nodeIn(folder.path);

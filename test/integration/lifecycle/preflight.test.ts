@@ -130,16 +130,16 @@ describe('S27: three members, of which n3 has its own binary and flags', () => {
     await apply(n1, '--etcd', 'tls-max-version=');
   });
 
-  test('a restart is blocked while a member is down', async () => {
+  test('a restart gets a warning while a member is down', async () => {
     const down = await cluster.follower();
     const asked = await cluster.leader();
     await down.killBoth();
     await waitUntil(
       async () => {
         const { code, stderr } = await asked.run('restart', '--dry-run');
-        return code === 1 && stderr.includes(`${down.name} is not healthy`);
+        return code === 0 && stderr.includes(`Warning: ${down.name} is not healthy`);
       },
-      { what: 'the dry run fails', withinMs: 60_000, explain: () => cluster.explain() },
+      { what: 'the dry run warns', withinMs: 60_000, explain: () => cluster.explain() },
     );
   });
 });

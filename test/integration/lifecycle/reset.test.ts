@@ -48,7 +48,7 @@ test('a reset keeps the data and the backups, and the next start restores them',
   expect(filesIn(store)).toEqual(stored);
   const records = readdirSync(join(node.dataDir, 'e2d')).filter((name) => name.endsWith('.json'));
   // Any other record may influence the next start, so the reset must remove it.
-  const harmless = ['kept-etcd.json', 'moved-aside.json'];
+  const harmless = ['moved-aside.json'];
   expect(records.filter((name) => !harmless.includes(name))).toEqual([]);
 
   node.start(...backups);

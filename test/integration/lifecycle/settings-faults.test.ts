@@ -28,21 +28,14 @@ async function allRunWith(flag: string, nodes: readonly TestNode[] = cluster.nod
   await expectNothingLost(cluster, witnesses, nodes);
 }
 
-test('S14: requested settings wait for a member that is away', async () => {
+test('S14: settings that are requested while a member is down wait for it', async () => {
   const away = await cluster.follower();
   const asked = await cluster.leader();
-  const pause = await asked.run('cluster', 'pause', '--for', '10m', '--why', 'test');
-  expect(pause, pause.stderr).toMatchObject({ code: 0 });
-  const set = (ops: number) => asked.run('cluster', 'set', '--etcd', `max-txn-ops=${ops}`, '--yes');
-  expect(await set(100)).toMatchObject({ code: 0 });
   await away.killBoth();
-  expect(await asked.run('cluster', 'resume')).toMatchObject({ code: 0 });
   const pids = () => cluster.nodes.map((node) => node.etcdPids);
   const before = pids();
-  // An unfinished request can always be replaced.
-  const replaced = await set(200);
-  expect(replaced, replaced.stderr).toMatchObject({ code: 0 });
-  expect(replaced.stderr).toContain(`Warning: ${away.name} is not healthy`);
+  const set = await asked.run('cluster', 'set', '--etcd', 'max-txn-ops=200', '--yes');
+  expect(set, set.stderr).toMatchObject({ code: 0 });
   await staysTrue(() => expect(pids()).toEqual(before), { forMs: 4_000 });
   away.start();
   await allRunWith('--max-txn-ops=200');

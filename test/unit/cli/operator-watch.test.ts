@@ -38,10 +38,21 @@ test('--wait continues through normal progress and through a brief wait for an o
 
 test('--wait gives lost quorum and a missing node a minute to return', () => {
   const lost = { ...stuck, quorum: { ...stuck.quorum, state: 'lost' as const } };
-  const missing = blocker('No node is ready.', 'Start one.');
+  const missing = blocker('e2d does not run on m2.', 'Start it.');
   expect(waitWith(() => [lost, null])?.seconds).toBe(60);
   expect(waitWith(() => [degraded, missing])?.seconds).toBe(60);
   expect(waitWith((seconds) => [degraded, seconds < 50 ? missing : null])).toBeNull();
+});
+
+test('--wait gives an autoscaler 15 minutes to start a spare node', () => {
+  let nowMs = 0;
+  const watch = new OperatorWatch({ nowMs: () => nowMs });
+  const check = () => watch.check(degraded, null, blocker('No node is ready.', 'Start one.'));
+  check();
+  nowMs = 15 * 60_000 - 1;
+  expect(check).not.toThrow();
+  nowMs += 1;
+  expect(check).toThrow('No node is ready.');
 });
 
 test('--wait ends when an unhealthy member needs an operator, but not for a standby node', () => {

@@ -60,6 +60,14 @@ function etcdOf(clusterId: string, id: string): RequestListener {
     response.setHeader('X-Etcd-Cluster-ID', clusterId).end(`[{"id":${BigInt(`0x${id}`)}}]`);
 }
 
+test('a reset forgets which etcd binaries served the old member', async () => {
+  const { reset, stateDir } = await stoppedNode();
+  const record = join(stateDir, 'kept-etcd.json');
+  writeFileSync(record, '{"copies":[]}');
+  await reset(...confirmed);
+  expect(existsSync(record)).toBe(false);
+});
+
 test('a dry run, a missing lineage and a wrong lineage change nothing', async () => {
   const { reset, files, markPath } = await stoppedNode();
   const before = files();

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterOrders, EtcdSettings } from '../../../../machines/cluster-orders.ts';
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
+import { forgetOrderFault, takeTurn } from '../../../../machines/node/certificate-updates.ts';
 import type { NodeSettings } from '../../../../machines/node/context.ts';
 import { restartsUnderWay } from '../../../../machines/node/settings-readings.ts';
 import { markOf } from '../../../../machines/settings/next-settings.ts';
@@ -204,6 +205,16 @@ describe('S27: a blocker in the preflight of a node', () => {
       refusedBy: ['a'],
       fallbacks: ['etcd on a was not restarted: Bad flag.'],
     });
+  });
+
+  test('outlasts a restart for certificates, and ends with the next request', () => {
+    const run = leader({ settingsMark: mark });
+    expect(forgetOrderFault(run.context)).not.toHaveProperty('settingsBlocker');
+    run.done('takeTurn', { kind: 'blocked', mark, cause: 'Bad flag.' });
+    const granted = { kind: 'granted', leaseId: '7', untilMs: 15_000 } as const;
+    const later = { ...run.context, ...takeTurn(run.context, granted) };
+    expect(restartsUnderWay(later)?.fallbacks).toEqual(['etcd on a was not restarted: Bad flag.']);
+    expect(forgetOrderFault(later)).toMatchObject({ settingsBlocker: null });
   });
 
   test('is a download that fails three times, and ends when it succeeds', () => {
