@@ -76,6 +76,8 @@ export function forgetOrderFault(context: NodeContext): Update {
   return {
     ...known(context, { fault: isOver ? null : fault, vainTurns: 0 }),
     refusedSettings: null,
+    // A repeated upgrade needs a new snapshot, because the last one lacks the writes since.
+    securedSettings: null,
     ...(context.settingsBlocker && { settingsBlocker: null }),
     // The binary may have been the cause, so it is checked again before the next attempt.
     ...(context.fallback && { fallback: null, fetchedEtcd: null }),

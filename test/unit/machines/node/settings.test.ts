@@ -79,6 +79,11 @@ describe('S25: settings for every member', () => {
     expect(first.fails('secureBeforeUpgrade').running).not.toContain('takeTurn');
   });
 
+  test('of another version get a new snapshot when they are requested again', () => {
+    const secured = { ...leader({}).context, securedSettings: mark };
+    expect(forgetOrderFault(secured)).toMatchObject({ securedSettings: null });
+  });
+
   test('of another version are watched for a while, unless nobody comes after this member', () => {
     const wanted = { flags: {}, version: '3.6.15' };
     const restarted = (wantedSettings: EtcdSettings) => {
