@@ -66,7 +66,7 @@ export function runCommand(args: readonly string[], { when, on }: Circumstances 
 
 export function resetNodes({ when, on }: Circumstances = {}): Remedy {
   const where = on ? ` on ${on.join(' and ')}` : '';
-  const text = sentence(`stop e2d, run "e2d reset"${where}, and start e2d again`, when);
+  const text = sentence(`stop e2d${where}, run "e2d reset", and start e2d again`, when);
   return { kind: 'command', args: ['reset'], offline: true, text, ...(on && { on }) };
 }
 

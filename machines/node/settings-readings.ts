@@ -298,7 +298,7 @@ export function restartsUnderWay(context: NodeContext): RestartReport | null {
     (member) => !healthyVoters(members, observation?.statuses ?? {}).includes(member),
   );
   const lacking = namesOf(withoutPrograms(members, context)).join(', ');
-  const lack = `etcd ${versionOrdered(context)} is not there yet for ${lacking}: "e2d status" there says why`;
+  const lack = `waiting for ${lacking} to prepare etcd ${versionOrdered(context)}`;
   const hindrance = lacking === '' ? why : lack;
   const awaited =
     away.length === 0 ? hindrance : `${namesOf(away).join(', ')} must be healthy first`;

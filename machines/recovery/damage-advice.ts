@@ -203,7 +203,7 @@ function withoutBackup(survivors: readonly Survivor[], reset: (when: string) => 
   }
   const repair = takeAction(
     'repair-disk',
-    'If you have a copy of a data directory, stop e2d and put it back. For a snapshot file, run "e2d snapshot restore FILE".',
+    'If you have a copy of a data directory, stop e2d and put it back. If you have a snapshot file, stop e2d, run "e2d snapshot restore FILE", and start e2d.',
   );
   return {
     reason: 'There is no backup. Only the damaged files are left, and e2d keeps them',

@@ -72,6 +72,8 @@ function etcdInWords({
     ...(left.length === 0 ? [] : [`Still to restart: ${left.join(', ')}.`]),
     ...(refusedBy.length === 0
       ? []
-      : [`etcd does not start with that on ${refusedBy.join(', ')}: order something else.`]),
+      : [
+          `etcd does not start with that on ${refusedBy.join(', ')}. "e2d status" shows the cause.`,
+        ]),
   ];
 }

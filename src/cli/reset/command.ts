@@ -24,7 +24,7 @@ export const resetCommand: Command = {
   examples: [
     { does: 'Show what a reset would remove', line: 'e2d reset --dry-run' },
     { does: 'Reset the node of a test cluster', line: 'e2d reset --data-dir /tmp/e2d/n1' },
-    { does: 'In a script', line: 'e2d reset --yes --lineage 1f2e3d4c5b6a7988' },
+    { does: 'In a script', line: 'e2d reset --yes --lineage 8a176e87b228bca3.0-f50f59580f95f6e9' },
   ],
   load: () => import('./reset.ts'),
 };

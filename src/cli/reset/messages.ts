@@ -31,7 +31,7 @@ export function previewLines(plan: ResetPlan): readonly string[] {
 const nextStart =
   'the node joins a running cluster if it finds one. Otherwise, if its backup store holds ' +
   'backups, it restores the latest one or waits for "e2d restore". To create an empty cluster, ' +
-  'reset every node and use an empty --snapshot-backup-url, or none.';
+  'reset every node, and use a backup store that has no backups, or no backup store.';
 
 export function warningsOf({ found, membership, cluster }: ResetPlan): readonly string[] {
   const names = [...new Set(membership.members.map(({ name }) => name))];
@@ -39,7 +39,10 @@ export function warningsOf({ found, membership, cluster }: ResetPlan): readonly 
     names.length === 0
       ? 'This node has no member addresses to check'
       : `No known member answers (${names.join(', ')})`;
-  const mayExist = `${reason}. The cluster may still exist: its machines may be powered off or unreachable from here.`;
+  const isOnlyMember = names.length === 1 && names[0] === membership.name;
+  const mayExist = isOnlyMember
+    ? 'This node knows no other member. The cluster may still exist if it has grown since.'
+    : `${reason}. The cluster may still exist: its machines may be powered off or unreachable from here.`;
   const disk = `${found.missingDisk}. Data on that disk is not reset, and e2d uses it again if the disk returns.`;
   return [
     ...(cluster === 'unreachable' ? [mayExist] : []),

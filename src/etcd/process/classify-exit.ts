@@ -201,7 +201,9 @@ function reasonOfExit(
   const error = lastError(logTail);
   const evidence = error === null ? null : shortened(error);
   const quote =
-    evidence === null ? 'It logged no error.' : `Its last error: ${evidence.replace(/\.$/, '')}.`;
+    evidence === null
+      ? 'It logged no error that e2d recognizes. See etcd.log in the state directory.'
+      : `Its last error: ${evidence.replace(/\.$/, '')}.`;
   if (unknown && !words.some(({ fatal }) => fatal)) {
     const cause = 'most likely killed by an operator or for lack of memory';
     return { kind: 'killed', sentence: `etcd exited, ${cause}. ${quote}`, evidence };

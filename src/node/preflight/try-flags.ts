@@ -117,7 +117,7 @@ function rejection(
   log: string,
 ): Finding {
   const flagRemedy =
-    'Correct or remove the flag where it is set: with "e2d cluster set --etcd FLAG=", in --etcd-extra-args of the node, or on the etcd that is to be adopted.';
+    'Nothing was changed. Correct the flag in your command. If it was set earlier, remove it with "e2d cluster set --etcd FLAG=", from --etcd-extra-args, or from the etcd that you adopt.';
   const [, unknown] = /flag provided but not defined: -+(\S+)/.exec(log) ?? [];
   if (unknown !== undefined) {
     return blocker(`etcd ${version} has no flag --${unknown}.`, flagRemedy);

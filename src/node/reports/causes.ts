@@ -54,7 +54,7 @@ export function credentialsWarning(context: NodeContext): string | null {
   if (!isAccessDenied(context)) return null;
   const remedy = isSecure(context.settings.clientUrl)
     ? 'Run "e2d etcd auth enable --ca-key FILE" to make the CN of its client certificate an etcd user'
-    : 'e2d authenticates only with a TLS client certificate. Run "etcdctl --user root auth disable", migrate the cluster to TLS, and run "e2d etcd auth enable"';
+    : 'e2d authenticates only with a TLS client certificate. Restrict access to the client port, because the next step lets every client in. Run "etcdctl --user root auth disable", migrate the cluster to TLS, and run "e2d etcd auth enable"';
   return `etcd has authentication enabled and e2d lacks valid credentials, so it cannot take backups or replace members. ${remedy}`;
 }
 

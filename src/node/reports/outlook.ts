@@ -201,7 +201,7 @@ function emptySeats({ context }: NodeSnapshot, { members }: Reported): string | 
 function restartsToCome({ context }: NodeSnapshot): string | null {
   const { left = [], refusedBy = [], obstacle } = restartsUnderWay(context) ?? {};
   if (refusedBy.length > 0) {
-    return `nothing by itself: etcd does not start with what was ordered on ${refusedBy.join(', ')}${obstacle === undefined ? '' : ` (${obstacle.replace(/\.$/, '')})`}; order something else with "e2d cluster set"`;
+    return `nothing by itself: etcd does not start with what was ordered on ${refusedBy.join(', ')}${obstacle === undefined ? '' : ` (${obstacle.replace(/\.$/, '')})`}. Repeat or withdraw the request, as the warning below describes`;
   }
   return left.length === 0
     ? null

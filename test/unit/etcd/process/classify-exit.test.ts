@@ -172,7 +172,11 @@ describe('an exit for an unknown reason', () => {
       `${line('panic', 'job failed')}panic: the cause [recovered]\npanic: job failed\n`,
       'Its last error: panic: the cause [recovered].',
     ],
-    ['nothing if there is no error', line('info', 'ready'), 'exit code 2. It logged no error.'],
+    [
+      'nothing if there is no error',
+      line('info', 'ready'),
+      'exit code 2. It logged no error that e2d recognizes. See etcd.log in the state directory.',
+    ],
   ])('quotes %s', (_, log, expected) => {
     expect(sentenceOf(log)).toContain(expected);
   });

@@ -171,7 +171,7 @@ describe('S25: settings for every member', () => {
     const wanted = { flags: {}, version: '3.6.15' };
     const run = leader({ settingsMark: '0' }, { wantedSettings: wanted });
     run.done('fetchEtcd', '3.6.15');
-    expect(restartsUnderWay(run.context)?.obstacle).toContain('is not there yet for b, c');
+    expect(restartsUnderWay(run.context)?.obstacle).toContain('waiting for b, c to prepare');
   });
 
   test('are told to the others only meanwhile', () => {
