@@ -1,4 +1,4 @@
-import type { MembersObservation } from '../facts.ts';
+import type { Member, MembersObservation } from '../facts.ts';
 import { healthyVoters, memberName, quorumMargin, votersOf } from '../quorum.ts';
 import { blocker, type Finding, warning } from './finding.ts';
 
@@ -18,7 +18,7 @@ export function checkQuorumMargin({
   if (unhealthy.length > 0) {
     const risk = keepsQuorum
       ? 'e2d takes a member out of service only while all others are healthy (S14).'
-      : 'Taking another member out of service would lose quorum.';
+      : 'Taking a healthy member out of service would lose quorum.';
     return [
       blocker(
         `${unhealthy.join(', ')} ${unhealthy.length === 1 ? 'is' : 'are'} not healthy. ${risk}`,
@@ -33,4 +33,14 @@ export function checkQuorumMargin({
       'Choose a time when clients can wait, or grow to three members first.',
     ),
   ];
+}
+
+/** Returns how many more voters may fail while these members restart one at a time. */
+export function marginDuringRestart(
+  restarting: readonly Member[],
+  { members, statuses }: Pick<MembersObservation, 'members' | 'statuses'>,
+): number {
+  const healthy = healthyVoters(members, statuses);
+  const stopsHealthy = healthy.some(({ id }) => restarting.some((member) => member.id === id));
+  return quorumMargin(healthy.length - Number(stopsHealthy), votersOf(members).length);
 }

@@ -1,5 +1,7 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
-import { healthyVoters, memberName, quorumMargin, votersOf } from '../../../machines/quorum.ts';
+import type { Member } from '../../../machines/facts.ts';
+import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
+import { memberName } from '../../../machines/quorum.ts';
 import { inSeries } from '../../errors/shown.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import type { Invocation } from '../command.ts';
@@ -20,7 +22,7 @@ export async function run(invocation: Invocation): Promise<number> {
       const what = `a restart of ${inSeries(meant.map(memberName).toSorted())}`;
       const changed = (before: EtcdSettings, number: number) =>
         withRestarts(before, { meant, members, number });
-      const question = await stopOfWrites({ etcd, bounds, known });
+      const question = await stopOfWrites(meant, { etcd, bounds, known });
       await orderChange({ what, changed, question }, invocation, session, { etcd, bounds, known });
       return 0;
     }),
@@ -28,12 +30,11 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /** Returns what the operator must confirm, or null if the cluster stays available. */
-async function stopOfWrites({ etcd, bounds, known }: Reached): Promise<string | null> {
-  const asked = { own: etcd, endpoints: known.endpoints };
-  const { members, statuses } = await lookAtCluster(asked, bounds.signal);
-  const margin = quorumMargin(
-    healthyVoters(members, statuses).length - 1,
-    votersOf(members).length,
-  );
-  return margin >= 0 ? null : 'The cluster may be unavailable during the restart.';
+async function stopOfWrites(
+  meant: readonly Member[],
+  { etcd, bounds, known }: Reached,
+): Promise<string | null> {
+  const sight = await lookAtCluster({ own: etcd, endpoints: known.endpoints }, bounds.signal);
+  const isAvailable = marginDuringRestart(meant, sight) >= 0;
+  return isAvailable ? null : 'The cluster may be unavailable during the restart.';
 }

@@ -1,12 +1,7 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
-import {
-  healthyVoters,
-  leaderStatus,
-  memberName,
-  quorumMargin,
-  votersOf,
-} from '../../../machines/quorum.ts';
+import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
+import { leaderStatus, memberName, votersOf } from '../../../machines/quorum.ts';
 import { markOf, nextSettings, settingsOrdered } from '../../../machines/settings/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
@@ -33,7 +28,7 @@ export async function restartsInWords(
   if (due.length === 0) return ['Members restart for that, one at a time.'];
   const names = due.toSorted((a, b) => leads(a) - leads(b)).map(memberName);
   const voters = votersOf(members);
-  const margin = quorumMargin(healthyVoters(members, statuses).length - 1, voters.length);
+  const margin = marginDuringRestart(due, { members, statuses });
   const whileAway =
     margin < 0
       ? 'nothing can be written: too few others are left'

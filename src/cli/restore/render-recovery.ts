@@ -53,7 +53,9 @@ export function renderRemains(view: RecoveryView): string {
     ...(storeProblem === null ? [] : [`The store is not in this list: ${storeProblem}`]),
     ...(movedAside.length === 0
       ? []
-      : [`Nor is data that was moved aside here, and may hold more: ${movedAside.join(', ')}`]),
+      : [
+          `Data that was moved aside here is not compared. It may be older or newer: ${movedAside.join(', ')}`,
+        ]),
     '',
     ...(allAreHere(report) ? [] : silentLines(silent.map(({ name, id }) => name || id))),
     proposalInWords(ranked),

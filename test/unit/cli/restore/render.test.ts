@@ -211,7 +211,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     const of = { ...left, ranked: rankSources({ survivors: [], snapshots, ...known }) };
     const text = renderRemains({ ...of, movedAside: ['/data/member.x.superseded'] });
     expect(text).toContain('all that lineage l-2 wrote');
-    expect(text).toContain('may hold more: /data/member.x.superseded');
+    expect(text).toContain('older or newer: /data/member.x.superseded');
     const best = of.ranked.best;
     if (best === null) throw new Error('the snapshot is proposed');
     expect(renderIntent(best, of)).toContain('not of lineage l-2: EVERYTHING');

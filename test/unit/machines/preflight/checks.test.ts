@@ -3,7 +3,10 @@ import { checkAlarms } from '../../../../machines/preflight/alarms.ts';
 import { checkDiskSpace } from '../../../../machines/preflight/disk-space.ts';
 import { blocker, type Finding, warning } from '../../../../machines/preflight/finding.ts';
 import { checkDeparture, checkResize } from '../../../../machines/preflight/membership.ts';
-import { checkQuorumMargin } from '../../../../machines/preflight/quorum-margin.ts';
+import {
+  checkQuorumMargin,
+  marginDuringRestart,
+} from '../../../../machines/preflight/quorum-margin.ts';
 import { checkV2Data, dropsV2 } from '../../../../machines/preflight/v2-data.ts';
 import {
   checkDataVersion,
@@ -30,6 +33,13 @@ describe('S27: the preflight', () => {
     ['ab', 'ab', 'warning'],
   ])('quorum margin of %s with %s healthy: %s', (all, healthy, expected) => {
     expect(severities(checkQuorumMargin(sight(all, healthy)))).toBe(expected);
+  });
+
+  test('does not count the restart of an unhealthy member against quorum', () => {
+    const seen = sight('abc', 'ab');
+    const [healthy, , unhealthy] = seen.members;
+    expect(marginDuringRestart([unhealthy], seen)).toBe(0);
+    expect(marginDuringRestart([unhealthy, healthy], seen)).toBe(-1);
   });
 
   test('asks for a tenth more disk space than is written, and the reserve', () => {
