@@ -11,6 +11,7 @@ const asking = [
   ...['memberList', 'status', 'raftProgress', 'linearizableRead', 'serializableRead', 'get'],
   ...['keySizes', 'countKeys', 'timeToLive', 'room', 'transfers', 'versions', 'roles', 'hashKv'],
   'wasSentDatabase',
+  'metrics',
   ...['snapshot', 'watch', 'grantedTime', 'usersMark'],
 ];
 
