@@ -3,6 +3,7 @@ import { claimantOf } from '../../../machines/node/claims.ts';
 import { clusterIsForeign } from '../../../machines/node/guards.ts';
 import { liveDataFills, writesAreRefused } from '../../../machines/node/space-readings.ts';
 import type { NodeSnapshot } from '../../../machines/node/step.ts';
+import { runsWithQuorum } from '../../../machines/quorum.ts';
 import {
   type Advice,
   abandonBackup,
@@ -172,7 +173,14 @@ function withoutVote(snapshot: NodeSnapshot): WaitReport | null {
   if (!isLearner) return null;
   const { learnerLagMaxEntries } = snapshot.context.settings.policy;
   const sentence = `this learner votes once the members say that it has stayed within ${learnerLagMaxEntries} entries of their leader`;
-  return { rule: 'S13', sentence, command: null };
+  const wait = { rule: 'S13', sentence, command: null } as const;
+  // A learner cannot list the members itself, and finds a voter to ask only through gossip.
+  if (snapshot.context.peers.some(runsWithQuorum)) return wait;
+  const start = takeAction(
+    'start-members',
+    'Start e2d on the voting members, or fix the gossip connection to them. This learner is not promoted until it hears from one.',
+  );
+  return { ...wait, remedies: [start] };
 }
 
 /** Explains why a cluster that is to go back has not done so yet. It serves on meanwhile. */

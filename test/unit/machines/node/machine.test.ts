@@ -553,6 +553,17 @@ describe('standing', () => {
     },
   });
 
+  test('a learner that hears from no running e2d says to start one (S28)', () => {
+    const run = learner();
+    expect(waitingFor(run.snapshot)).toMatchObject({
+      rule: 'S13',
+      remedies: [{ action: 'start-members' }],
+    });
+    run.send(gossip(peer('b', { status: 'running', data: 'readable', clusterId: 'c1' })));
+    expect(waitingFor(run.snapshot)).toMatchObject({ rule: 'S13' });
+    expect(waitingFor(run.snapshot)).not.toHaveProperty('remedies');
+  });
+
   test('a learner is promoted once it has stayed within the lag for the stated time (S13)', () => {
     const run = learner();
     expect(run.state).toContain('standing.learning');
