@@ -29,7 +29,7 @@ import {
 import { decideNewAddress } from './new-address.ts';
 import { decideWithFormerData, decideWithOlderData, lackingIn } from './older-copy.ts';
 import { askForOtherSize } from './other-size.ts';
-import { askForOneScheme, askForTrust, askForUser } from './other-tls.ts';
+import { askForOneScheme, askForTrust, askForUser, certificateRemedy } from './other-tls.ts';
 import {
   askForeignData,
   memberOfData,
@@ -94,11 +94,14 @@ function decideWithData(facts: LifecycleFacts): Decision {
     }
   }
   if (facts.removedByCluster && answer.kind === 'silent') {
+    const members = facts.peers.filter(({ clusterId }) => clusterId === identity.clusterId);
+    const certificates = certificateRemedy(members, facts);
     return {
       kind: 'wait',
       rule: 'S1',
       reason:
         'etcd says that its member was removed: this node waits until the cluster itself confirms it',
+      ...(certificates && advise(certificates)),
       facts: cite(facts),
     };
   }

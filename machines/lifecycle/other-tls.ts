@@ -1,4 +1,5 @@
-import { advise, takeAction } from '../remedy.ts';
+import type { Peer } from '../facts.ts';
+import { advise, type Remedy, takeAction } from '../remedy.ts';
 import { isSecure, schemeOf, tlsOptions } from '../schemes.ts';
 import type { Decision } from './decision.ts';
 import {
@@ -65,9 +66,8 @@ export function askForUser(facts: LifecycleFacts): Decision | null {
 
 /** S2: asks for certificates where a cluster would answer if this node had its authority's. */
 export function askForTrust(facts: LifecycleFacts): Decision | null {
-  const { answer, peers, identity } = facts;
-  const urls = answer.kind === 'silent' ? (answer.distrusted ?? []) : [];
-  const barred = peers.filter(({ clientUrl }) => urls.includes(clientUrl));
+  const { peers, identity } = facts;
+  const barred = distrustedAmong(peers, facts);
   if (barred.length === 0) return null;
   const names = namesOf(barred);
   const problem = isSecure(identity.peerUrl)
@@ -85,4 +85,22 @@ export function askForTrust(facts: LifecycleFacts): Decision | null {
     ),
     facts: cite(facts, { dataHolders: names }),
   };
+}
+
+/**
+ * S28: returns the remedy for a node that waits for these peers, if the TLS handshake with them
+ * fails; null otherwise. They are running, so starting or recovering them would not help.
+ */
+export function certificateRemedy(awaited: readonly Peer[], facts: LifecycleFacts): Remedy | null {
+  const barred = distrustedAmong(awaited, facts);
+  if (barred.length === 0) return null;
+  return takeAction(
+    'change-flags',
+    `The TLS handshake with ${namesOf(barred)} fails, possibly because this node missed a CA rotation. Restart it with the cluster's current CA and with certificates from that CA: ${tlsOptions}.`,
+  );
+}
+
+function distrustedAmong(peers: readonly Peer[], { answer }: LifecycleFacts): readonly Peer[] {
+  const urls = answer.kind === 'silent' ? (answer.distrusted ?? []) : [];
+  return peers.filter(({ clientUrl }) => urls.includes(clientUrl));
 }

@@ -14,6 +14,7 @@ import {
   lostMemberOf,
   namesOf,
 } from './lifecycle-facts.ts';
+import { certificateRemedy } from './other-tls.ts';
 
 /** S15: a cluster answers that was restored from this node's, or built anew from another node. */
 export function rejoinRebuilt(facts: LifecycleFacts, answer: Answering): Decision {
@@ -125,9 +126,10 @@ export function waitForSuccessor(facts: LifecycleFacts): Decision | null {
   const when = 'Only if that cluster is permanently lost';
   const recover = runCommand(['recover', '--source', 'this-node'], { when });
   const start = takeAction('start-members', 'Start the nodes of that cluster.');
-  return mates.length === 0
-    ? { kind: 'ask', ...told, reason, ...advise(start, recover) }
-    : { kind: 'wait', ...told, reason, remedies: [start, recover] };
+  if (mates.length === 0) return { kind: 'ask', ...told, reason, ...advise(start, recover) };
+  const certificates = certificateRemedy(mates, facts);
+  const advice = certificates === null ? { remedies: [start, recover] } : advise(certificates);
+  return { kind: 'wait', ...told, reason, ...advice };
 }
 
 function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {

@@ -891,6 +891,22 @@ test.each([
   expect(outcomeOf(facts)).toBe('wait S2');
 });
 
+test('S28: a removed member that missed a CA rotation is told to get new certificates', () => {
+  const running = peer('b', { status: 'running', data: 'readable', clusterId: 'c1' });
+  const facts = lifecycleFacts({
+    identity: known,
+    data: readable,
+    removedByCluster: true,
+    peers: [running],
+    answer: { kind: 'silent', distrusted: [running.clientUrl] },
+  });
+  expect(decide(facts)).toMatchObject({
+    kind: 'wait',
+    rule: 'S1',
+    remedies: [{ action: 'change-flags', text: expect.stringContaining('--ca-cert') }],
+  });
+});
+
 test.each([
   ['https', 'Run "e2d etcd auth enable --e2d-user CN" on b'],
   ['http', `On b, as etcd's root user, run "etcdctl auth disable"`],

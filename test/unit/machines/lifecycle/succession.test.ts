@@ -145,4 +145,18 @@ describe('S15: data of a cluster that was given up for one that has no quorum no
     const told = decision.kind === 'act' ? decision.path : decision.rule;
     expect(`${decision.kind} ${told}`).toBe(expected);
   });
+
+  test('S28: names new certificates as the only remedy if the handshake with it fails', () => {
+    const waiting = { ...facts, identity: { ...known, supersededBy }, peers: [there, peer('x')] };
+    const distrusting = ({ clientUrl }: { readonly clientUrl: string }) =>
+      decide({ ...waiting, answer: { kind: 'silent', distrusted: [clientUrl] } });
+    expect(distrusting(there)).toMatchObject({
+      kind: 'wait',
+      rule: 'S15',
+      remedies: [{ action: 'change-flags', text: expect.stringContaining('--ca-cert') }],
+    });
+    expect(distrusting(peer('x'))).toMatchObject({
+      remedies: [{ action: 'start-members' }, { args: ['recover', '--source', 'this-node'] }],
+    });
+  });
 });
