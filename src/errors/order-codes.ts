@@ -4,7 +4,7 @@ import type { CodeMeaning } from './code-meaning.ts';
 export const orderCodes = {
   E2D_NEEDS_OPERATOR: {
     exit: 1,
-    sentence: '--wait ended because the request cannot continue without an operator.',
+    sentence: 'The wait ended because the request cannot continue without an operator.',
     remedy: 'Fix the cause that the message names. The request then continues automatically.',
   },
   E2D_ONLY_OBSERVES: {

@@ -11,11 +11,13 @@ const sources = ['../../../src/', '../../../machines/']
   .filter((path) => path.endsWith('.ts') && !/errors\/(codes|snapshot-codes)\.ts$/.test(path))
   .map((path) => readFileSync(path, 'utf8'));
 
-/** Every code that is thrown, by its name or by way of `pkiFailure`. */
+/** Every code that is thrown: by its name, as a default, by `pkiFailure`, or by a `blocker`. */
 const thrown = sources.flatMap((source) =>
-  [...source.matchAll(/code: '(E2D_[A-Z_]+)'|'(E2D_PKI_[A-Z]+)'/g)].map(
-    ([, code, ofPki = '']) => code ?? ofPki,
-  ),
+  [
+    /code: (?:[\w.]+ \?\? )?'(E2D_[A-Z_]+)'/g,
+    /'(E2D_PKI_[A-Z]+)'/g,
+    /\bblocker\([^;]*?'(E2D_[A-Z_]+)'/g,
+  ].flatMap((pattern) => [...source.matchAll(pattern)].map(([, code]) => code)),
 );
 
 test('the table holds the codes that are thrown, and no others', () => {
