@@ -77,7 +77,7 @@ test('of two sizes that are ordered at once the cluster gets one', async () => {
   expect(ended).toHaveLength(1);
   // The loser is refused if both read the old size first, and is overruled otherwise.
   const lost = 6 - shown.requiredSize;
-  const refused = 'Somebody has changed what the cluster is to be since this was shown';
+  const refused = 'The desired state of the cluster changed after this preview was made';
   const overruled = `Somebody else wants ${shown.requiredSize} members by now, and not ${lost}`;
   expect(ended[0]?.stderr).toMatch(new RegExp(`(${refused}|${overruled})\\.`));
 });
