@@ -123,7 +123,8 @@ async function reset(node: Ways, confirmed: ResetPlan, session: Session): Promis
     // The operator may have taken a long time to confirm.
     const plan = await planReset(node, session, { holdsLock });
     refuseOtherLineage(lineageOf(confirmed), plan);
-    const movedTo = await moveAside(node.dataDir, 'reset', systemClock.wallTime());
+    const movedTo =
+      plan.found.data && (await moveAside(node.dataDir, 'reset', systemClock.wallTime()));
     await removeFiles(plan.found.files);
     return movedTo;
   } finally {

@@ -105,7 +105,8 @@ test.each([0, 1, 2, 3])('the same command finishes a reset after %i removals', a
   const { files } = JSON.parse((await reset('--dry-run', '--json')).out) as { files: string[] };
   await moveAside(dataDir, 'reset', new Date());
   for (const path of files.slice(0, count)) rmSync(path);
-  expect((await reset(...confirmed)).exit).toBe(0);
+  const { exit, err } = await reset(...confirmed);
+  expect(exit, err).toBe(0);
   expect(files.filter((path) => existsSync(path))).toEqual([]);
   expect((await reset(...confirmed)).out).toContain('Nothing to reset');
 });
