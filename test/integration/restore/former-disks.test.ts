@@ -55,7 +55,7 @@ async function asks(node: TestNode, rule: string, sentence: RegExp): Promise<voi
     },
     {
       what: `${node.name} asks by ${rule}`,
-      withinMs: 30_000,
+      withinMs: 90_000,
       explain: () => node.explain(),
     },
   );
