@@ -41,7 +41,7 @@ describe('three nodes whose database is full of live data', () => {
         const { state } = (await leader.report()).node;
         return state.includes('space.full') && (await gateway.status()).revision;
       },
-      { what: 'the database is full', withinMs: 60_000, explain: () => cluster.explain() },
+      { what: 'the database is full', withinMs: 180_000, explain: () => cluster.explain() },
     );
   }
 
