@@ -1,4 +1,4 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -66,11 +66,15 @@ function codeOf(filename: string): Buffer | null {
   }
 }
 
+/** A smaller file compiles quickly, and its cache can differ between two builds. */
+const smallestCachedBytes = 50_000;
+
 /** Writes the code of all that is loaded beside it, with every function that ran until now. */
 export function keepCode(): void {
   for (const [name, { script }] of loaded) {
-    if (!isNamedByContent(name)) continue;
-    const path = pathOfCode(join(folder, name));
+    const filename = join(folder, name);
+    if (!isNamedByContent(name) || statSync(filename).size < smallestCachedBytes) continue;
+    const path = pathOfCode(filename);
     writeFileSync(`${path}.half`, script.createCachedData());
     renameSync(`${path}.half`, path);
   }
