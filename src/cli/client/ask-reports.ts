@@ -35,6 +35,17 @@ export async function askHere(stateDir: string): Promise<StatusReport | null> {
   });
 }
 
+/** Returns null if the request fails for any reason but cancellation. */
+async function askOrNull(
+  node: NodeAddress,
+  request: Parameters<typeof askNode>[1],
+  options: AskOptions,
+): Promise<unknown> {
+  const answer = await askNode(wayTo(node), request, options).catch(() => null);
+  options.signal?.throwIfAborted();
+  return answer;
+}
+
 const logPositionShape = {
   fields: { revision: 'number', raftTerm: 'number', raftIndex: 'number' },
 } satisfies Shape<LogPosition>;
@@ -51,8 +62,7 @@ export async function askLogPosition(
   node: NodeAddress,
   options: AskOptions,
 ): Promise<LogPosition | null> {
-  const position = await askNode(wayTo(node), { method: 'standing' }, options).catch(() => null);
-  options.signal?.throwIfAborted();
+  const position = await askOrNull(node, { method: 'standing' }, options);
   return isLogPosition(position) ? position : null;
 }
 
@@ -110,8 +120,7 @@ export async function askObstacle(
   options: AskOptions,
 ): Promise<string | null> {
   const request = { method: 'obstacle', order };
-  const answer = await askNode(wayTo(node), request, options).catch(() => null);
-  options.signal?.throwIfAborted();
+  const answer = await askOrNull(node, request, options);
   return isObstacle(answer) ? answer.sentence : null;
 }
 
@@ -133,8 +142,7 @@ export async function askRestoreDisk(
   node: NodeAddress,
   options: AskOptions,
 ): Promise<RestoreDisk | null> {
-  const answer = await askNode(wayTo(node), { method: 'restoreDisk' }, options).catch(() => null);
-  options.signal?.throwIfAborted();
+  const answer = await askOrNull(node, { method: 'restoreDisk' }, options);
   return isRestoreDisk(answer) ? answer : null;
 }
 
@@ -175,8 +183,7 @@ export async function askReceipt(
   node: NodeAddress,
   options: AskOptions,
 ): Promise<WrittenReceipt | null> {
-  const written = await askNode(wayTo(node), { method: 'receipt' }, options).catch(() => null);
-  options.signal?.throwIfAborted();
+  const written = await askOrNull(node, { method: 'receipt' }, options);
   return isReceipt(written) ? written : null;
 }
 
