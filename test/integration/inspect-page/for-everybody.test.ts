@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { findContrastProblems } from './contrast.ts';
+import { pauseTimers } from './open-page.ts';
 import { pageOfNodes } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
@@ -95,6 +96,7 @@ test.each(['light', 'dark'])('can be read in %s colours', async (colorScheme) =>
 
 test('moves nothing for those who want no motion', async () => {
   const page = await open({ reducedMotion: 'reduce' });
+  await pauseTimers(page);
   nodeAt(0).loseQuorum();
   await page.locator('.edge.taken').first().waitFor({ state: 'attached' });
   expect(await page.evaluate('document.getAnimations().length')).toBe(0);

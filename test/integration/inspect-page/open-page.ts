@@ -9,8 +9,13 @@ export async function launchBrowser(): Promise<Browser | { readonly reason: stri
   if ('reason' in provided) return provided;
   return chromium.launch({
     executablePath: provided.path,
-    // Root has no sandbox in containers, whose shared memory is small too.
-    args: [...(process.getuid?.() === 0 ? ['--no-sandbox'] : []), '--disable-dev-shm-usage'],
+    args: [
+      // Root has no sandbox in containers, whose shared memory is small too.
+      ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
+      '--disable-dev-shm-usage',
+      // Emulating a GPU takes seconds of CPU for each page.
+      '--disable-gpu',
+    ],
   });
 }
 
@@ -77,6 +82,12 @@ export async function openPage(
   });
   await page.goto(entrance);
   return { page, complaints, close: () => context.close() };
+}
+
+/** Stops the page's timers, so that a brief highlight stays until `page.clock.resume()`. */
+export async function pauseTimers(page: Page): Promise<void> {
+  await page.clock.install({ time: 0 });
+  await page.clock.pauseAt(3_600_000);
 }
 
 /** The text of an element as it is laid out. */

@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { readText } from './open-page.ts';
+import { pauseTimers, readText } from './open-page.ts';
 import { pageOfNodes } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
-
-/** Waits longer than a busy machine needs. */
-const poll = <T>(look: () => T) => expect.poll(look, { timeout: 10_000 });
 
 const { nodeAt, open, opened } = pageOfNodes(async () => [(await ScriptedNode.start()).prepare()]);
 
@@ -31,6 +28,7 @@ describe('the live node', () => {
 
   test('moves: the arrow taken and the state entered light up, and it is said', async () => {
     const page = await open();
+    await pauseTimers(page);
     nodeAt(0).becomeHealthy();
     const arrow = page.locator('.edge.taken[data-to="node.active.running.etcd.up"]');
     await arrow.waitFor({ state: 'attached' });
@@ -40,10 +38,11 @@ describe('the live node', () => {
     );
     expect(animations).toEqual(expect.arrayContaining(['travel', 'settle']));
     await page.locator('g.node.active[data-state="node.active.running.etcd.up.healthy"]').waitFor();
-    await poll(() => text('announcer')).toContain('running, etcd, up, healthy');
+    await expect.poll(() => text('announcer')).toContain('running, etcd, up, healthy');
     expect(await text('members')).toMatch(/a\s+leader\s+healthy\s+0\s+900\s+4\.0 KiB/);
     expect(await text('peers')).toMatch(/b\s+alive\s+running/);
-    await poll(() => page.locator('.taken').count()).toBe(0);
+    await page.clock.resume();
+    await expect.poll(() => page.locator('.taken').count()).toBe(0);
     expect(opened().complaints).toEqual([]);
   });
 
@@ -51,15 +50,15 @@ describe('the live node', () => {
     nodeAt(0).becomeHealthy();
     const page = await open();
     const health = () => page.locator('#glance').getAttribute('data-health');
-    await poll(health).toBe('degraded');
+    await expect.poll(health).toBe('degraded');
     expect(await text('glance')).toMatch(/^Cluster c1 — degraded \(2 voters of the 3/);
     expect(await text('glance')).toMatch(/May one more stop\?\s+No: /);
     nodeAt(0).seeThreeVoters();
-    await poll(health).toBe('well');
+    await expect.poll(health).toBe('well');
     expect(await text('glance')).toMatch(/^Cluster c1 — healthy \(3 of 3 voters healthy\)/);
     expect(await text('glance')).toMatch(/May one more stop\?\s+Yes: /);
     nodeAt(0).loseQuorum();
-    await poll(health).toBe('down');
+    await expect.poll(health).toBe('down');
     expect(opened().complaints).toEqual([]);
   });
 
@@ -84,7 +83,7 @@ describe('the live node', () => {
       Number(/hang timeout[\s\S]*in ([\d.]+) s/.exec(await text('timers'))?.[1]);
     const before = await left();
     expect(before).toBeGreaterThan(1);
-    await poll(left).toBeLessThan(before);
+    await expect.poll(left).toBeLessThan(before);
   });
 
   test('falls silent and comes back', async () => {
@@ -117,7 +116,7 @@ describe('the recent past', () => {
       .poll(() => activeIn('node.active.running.etcd'))
       .toEqual(['node.active.running.etcd.launching']);
     nodeAt(0).loseQuorum();
-    await poll(async () => Number(await line.getAttribute('max'))).toBeGreaterThan(newest);
+    await expect.poll(async () => Number(await line.getAttribute('max'))).toBeGreaterThan(newest);
     expect(await page.getByText('Looking back').isVisible()).toBe(true);
     await page.getByRole('button', { name: 'Back to live' }).click();
     await page.getByText('Live', { exact: true }).waitFor();
