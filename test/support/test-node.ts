@@ -6,8 +6,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
 import { controlSocketOf } from '../../src/config/paths.ts';
+import { type MachineMark, readMark } from '../../src/node/disk/machine-mark.ts';
 import { isRunning, killAndWait, processesIn, signal } from '../../src/playground/processes.ts';
 import { type ClientFiles, reachOverTls } from './client-access.ts';
+import { underLoad } from './deadline-under-load.ts';
 import { EtcdGateway } from './etcd-gateway.ts';
 import { waitUntil } from './wait-until.ts';
 
@@ -135,7 +137,7 @@ export class TestNode {
   /** Resolves when e2d ends by itself or by a signal. */
   async hasExited(withinMs: number): Promise<Exit> {
     const settled = new AbortController();
-    const tooLate = pause(withinMs, null, { signal: settled.signal }).catch(() => null);
+    const tooLate = pause(underLoad(withinMs), null, { signal: settled.signal }).catch(() => null);
     const exit = await Promise.race([this.#exit, tooLate]);
     settled.abort();
     if (exit === null) throw new Error(`e2d of ${this.host} did not end in ${withinMs} ms`);
@@ -206,6 +208,22 @@ export class TestNode {
     await this.isInState(/standing\.voting/, 30_000);
   }
 
+  /** Waits until the marker file, which outlives the data disk, has recorded something. */
+  async hasRecorded(what: string, isRecorded: (mark: MachineMark) => boolean): Promise<void> {
+    const env = { STATE_DIRECTORY: join(this.#options.folder, 'machine') };
+    await waitUntil(
+      async () => {
+        const mark = await readMark({ dataDir: this.dataDir, env });
+        return mark !== null && isRecorded(mark);
+      },
+      {
+        what: `${this.host} has recorded ${what}`,
+        withinMs: 20_000,
+        explain: () => this.explain(),
+      },
+    );
+  }
+
   /** Resolves when the node's own report says that it is in a state that matches. */
   async isInState(pattern: RegExp, withinMs = 20_000): Promise<StatusReport> {
     return waitUntil(
@@ -224,7 +242,8 @@ export class TestNode {
   /** What `e2d status` is told of this node: without a process for each question. */
   async report(): Promise<StatusReport> {
     const socket = controlSocketOf(join(this.dataDir, 'e2d'));
-    return (await askNode(socket, { method: 'status' }, { timeoutMs: 5_000 })) as StatusReport;
+    const timeoutMs = underLoad(5_000);
+    return (await askNode(socket, { method: 'status' }, { timeoutMs })) as StatusReport;
   }
 
   /** The node's last words, for the message of a failed test. */
@@ -286,7 +305,7 @@ export interface Output {
   readonly stderr: string;
 }
 
-/** Runs one e2d command to its end; one that takes over a minute is killed, and has no code. */
+/** Runs one e2d command to its end; one that hangs is killed, and has no code. */
 export function runE2d(...args: string[]): Promise<Output> {
   return runProgram([...testedE2d, ...args]);
 }
@@ -295,7 +314,7 @@ function runProgram(
   [command = '', ...args]: readonly string[],
   variables: NodeJS.ProcessEnv = {},
 ): Promise<Output> {
-  const options = { env: { ...childEnvironment(), ...variables }, timeout: 60_000 };
+  const options = { env: { ...childEnvironment(), ...variables }, timeout: underLoad(60_000) };
   return new Promise((done) => {
     const child = execFile(command, args, options, (_error, stdout, stderr) => {
       done({ code: child.exitCode, stdout, stderr });

@@ -1,7 +1,6 @@
 import { cp, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { readMark } from '../../../src/node/disk/machine-mark.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -41,13 +40,9 @@ describe('a disk that was put back to an older copy', () => {
   const keptOn = async ({ gateway }: TestNode) => (await gateway.list('/kept/')).length;
 
   /** What was written since e2d last looked is not known to be missing from a copy. */
-  async function hasRemembered({ dataDir, gateway }: TestNode): Promise<void> {
-    const env = { STATE_DIRECTORY: join(dirname(dataDir), 'machine') };
-    const { raftIndex } = await gateway.status();
-    await waitUntil(
-      async () => ((await readMark({ dataDir, env }))?.reach?.index ?? 0) >= raftIndex,
-      { what: 'e2d remembers how far its member has come', withinMs: 10_000 },
-    );
+  async function hasRemembered(node: TestNode): Promise<void> {
+    const { raftIndex } = await node.gateway.status();
+    await node.hasRecorded('its log index', ({ reach }) => (reach?.index ?? 0) >= raftIndex);
   }
 
   async function write(from: number, to: number): Promise<void> {

@@ -1,4 +1,5 @@
-import { chmod, cp, mkdir, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { admitToCache, withWorkDir } from '../../../src/etcd/binaries/admit.ts';
@@ -50,7 +51,8 @@ test.for(walks)(
   async ([, walk]) => {
     vi.stubEnv('E2D_ETCD_BIN_DIR', '');
     onTestFinished(() => void vi.unstubAllEnvs());
-    const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', walk.from];
+    const cache = walk.mishap === refusing ? await cacheThatFailsTheThird(walk) : cacheDir;
+    const flags = ['--etcd-cache-dir', cache, '--etcd-version', walk.from];
     const cluster = new TestCluster({ size: 3, flags });
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
@@ -151,24 +153,18 @@ async function away({ cluster, walk: { by }, order }: Walking): Promise<readonly
   return cluster.nodes.filter((node) => node !== spare);
 }
 
-/** The last one to restart has programs that end at once: the change stops, and is taken back. */
+/** The third node to restart has a binary that exits: the change stops, and is taken back. */
 async function refusing({
   cluster,
   walk: { from, by },
   order,
 }: Walking): Promise<readonly TestNode[]> {
-  const last = await cluster.leader();
-  const own = join(cluster.folder, 'broken');
-  await cp(join(cacheDir, from), join(own, from), { recursive: true });
-  await admitBroken(own, by.at(-1) ?? '');
-  await last.killE2d();
-  last.start('--etcd-cache-dir', own);
-  await last.isSettled();
   await order();
-  await someRun(cluster, by.at(-1) ?? '', 2);
+  const changed = await someRun(cluster, by.at(-1) ?? '', 2);
+  const [last] = cluster.nodes.filter((node) => !changed.includes(node));
   const refuses = async () => {
     const { cluster: told } = await last.report();
-    return told.restarts?.refusedBy.includes(last.name ?? '');
+    return told.restarts?.refusedBy.includes(last.name);
   };
   await waitUntil(refuses, {
     what: 'the last one refuses it',
@@ -181,18 +177,32 @@ async function refusing({
   return someRun(cluster, from, 3);
 }
 
-async function admitBroken(to: string, text: string): Promise<void> {
-  const version = parseEtcdVersion(text);
-  if (version === null) throw new Error(`${text} is no version`);
-  const signal = AbortSignal.timeout(60_000);
-  await withWorkDir(to, async (workDir) => {
+/**
+ * Makes an etcd cache whose new version starts on the first two nodes that try it. The leader goes
+ * last, but an election can change which node that is.
+ */
+async function cacheThatFailsTheThird({ from, by }: Walk): Promise<string> {
+  const version = parseEtcdVersion(by.at(-1) ?? '');
+  if (version === null) throw new Error(`${by} does not end in a version`);
+  const cache = await mkdtemp(join(tmpdir(), 'e2d-broken-cache-'));
+  onTestFinished(() => rm(cache, { recursive: true, force: true }));
+  await cp(join(cacheDir, from), join(cache, from), { recursive: true });
+  const script = `#!/bin/sh
+case "$*" in
+  --version | *unix://*) ;;
+  *)
+    for flag; do case $flag in --name=*) name=\${flag#*=} ;; esac; done
+    grep -qsx "$name" ${cache}/started || echo "$name" >> ${cache}/started
+    head -n 2 ${cache}/started | grep -qx "$name" || exit 3 ;;
+esac
+exec ${cacheDir}/${version}/etcd "$@"
+`;
+  await withWorkDir(cache, async (workDir) => {
     const dir = join(workDir, 'programs');
-    await mkdir(dir);
-    await cp(join(cacheDir, version, 'etcdctl'), join(dir, 'etcdctl'));
-    const passesPreflight = `case "$*" in *unix://*) exec ${cacheDir}/${version}/etcd "$@";; esac`;
-    const script = `#!/bin/sh\n[ "$1" = --version ] && echo "etcd Version: ${version}" && exit\n${passesPreflight}\nexit 3\n`;
+    await cp(join(cacheDir, version), dir, { recursive: true });
     await writeFile(join(dir, 'etcd'), script);
-    await chmod(join(dir, 'etcd'), 0o755);
-    await admitToCache({ cacheDir: to, dir, version, source: 'test', signal });
+    const signal = AbortSignal.timeout(60_000);
+    await admitToCache({ cacheDir: cache, dir, version, source: 'test', signal });
   });
+  return cache;
 }

@@ -22,6 +22,12 @@ test.each([1, 3])(
     const older = await fillAndShelve(cluster, shelf, 20);
     await shelf.hasSnapshot(await fill(cluster.node(0).gateway, 20, 'since'), { cluster });
     expect(await clientPairs(cluster.node(0).endpoint)).not.toEqual(older.pairs);
+    // A snapshot is in the store a moment before the machines record it.
+    for (const node of cluster.nodes) {
+      await node.hasRecorded('the newer snapshot', ({ store }) => {
+        return (store?.newest?.id ?? '') > older.snapshot.id;
+      });
+    }
     await loseAll(cluster, shelf, older);
     for (const { id } of await shelf.snapshots()) {
       if (id > older.snapshot.id) rmSync(join(folder, id), { recursive: true });

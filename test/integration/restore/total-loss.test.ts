@@ -2,13 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { readMark } from '../../../src/node/disk/machine-mark.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { fileShelf, type Shelf, s3Shelf } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
-import type { TestNode } from '../../support/test-node.ts';
 import { expectRestored, fillAndShelve, loseAll } from '../../support/total-loss.ts';
-import { waitUntil } from '../../support/wait-until.ts';
 
 function clusterOn(shelf: Shelf, size: number): TestCluster {
   const cluster = new TestCluster({ size, flags: shelf.flags });
@@ -20,15 +17,6 @@ function folderShelf(flags: readonly string[] = []) {
   const shelf = fileShelf(flags);
   onTestFinished(shelf.remove);
   return shelf;
-}
-
-/** Resolves when the machine knows, outside of the data disk, which member it is. */
-function isRemembered({ dataDir, host }: TestNode): Promise<unknown> {
-  const env = { STATE_DIRECTORY: join(dataDir, '../machine') };
-  return waitUntil(async () => (await readMark({ dataDir, env }))?.reach ?? null, {
-    what: `the machine of ${host} remembers its member`,
-    withinMs: 20_000,
-  });
 }
 
 describe('a cluster that loses every process and every disk comes back by itself', () => {
@@ -47,7 +35,9 @@ describe('a cluster that loses every process and every disk comes back by itself
     for (const node of cluster.nodes) node.name = null;
     await cluster.startHealthy();
     const filled = await fillAndShelve(cluster, shelf);
-    await Promise.all(cluster.nodes.map(isRemembered));
+    await Promise.all(
+      cluster.nodes.map((node) => node.hasRecorded('its member', ({ reach }) => reach !== null)),
+    );
     const lost = await loseAll(cluster, shelf, filled);
     const machines = cluster.nodes.map(({ dataDir }) => join(dataDir, '../machine'));
     for (const machine of machines) cpSync(machine, `${machine}.old`, { recursive: true });
