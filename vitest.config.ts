@@ -30,11 +30,14 @@ const faultTests = [
 /** Vitest sets up projects before the root, so a project with its own setup lists this first. */
 const isolation = 'test/support/isolation.ts';
 
+/** The deadline of `expect.poll` only stops a hang. */
+const expect = { poll: { timeout: 120_000, interval: 100 } };
+
 /** `npm test` runs these at a low priority, so their time limit only catches a hang. */
-const pure = { testTimeout: 600_000, maxWorkers: 2, sequence: { groupOrder: 0 } };
+const pure = { testTimeout: 600_000, maxWorkers: 2, expect, sequence: { groupOrder: 0 } };
 
 /** Three clusters keep two cores busy. A fourth saves no time, and makes etcd miss heartbeats. */
-const real = { maxWorkers: 3, hookTimeout: 300_000, sequence: { groupOrder: 1 } };
+const real = { maxWorkers: 3, hookTimeout: 300_000, expect, sequence: { groupOrder: 1 } };
 
 export default defineConfig({
   test: {

@@ -54,5 +54,5 @@ test('EC2 discovery asks the mock which instance it runs on', async () => {
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
   cluster.node(0).start('--peer-discovery', 'ec2-tags:role=etcd');
-  await expect.poll(mockRequests, { timeout: 30_000 }).toContain('meta-data/instance-id');
+  await expect.poll(mockRequests).toContain('meta-data/instance-id');
 });

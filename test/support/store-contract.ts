@@ -159,7 +159,7 @@ function describeListing(storeTest: StoreTest): void {
     const read = async () => buffer(await store.read('a/x', { signal }));
     for (let count = 0; count < 16; count += 1) await read();
     await Promise.all(Array.from({ length: 16 }, read));
-    await expect.poll(() => getEventListeners(signal, 'abort'), { timeout: 30_000 }).toEqual([]);
+    await expect.poll(() => getEventListeners(signal, 'abort')).toEqual([]);
     expect(warnings).not.toContain('MaxListenersExceededWarning');
   });
 }

@@ -1,8 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { underLoad } from './deadline-under-load.ts';
 
 export interface WaitOptions {
   /** What is awaited, as the end of the sentence "gave up waiting until ...". */
   readonly what: string;
+  /** Stops a hang. It applies to an idle machine, and grows with the load. */
   readonly withinMs: number;
   readonly everyMs?: number;
   /** The state of the world, asked once when the wait has failed. */
@@ -19,6 +21,7 @@ export async function waitUntil<T>(
 ): Promise<T> {
   const startedAt = performance.now();
   let lastError = '';
+  let withinMs = 0;
   for (;;) {
     try {
       const found = await probe();
@@ -26,14 +29,13 @@ export async function waitUntil<T>(
     } catch (error) {
       lastError = error instanceof Error ? error.message : String(error);
     }
-    if (performance.now() - startedAt > options.withinMs) break;
+    withinMs = Math.max(withinMs, underLoad(options.withinMs));
+    if (performance.now() - startedAt > withinMs) break;
     await pause(options.everyMs ?? 100);
   }
   const reason = lastError === '' ? '' : `\nlast error: ${lastError}`;
   const world = options.explain === undefined ? '' : `\n${await options.explain()}`;
-  throw new Error(
-    `gave up after ${options.withinMs} ms waiting until ${options.what}${reason}${world}`,
-  );
+  throw new Error(`gave up after ${withinMs} ms waiting until ${options.what}${reason}${world}`);
 }
 
 /** Checks all the time for `forMs`; rejects as soon as a check does. For what must not happen. */

@@ -251,9 +251,9 @@ describe('a group with a warm pool', () => {
 
 describe('is told in a sentence, and asked again until it is over:', () => {
   const isOver = async ({ told, watch }: ReturnType<typeof follow>, sentence: RegExp) => {
-    await expect.poll(() => told.length, { timeout: 15_000 }).toBeGreaterThan(0);
+    await expect.poll(() => told.length).toBeGreaterThan(0);
     expect(told[0]).toMatch(sentence);
-    await expect.poll(() => told.at(-1), { timeout: 15_000 }).toMatch(/finds 10\.0\.0\.1:7980/);
+    await expect.poll(() => told.at(-1)).toMatch(/finds 10\.0\.0\.1:7980/);
     expect(watch.warnings()).toEqual([]);
   };
 
@@ -286,9 +286,7 @@ describe('is told in a sentence, and asked again until it is over:', () => {
   ])('%s of Auto Scaling', async (code, status, message) => {
     await serveAws({ DescribeAutoScalingInstances: () => refusedByGroups(status, code, message) });
     const { watch } = follow('aws-autoscaling-group');
-    await expect
-      .poll(() => watch.warnings().join(), { timeout: 15_000 })
-      .toContain(`${status} ${code}`);
+    await expect.poll(() => watch.warnings().join()).toContain(`${status} ${code}`);
   });
 
   test('metadata that is switched off', async () => {
@@ -296,7 +294,7 @@ describe('is told in a sentence, and asked again until it is over:', () => {
     const answers = { DescribeInstances: () => ({ body: instances(['10.0.0.1']) }) };
     await serveAws(answers, { hasMetadata: () => isOn });
     const following = follow('ec2-tags');
-    await expect.poll(() => following.told.length, { timeout: 15_000 }).toBe(1);
+    await expect.poll(() => following.told.length).toBe(1);
     isOn = true;
     await isOver(following, /metadata service .* is switched off \(.* 403\)$/);
   });

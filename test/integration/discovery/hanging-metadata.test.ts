@@ -25,6 +25,6 @@ test('metadata that hangs holds back neither a node with data nor the stop of a 
   mkdirSync(join(other.dataDir, 'member'), { recursive: true });
   other.start(...discovery);
   const answer = () => other.report().catch(({ message }: Error) => message);
-  await expect.poll(answer, { timeout: 20_000 }).toMatch(/its cloud is to say/);
+  await expect.poll(answer).toMatch(/its cloud is to say/);
   expect(await other.stop(15_000)).toMatchObject({ code: 0 });
 });

@@ -51,9 +51,7 @@ test('S23: data without a record counts as of the version that its cluster works
   await host.launchEtcd(launch, 'n1', new AbortController().signal);
   for (const name of ['last-etcd.json', 'etcd.pid']) rmSync(join(config.stateDir, name));
   const ofMinor = etcdVersion.replace(/\d+$/, '0');
-  await expect
-    .poll(async () => (await host.surveyData()).etcd?.last, { timeout: 20_000 })
-    .toBe(ofMinor);
+  await expect.poll(async () => (await host.surveyData()).etcd?.last).toBe(ofMinor);
 });
 
 test('a stop waits for a launch that was called off, whatever was done since', async () => {

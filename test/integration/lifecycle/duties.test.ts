@@ -52,7 +52,7 @@ test('the leader’s way to the store is broken: another one takes the snapshots
   const revision = await leader.gateway.put('/app/meanwhile', 'the way is broken', 5_000);
   await store.shelf.hasSnapshot(revision);
   await expect
-    .poll(async () => (await deputy.report()).warnings.join(), { timeout: 20_000 })
+    .poll(async () => (await deputy.report()).warnings.join())
     .toContain(`the snapshots that ${leader.name} takes fail`);
   expect(await cluster.leader()).toBe(leader);
   await leader.killE2d();

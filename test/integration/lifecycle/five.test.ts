@@ -70,7 +70,7 @@ describe('five nodes', () => {
     });
     stranger.start();
     const waitingFor = async () => (await stranger.report()).waitingFor;
-    await expect.poll(waitingFor, { timeout: 45_000, interval: 200 }).toMatchObject({
+    await expect.poll(waitingFor, { interval: 200 }).toMatchObject({
       rule: 'S22',
       sentence: expect.stringContaining('cluster of 3 (-n 3), and the one that runs here is of 5'),
       command: expect.stringContaining('Restart this node with -n 5'),

@@ -51,7 +51,7 @@ rootTest(
     await node.hasLogged(/no space (is )?left on/, 20_000, from);
     // The log line can come before e2d listens on its socket.
     const warnings = async () => (await node.report()).warnings.join();
-    await expect.poll(warnings, { timeout: 20_000 }).toMatch(/no space/);
+    await expect.poll(warnings).toMatch(/no space/);
     rmSync(ballast);
     await cluster.isHealthy();
   },

@@ -33,7 +33,7 @@ describe('three nodes that share their gossip with another cluster', () => {
     await cluster.isHealthy();
     await lost.isSettled();
     await expect
-      .poll(async () => (await lost.report()).warnings.join(), { timeout: 20_000 })
+      .poll(async () => (await lost.report()).warnings.join())
       .toMatch(/other clusters share this gossip.*stranger \(cluster c9\)/);
     const { peers } = await lost.report();
     expect(peers.map(({ name }) => name)).not.toContain('stranger');

@@ -42,7 +42,7 @@ test('S18: a node with certificates of before says so, and comes back once it ha
   away.start(...gossip, ...filesOf(tls, away.host, former));
   await away.hasLogged(/shows at https.* a certificate that this node does not accept/, 60_000);
   await expect
-    .poll(async () => (await away.report()).warnings, { timeout: 20_000 })
+    .poll(async () => (await away.report()).warnings)
     .toContainEqual(expect.stringContaining('give it the present one'));
 
   const pid = away.etcdPid;

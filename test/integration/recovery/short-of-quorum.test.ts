@@ -35,7 +35,7 @@ test('S15: members that were given up wait for the new cluster while that is wit
       explain: () => cluster.explain(),
     });
     const supersededBy = async () => (await identityOf(node)).supersededBy?.lineage;
-    await expect.poll(supersededBy, { timeout: 20_000 }).toBe(successor);
+    await expect.poll(supersededBy).toBe(successor);
     expect(node.etcdPids).toEqual([]);
   }
 

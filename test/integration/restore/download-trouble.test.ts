@@ -52,7 +52,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
 
   async function expectWaitingForStore(node: TestNode): Promise<void> {
     const waitingFor = async () => (await node.report()).waitingFor;
-    await expect.poll(waitingFor, { timeout: 20_000 }).toMatchObject({ rule: 'S1' });
+    await expect.poll(waitingFor).toMatchObject({ rule: 'S1' });
   }
 
   const starting: readonly { readonly what: string; readonly fault: Fault }[] = [

@@ -95,6 +95,6 @@ test('an empty cluster in the place of a lost one is told, and looked after', as
     { what: 'it looks after the new one', withinMs: 40_000, explain: () => shadow.log },
   );
   await expect
-    .poll(() => disagreements(shadow), { timeout: 20_000, interval: 1_000 })
+    .poll(() => disagreements(shadow), { interval: 1_000 })
     .toMatch(/the other manager started etcd on m0; e2d would have waited on: .* its data is gone/);
 });

@@ -44,7 +44,7 @@ test('a cluster of 3 goes from plain HTTP to TLS while clients write', async () 
   startAt(first, '--tls-migration', 'prepare');
   await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [first]);
   const peerLiveness = async () => (await first.report()).peers.map(({ liveness }) => liveness);
-  await expect.poll(peerLiveness, { timeout: 20_000 }).toEqual(['alive', 'alive']);
+  await expect.poll(peerLiveness).toEqual(['alive', 'alive']);
   for (const node of cluster.nodes.slice(1)) {
     await restartAt(node, '--tls-migration', 'prepare');
     await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [node]);

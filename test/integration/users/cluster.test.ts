@@ -119,7 +119,7 @@ describe('a cluster that comes to demand users', () => {
     expect((await guarded.isWhole()).some((id) => members.includes(id))).toBe(false);
     const root = await guarded.as('root', node(0));
     const marker = async () => JSON.parse((await root.get('/_e2d/snapshot'))?.value ?? '{}');
-    await expect.poll(marker, { timeout: 20_000 }).toMatchObject({ from: lineage });
+    await expect.poll(marker).toMatchObject({ from: lineage });
     const shop = await guarded.as('shop', node(1));
     expect((await shop.get('/shop/a'))?.value).toBe('last');
     expect(await codeOf(shop.get('/_e2d/snapshot'))).toBe('permission');

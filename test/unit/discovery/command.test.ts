@@ -25,12 +25,12 @@ test('a command that is cut short takes along what it has started', async () => 
   const stop = new AbortController();
   const found = byCommand(`sleep 600 & echo $! > ${file}.new; mv ${file}.new ${file}; wait`);
   const cut = expect(found(stop.signal)).rejects.toMatchObject({ code: 'E2D_DISCOVERY' });
-  await expect.poll(() => existsSync(file), { timeout: 20_000 }).toBe(true);
+  await expect.poll(() => existsSync(file)).toBe(true);
   const child = Number(readFileSync(file, 'utf8'));
   expect(isRunning(child)).toBe(true);
   stop.abort();
   await cut;
-  await expect.poll(() => isRunning(child), { timeout: 5_000 }).toBe(false);
+  await expect.poll(() => isRunning(child)).toBe(false);
 });
 
 test('a command that prints without end is cut short', async () => {
