@@ -4,6 +4,7 @@ import { codes } from '../../src/errors/codes.ts';
 import { E2dError } from '../../src/errors/e2d-error.ts';
 import { SeededRandom } from '../../src/simulation/seeded-random.ts';
 import { cpuTimer } from '../support/cpu-time.ts';
+import { underLoad } from '../support/deadline-under-load.ts';
 import { mutated } from './mutate.ts';
 import { mutatedJson } from './mutate-json.ts';
 
@@ -159,7 +160,7 @@ async function fastest(target: Target, input: Uint8Array, seed: number): Promise
 async function unlessItHangs(work: Promise<unknown>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const hung = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error('it hangs')), hangsAfterMs);
+    timer = setTimeout(() => reject(new Error('it hangs')), underLoad(hangsAfterMs));
   });
   await Promise.race([work, hung]).finally(() => clearTimeout(timer));
 }

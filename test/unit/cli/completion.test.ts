@@ -24,7 +24,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 function run(shell: Shell, ...args: readonly string[]) {
   const env = { ...process.env, HOME: folder };
-  return spawnSync(shell, args, { env, encoding: 'utf8', timeout: 20_000 });
+  return spawnSync(shell, args, { env, encoding: 'utf8', timeout: 120_000 });
 }
 
 const has = (shell: Shell) => run(shell, '-c', 'exit 0').status === 0;

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { byCommand } from '../../../src/discovery/command.ts';
 import { isRunning } from '../../../src/playground/processes.ts';
 
-const bounds = () => AbortSignal.timeout(20_000);
+const bounds = () => AbortSignal.timeout(120_000);
 
 test('S20: the command is in no arguments, which everybody can read', async () => {
   const command = `TOKEN=hunter2

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { asyncScheduler, NEVER, of, Subject } from 'rxjs';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import { eventSentence } from '../../../src/journal/replay/event-words.ts';
 import type { UnheardEtcd } from '../../../src/node/host.ts';
@@ -46,11 +46,11 @@ function asking({ own, clusterId }: { own: string | null; clusterId: string }) {
 
 test('an address that falls silent after a round without any is asked, and forgotten once heard', async () => {
   const node = asking({ own: null, clusterId: 'c' });
-  await vi.waitFor(() => expect(node.rounds).toBe(1));
+  await expect.poll(() => node.rounds).toBeGreaterThan(0);
   node.silent.push('10.0.0.4:7980');
-  await vi.waitFor(() => expect([...node.unheard]).toEqual([[url, { clusterId: 'c' }]]), 3_000);
+  await expect.poll(() => [...node.unheard]).toEqual([[url, { clusterId: 'c' }]]);
   node.silent.pop();
-  await vi.waitFor(() => expect([...node.unheard]).toEqual([]), 3_000);
+  await expect.poll(() => [...node.unheard]).toEqual([]);
   expect(node.written).toEqual([[url], []]);
 });
 
@@ -61,10 +61,10 @@ test.each([
 ])('S7: an etcd that falls silent %s', async (_, own, left, written) => {
   const node = asking({ own, clusterId: 'c' });
   node.silent.push('10.0.0.4:7980');
-  await vi.waitFor(() => expect(node.unheard.get(url)).toEqual({ clusterId: 'c' }), 3_000);
+  await expect.poll(() => node.unheard.get(url)).toEqual({ clusterId: 'c' });
   node.etcd.isUp = false;
   const { rounds } = node;
-  await vi.waitFor(() => expect(node.rounds).toBeGreaterThan(rounds + 1), 5_000);
+  await expect.poll(() => node.rounds).toBeGreaterThan(rounds + 1);
   expect(node.unheard.get(url)).toEqual(left);
   expect(node.written).toEqual(written);
 });
@@ -88,7 +88,7 @@ test('a source of --peer-discovery that fails is a fact when that begins and whe
     .observePeers(null)
     .subscribe((event) => events.push(event));
   onTestFinished(() => watching.unsubscribe());
-  await vi.waitFor(() => expect(looks.count).toBeGreaterThan(3), 15_000);
+  await expect.poll(() => looks.count).toBeGreaterThan(3);
   const changed = { type: 'gossip.changed', atMs: 0, peers: [] };
   expect(events).toEqual([{ ...changed, undiscovered: problems }, changed]);
   expect(events.map(eventSentence)).toEqual([

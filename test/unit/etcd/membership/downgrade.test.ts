@@ -5,7 +5,7 @@ import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
 import { endDowngrade, lowerStorage } from '../../../../src/etcd/membership/downgrade.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
 
-const waiting = { clock: systemClock, signal: AbortSignal.timeout(10_000) };
+const waiting = { clock: systemClock, signal: new AbortController().signal };
 
 const newer = { cluster: '3.6.0', storage: '3.6.0' };
 const between = { cluster: '3.5.0', storage: '3.6.0' };

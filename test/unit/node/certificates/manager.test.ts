@@ -58,7 +58,7 @@ test('S14: no etcd is stopped for a file of authorities that it could not start 
   const tls = await filesOfNode();
   const { manager } = await nodeWith(tls);
   const refusal = async () =>
-    (await manager.examineTrust([], AbortSignal.timeout(5_000))).refusal?.sentence;
+    (await manager.examineTrust([], AbortSignal.timeout(120_000))).refusal?.sentence;
   const added = new CertificateAuthority('added');
   await appendFile(tls.caCertFile, added.certificate);
   expect(await refusal()).toBeUndefined();

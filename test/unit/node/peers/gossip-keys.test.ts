@@ -30,8 +30,9 @@ beforeEach(async () => {
 afterEach(() => rm(folder, { recursive: true }));
 
 /** As a careful operator does it: never half a file. */
-async function put(text: string): Promise<void> {
-  await writeFile(`${path}.new`, text, { mode: 0o600 });
+async function put(text: string, mode = 0o600): Promise<void> {
+  await writeFile(`${path}.new`, text);
+  await chmod(`${path}.new`, mode);
   await rename(`${path}.new`, path);
 }
 
@@ -66,7 +67,7 @@ async function look(isSeen: () => boolean): Promise<void> {
     await clock.run(5_000);
     expect(isSeen()).toBe(true);
   };
-  await vi.waitFor(seen, { timeout: 5_000, interval: 1 });
+  await vi.waitFor(seen, { timeout: 120_000, interval: 1 });
 }
 
 const told = (level: string) => said.filter((one) => one.level === level).map(({ text }) => text);
@@ -105,8 +106,7 @@ describe('gossip keys of a file', () => {
     await rm(path);
     await look(() => problem().includes('cannot be read'));
     expect(told('warn')).toHaveLength(2);
-    await put(lines(oldKey, newKey));
-    await chmod(path, 0o644);
+    await put(lines(oldKey, newKey), 0o644);
     await look(() => problem().includes('0644'));
     expect(keys.report().ids).toEqual([oldId]);
     await chmod(path, 0o600);

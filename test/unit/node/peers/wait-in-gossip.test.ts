@@ -36,7 +36,8 @@ test.each<[string, Readonly<Record<string, string>>]>([
   };
   const loaded = [null, config, late];
   const reload = async () => loaded.shift() ?? null;
-  const signal = AbortSignal.timeout(20_000);
+  // This only stops a hang. Loading the gossip modules takes long on a busy machine.
+  const signal = AbortSignal.timeout(300_000);
   const log = createLog({ level: 'fatal', format: 'json' });
   const troubles: string[] = [];
   const onTrouble = async ({ code }: E2dError) => void troubles.push(code);

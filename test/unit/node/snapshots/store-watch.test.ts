@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
 import type { OpenSnapshots } from '../../../../src/node/snapshots/open-snapshots.ts';
 import { StoreWatch } from '../../../../src/node/snapshots/store-watch.ts';
@@ -31,7 +31,7 @@ test('every node warns that the latest proof failed, whoever takes the snapshots
   onTestFinished(() => watch.stop());
   expect(watch.warnings()).toEqual([]);
   watch.begin();
-  await vi.waitFor(() => expect(watch.warnings()).toHaveLength(1));
+  await expect.poll(() => watch.warnings()).toHaveLength(1);
   const said = `snapshot ${failed.id} could not be proven: ${failed.proof?.sentence}`;
   expect(watch.warnings()).toEqual([said]);
 });

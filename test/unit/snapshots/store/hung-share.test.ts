@@ -37,12 +37,16 @@ test('a share that hangs leaves e2d its own disk, and is used again once it answ
     message: expect.stringContaining('without an answer for 60 s'),
   };
   const refused = Promise.all(written.map((one) => expect(one).rejects.toMatchObject(silent)));
-  await vi.waitFor(() => expect(link).toHaveBeenCalledTimes(2));
+  await expect.poll(() => link.mock.calls.length).toBe(2);
   expect(await readFile('/proc/self/stat', 'utf8')).not.toBe('');
   vi.advanceTimersByTime(answerWithinMs);
   await refused;
   expect(link).toHaveBeenCalledTimes(2);
   await expect(objects.list('', anyTime())).rejects.toMatchObject(silent);
-  answer();
-  await vi.waitFor(async () => expect(await objects.list('', anyTime())).toEqual([]));
+  // Repeat the answer, because a thread that opens the pipe late has missed the earlier ones.
+  const listAfterAnswer = () => {
+    answer();
+    return objects.list('', anyTime());
+  };
+  await expect.poll(listAfterAnswer).toEqual([]);
 });

@@ -384,7 +384,7 @@ describe('S19: a store that holds etcd up', () => {
     );
     const options = optionsFor(objects, { source: { ...source, isSilent: async () => isSilent } });
     const saving = expect(saveSnapshot(options)).rejects.toThrow(why);
-    await vi.waitFor(() => expect(streamSignals).toHaveLength(1));
+    await expect.poll(() => streamSignals).toHaveLength(1);
     await vi.advanceTimersByTimeAsync(afterMs);
     await saving;
     expect(streamSignals[0]?.aborted).toBe(true);

@@ -35,7 +35,7 @@ test('S19: a file that holds etcd up is given up, and etcd’s stream with it', 
     code: 'E2D_OUTPUT_FILE',
     message: expect.stringContaining('etcd answers nobody'),
   });
-  await vi.waitFor(() => expect(streaming).toHaveBeenCalled());
+  await expect.poll(() => streaming.mock.calls.length).toBeGreaterThan(0);
   await vi.advanceTimersByTimeAsync(15_000);
   await saving;
   expect(await readdir(folder)).toEqual([]);
