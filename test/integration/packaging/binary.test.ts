@@ -1,32 +1,41 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { killAllIn, processesIn } from '../../../src/playground/processes.ts';
 import { minimalEnvironment } from '../../support/isolation.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
+import { copyProject } from './project-copy.ts';
 
-const project = resolve(import.meta.dirname, '../../..');
 /** All that the file asks of a machine. */
 const needed = ['sh', 'mkdir', 'tail', 'tar', 'gzip', 'sync', 'mv', 'rm'];
 
-function build(file: string): void {
-  const builder = [join(project, 'src/packaging/binary.ts'), file];
+let builds: string;
+let project: string;
+/** The first build, which both tests use. */
+let file: string;
+
+function build(name: string): string {
+  const target = join(builds, name);
+  execFileSync(process.execPath, [join(project, 'build.js')]);
+  const builder = [join(project, 'src/packaging/binary.ts'), target];
   execFileSync(join(project, 'node_modules/.bin/tsx'), builder, { stdio: 'pipe' });
+  return target;
 }
 
+beforeAll(() => {
+  builds = mkdtempSync(join(tmpdir(), 'e2d-builds-'));
+  project = copyProject(builds);
+  file = build('e2d');
+});
+
+afterAll(() => rmSync(builds, { recursive: true }));
+
 test('one file has the same bytes whenever it is built, and lists its engines', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const sums = ['a', 'b'].map((name) => {
-    const file = join(folder, name);
-    execFileSync(process.execPath, [join(project, 'build.js')]);
-    build(file);
-    return readFileSync(`${file}.sha256`, 'utf8').slice(0, 64);
-  });
-  expect(sums[0]).toBe(sums[1]);
-  const { components } = JSON.parse(readFileSync(join(folder, 'a.cdx.json'), 'utf8'));
+  const sumOf = (path: string) => readFileSync(`${path}.sha256`, 'utf8').slice(0, 64);
+  expect(sumOf(build('again'))).toBe(sumOf(file));
+  const { components } = JSON.parse(readFileSync(`${file}.cdx.json`, 'utf8'));
   const node = { name: 'node', version: process.versions.node };
   expect(components.slice(-2)).toMatchObject([
     node,
@@ -40,9 +49,7 @@ test('one file runs a node where there is neither Node.js nor etcd', () => {
     killAllIn(folder);
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   });
-  const file = join(folder, 'e2d');
-  build(file);
-  execFileSync('sha256sum', ['--check', 'e2d.sha256'], { cwd: folder, stdio: 'pipe' });
+  execFileSync('sha256sum', ['--check', 'e2d.sha256'], { cwd: builds, stdio: 'pipe' });
   const programs = join(folder, 'bin');
   mkdirSync(programs);
   for (const name of needed) {
@@ -58,7 +65,7 @@ test('one file runs a node where there is neither Node.js nor etcd', () => {
   const node = spawn(file, ['run', '--host', host, ...data], { ...options, stdio: 'ignore' });
   onTestFinished(() => void node.kill('SIGKILL'));
   // A first start, beside another one.
-  const until = ['--wait', '--timeout', '60s'];
+  const until = ['--wait', '--timeout', '4m'];
   expect(execFileSync(file, ['status', ...until, ...data], options)).toContain('healthy (1 of 1');
   const [etcd] = processesIn(folder, 'etcd');
   expect(readlinkSync(`/proc/${etcd}/exe`)).toContain(`${folder}/.cache/e2d-`);

@@ -77,11 +77,10 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
       );
     }
     await machine.run('chmod -R a+rx /opt/etcd; systemctl start e2d; /opt/etcd/etcdctl put a 1');
-    const status = await waitUntil(
-      async () => /healthy \(1 of 1.*/.exec(await property('StatusText'))?.[0],
-      { what: 'systemd knows that all is well', withinMs: 20_000 },
-    );
-    expect(status).toBe('healthy (1 of 1 voters healthy). Next: nothing: all is as it should be');
+    const status = async () => /healthy \(1 of 1.*/.exec(await property('StatusText'))?.[0];
+    await expect
+      .poll(status)
+      .toBe('healthy (1 of 1 voters healthy). Next: nothing: all is as it should be');
   });
 
   test('has systemd wait for a node that waits for others, and knows what for', async () => {

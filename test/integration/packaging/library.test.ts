@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { copyProject } from './project-copy.ts';
 
 const project = resolve(import.meta.dirname, '../../..');
 
@@ -19,7 +20,7 @@ test('an application finds e2db in the package, with its types', () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-library-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const pack = ['pack', '--silent', '--pack-destination', folder];
-  execFileSync('npm', pack, { cwd: project, stdio: 'pipe' });
+  execFileSync('npm', pack, { cwd: copyProject(folder), stdio: 'pipe' });
   const packages = join(folder, 'node_modules');
   mkdirSync(join(packages, 'e2d'), { recursive: true });
   const archive = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';

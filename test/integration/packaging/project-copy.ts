@@ -1,0 +1,20 @@
+import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+const project = resolve(import.meta.dirname, '../../..');
+const parts = [
+  ...['src', 'machines', 'docs', 'visualizations', 'README.md'],
+  ...['build.js', 'package.json', 'package-lock.json', 'tsconfig.json'],
+];
+
+/**
+ * Copies the sources into a new subdirectory of `folder`, and returns its path. A test must build
+ * there, because other tests run, copy and pack the project's own `dist/` at the same time.
+ */
+export function copyProject(folder: string): string {
+  const copy = join(folder, 'project');
+  mkdirSync(copy);
+  for (const part of parts) cpSync(join(project, part), join(copy, part), { recursive: true });
+  symlinkSync(join(project, 'node_modules'), join(copy, 'node_modules'));
+  return copy;
+}
