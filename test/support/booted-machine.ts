@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { killAndWait, signal } from '../../src/playground/processes.ts';
+import { underLoad } from './deadline-under-load.ts';
 import { waitUntil } from './wait-until.ts';
 
 const script = join(import.meta.dirname, 'booted-machine.sh');
@@ -44,7 +45,8 @@ export class BootedMachine {
     const into = ['--mount', '--pid', '--net', '--uts', '--ipc', '--cgroup', '--root', '--wd'];
     const args = [`--target=${this.#pid()}`, ...into, 'bash', '-euc', lines];
     return new Promise((done, fail) => {
-      const options = { timeout: 120_000, env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' } };
+      const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
+      const options = { timeout: underLoad(120_000), env };
       // A process group reaches through namespaces: without one of their own, lines that signal
       // process 0 would stop or end all tests.
       const child = execFile('setsid', ['nsenter', ...args], options, (problem, stdout, stderr) => {

@@ -5,11 +5,12 @@ import { waitUntil } from '../../support/wait-until.ts';
 const project = resolve(import.meta.dirname, '../../..');
 const etcdBinDir = `${process.env['E2D_ETCD_BIN_DIR']}`;
 
-/** Writes one key after the other, and notes each that etcd has acknowledged. */
+/** Records each write that etcd acknowledges. It pauses because each write starts a process. */
 const writer = `#!/bin/bash
+echo $$ > /run/writer.pid
 for ((i = 1; ; i += 1)); do
-  etcdctl --command-timeout 1s put "/written/$i" "$i" && echo "$i" >> /run/acknowledged
-  sleep 0.05
+  etcdctl --command-timeout 5s put "/written/$i" "$i" && echo "$i" >> /run/acknowledged
+  sleep 0.3
 done
 `;
 
@@ -54,11 +55,17 @@ export class AdoptingMachine {
     return this.run(`! { ${lines}; } 2>&1`);
   }
 
-  /** Writes from now on; \`etcdctl\` finds the cluster by its variables. */
+  /** Starts writing once every member is healthy. `variables` name the cluster for `etcdctl`. */
   async startWriter(variables: string): Promise<void> {
+    await this.run(`until ${variables} etcdctl endpoint health; do sleep 1; done`);
     await this.run('cat > /opt/write; chmod +x /opt/write', writer);
     await this.run(`${variables} setsid /opt/write > /dev/null 2>&1 < /dev/null &`);
     await this.hasWritten(10);
+  }
+
+  /** Stops the writer and forgets its writes. */
+  async stopWriter(): Promise<void> {
+    await this.run('kill -KILL "$(cat /run/writer.pid)"; rm /run/acknowledged');
   }
 
   /** Resolves when so many more writes than now are acknowledged. */
@@ -69,13 +76,15 @@ export class AdoptingMachine {
     await waitUntil(async () => (await written()) >= goal, {
       what: `${count} more writes are acknowledged`,
       withinMs: 60_000,
+      everyMs: 500,
     });
   }
 
   /** Returns the acknowledged writes that etcd does not have, one a line. */
   lostWrites(variables: string): Promise<string> {
     return this.run(`cp /run/acknowledged /run/expected
-      ${variables} etcdctl get --prefix /written/ --print-value-only | sort > /run/found
+      ${variables} etcdctl --command-timeout 60s get --prefix /written/ --print-value-only |
+        sort > /run/found
       sort /run/expected | comm -23 - /run/found`);
   }
 

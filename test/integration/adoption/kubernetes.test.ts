@@ -97,6 +97,7 @@ describe.skipIf(obstacleToBoot() !== null)('a machine of Kubernetes', () => {
       await machine.run(`until ${asked} etcdctl endpoint health; do sleep 0.2; done`);
     }
     expect(await machine.lostWrites(asked)).toBe('');
+    await machine.stopWriter();
     await machine.run(
       'rm /etc/kubernetes/manifests/* /etc/e2d/*; while pgrep --exact etcd; do sleep 0.1; done',
     );
@@ -123,7 +124,6 @@ describe.skipIf(obstacleToBoot() !== null)('a machine of Kubernetes', () => {
       const pod = staticPod(`etcd-manager-${name}`, [`/usr/local/bin/etcd-manager-${name}`]);
       await machine.run(`cat > /etc/kubernetes/manifests/main-${name}.yaml`, pod);
     }
-    await machine.run('rm -f /run/acknowledged');
     await machine.startWriter(asked);
     const refused = await machine.fails(
       'e2d adopt --yes --cluster-name n1 --data-dir /mnt/master-n1',

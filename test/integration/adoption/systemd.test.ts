@@ -147,7 +147,8 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
       withinMs: 30_000,
     });
     await machine.hasWritten(5);
-    await machine.run(`${everyone} etcdctl endpoint health`);
+    // The other two members can take those writes while n1 is still starting.
+    await machine.run(`until ${everyone} etcdctl endpoint health; do sleep 1; done`);
     // And back again, from the units that wait beside the etcds of n2 and n3.
     const other = await pidOf('n2');
     const again = await machine.run('e2d adopt --yes --cluster-name n2');

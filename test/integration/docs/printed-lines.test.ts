@@ -113,7 +113,7 @@ ln -s /var/lib/pki4 /etc/etcd/pki
 e2d etcd root-issue --output=file --ca-cert ca-client.crt --ca-key ca-client.key
 etcdctl() {
   "$E2D_ETCD_BIN_DIR/etcdctl" --endpoints https://10.0.0.5:2379 --cacert ca-server.crt \\
-    --cert etcd-root.crt --key etcd-root.key "$@"
+    --cert etcd-root.crt --key etcd-root.key --command-timeout 30s "$@"
 }
 ckecli() { e2d "$@" --ca-cert ca-client.crt --ca-key ca-client.key; }
 ln -s /var/lib/docker/volumes/etcd-cke/_data cke4
@@ -321,7 +321,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
         // Another member is asked, to show that the new password is replicated.
         'ask() { etcdctl --endpoints 10.0.0.5:2379 --command-timeout 30s "$@"; }',
         'ask put key kept; ask user add root:lost; ask auth enable',
-        "until e2d status | grep 'lacks valid credentials'; do sleep 0.5; done",
+        "until e2d status | grep 'lacks valid credentials'; do sleep 1; done",
         reset,
         'until ask --user root:new auth disable; do sleep 0.5; done',
         'e2d status --wait; ask get key',
@@ -518,7 +518,7 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
          sed "/^\\(name\\|host\\):/s/[.]4$/.$host/; s|/var/lib/etcd-cke|/var/lib/cke$host|
            s|/etc/etcd/pki|/var/lib/pki$host|" /etc/e2d.yaml > $host.yaml
          there $host run --config /var/lib/$host.yaml 2> "$folder/$host.log" &
-         until e2d status | grep "10.0.0.$host  *alive"; do sleep 0.2; done
+         until e2d status | grep "10.0.0.$host  *alive"; do sleep 1; done
          e2d status --wait
        done`,
       'e2d snapshot save',

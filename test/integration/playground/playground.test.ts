@@ -7,8 +7,6 @@ import { processesIn, signal } from '../../../src/playground/processes.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const main = resolve(import.meta.dirname, '../../../dist/src/cli/main.js');
-/** Far more than any of these takes: what must end does not. */
-const testTimeoutMs = 60_000;
 const csi = '\u001b[';
 
 /** A playground in a folder for temporary files of its own, and what it has written. */
@@ -80,7 +78,7 @@ function expectNothingLeft(sandboxes: readonly string[]): void {
   expect(namespacesOf(sandboxes)).toEqual([]);
 }
 
-describe('e2d playground --script', { timeout: testTimeoutMs }, () => {
+describe('e2d playground --script', () => {
   test('tells a story that ends as expected, and leaves nothing behind', async () => {
     const run = playground('--script', 'kill-leader');
     await run.says(/ 2 Kill e2d and etcd of the leader/);
@@ -118,7 +116,7 @@ describe('e2d playground --script', { timeout: testTimeoutMs }, () => {
   });
 });
 
-describe('e2d playground', { timeout: testTimeoutMs }, () => {
+describe('e2d playground', () => {
   test('says in one sentence that it needs a terminal', async () => {
     const run = playground();
     expect(await run.ended).toBe(2);
@@ -160,7 +158,8 @@ describe('e2d playground', { timeout: testTimeoutMs }, () => {
         const run = new Run([typescript, '-qec', command, '/dev/null'], folder);
         await run.says(/n1 leads/);
         const [, address = ''] = /your own client: ([\d.:]+)/.exec(run.output) ?? [];
-        const said = execFileSync(etcdctl, ['--endpoints', address, ...call], { encoding: 'utf8' });
+        const flags = ['--endpoints', address, '--command-timeout', '60s'];
+        const said = execFileSync(etcdctl, [...flags, ...call], { encoding: 'utf8' });
         expect(said.trim()).toBe(call[0] === 'put' ? 'OK' : '1');
         run.press('q');
         expect(await run.ended, run.output.slice(-2_000)).toBe(0);

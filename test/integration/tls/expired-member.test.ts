@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
+import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue } from '../../support/wait-until.ts';
 
@@ -35,11 +36,13 @@ test('S11: a member whose certificate ran out while it was off stays one, and co
   const from = node.log.length;
   node.start(...flags);
   await node.hasLogged(/expired on .* This node waits/, 20_000, from);
-  const others = cluster.nodes.slice(0, 2);
+  // A slow answer must not fail the check, so these clients have a long timeout.
+  const others = cluster.nodes.slice(0, 2).map(({ endpoint }) => new EtcdGateway(endpoint, 60_000));
+  for (const gateway of others) onTestFinished(() => gateway.close());
   // Twice the time after which a dead machine's member goes here.
   await staysTrue(
     async () => {
-      const lists = await Promise.all(others.map(({ gateway }) => gateway.members()));
+      const lists = await Promise.all(others.map((gateway) => gateway.members()));
       for (const list of lists) expect(list.members).toHaveLength(3);
     },
     { forMs: 12_000 },

@@ -33,7 +33,7 @@ function getsIn(node: TestNode, port: number, shown: Shown | null): Promise<bool
       rejectUnauthorized: false,
       ...(shown === null ? {} : { cert: shown.certificate, key: shown.key }),
     });
-    socket.setTimeout(5_000, () => socket.destroy());
+    socket.setTimeout(60_000, () => socket.destroy());
     socket.on('error', () => settle(false)).on('close', () => settle(false));
     socket.once('data', () => {
       settle(true);
@@ -92,7 +92,7 @@ test('the commands that talk to etcd do it over TLS', async () => {
   for (const shown of [undefined, { ca: foreignCa }, { ca }]) {
     expect(await faultOfAsking(node, shown)).toSatisfy(isDistrust);
   }
-  await node.gateway.put('kept', 'yes');
+  await node.gateway.put('kept', 'yes', 60_000);
   const file = join(node.dataDir, 'saved.db');
   const save = (...flags: readonly string[]) =>
     runE2d('snapshot', 'save', '--host', node.host, '--output', file, ...flags);
