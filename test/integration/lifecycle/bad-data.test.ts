@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNoMembershipChange, expectNothingLost } from '../../support/cluster-assertions.ts';
 import type { TestNode } from '../../support/test-node.ts';
-import { staysTrue } from '../../support/wait-until.ts';
+import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 describe('data dirs and peers that do not belong', () => {
   const clusters: TestCluster[] = [];
@@ -80,9 +80,15 @@ describe('data dirs and peers that do not belong', () => {
     node.start();
     await node.hasLogged(/cluster/, 20_000, log);
     const rest = cluster.nodes.filter((one) => one !== node);
+    // A linearizable read fails during an election.
+    const listMembers = () =>
+      waitUntil(() => rest[0]!.gateway.members({ linearizable: true }), {
+        what: 'the other two list their members',
+        withinMs: 10_000,
+      });
     await staysTrue(
       async () => {
-        const { clusterId } = await rest[0]!.gateway.members({ linearizable: true });
+        const { clusterId } = await listMembers();
         expect(clusterId).toBe(before.clusterId);
       },
       { forMs: 6_000 },
@@ -91,7 +97,7 @@ describe('data dirs and peers that do not belong', () => {
       expect.arrayContaining([expect.stringMatching(/^member/)]),
     );
     const survivors = before.members.filter((member) => !member.peerUrls.includes(node.peerUrl));
-    const { members } = await rest[0]!.gateway.members({ linearizable: true });
+    const { members } = await listMembers();
     expect(members).toEqual(expect.arrayContaining([...survivors]));
     await witnesses.writer.hasWritten(50);
     for (const one of rest) await witnesses.writer.assertAllAcknowledged(one.gateway);

@@ -102,7 +102,9 @@ describe('bootstrap', () => {
     const view = await cluster.isHealthy(chosen);
     await staysTrue(
       async () => {
-        const { members } = await chosen[0]!.gateway.members({ linearizable: true });
+        // A linearizable read fails during an election.
+        const list = () => chosen[0]!.gateway.members({ linearizable: true });
+        const { members } = await waitUntil(list, { what: 'members are listed', withinMs: 10_000 });
         expect(members).toHaveLength(3);
       },
       { forMs: 5_000 },

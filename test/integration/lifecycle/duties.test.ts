@@ -4,13 +4,16 @@ import { TestCluster } from '../../support/cluster.ts';
 import { type FileShelf, fileShelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
+/** The tests need the leader to stay the same, even if the machine stalls. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
+
 /** No duty hangs on one process: what each of them would leave undone, another one does. */
 let store: FileShelf;
 let cluster: TestCluster;
 
 beforeAll(async () => {
   store = fileShelf();
-  cluster = new TestCluster({ size: 3, flags: store.shelf.flags });
+  cluster = new TestCluster({ size: 3, flags: [...store.shelf.flags, stableLeader] });
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
 });

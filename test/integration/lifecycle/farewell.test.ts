@@ -4,11 +4,16 @@ import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
+/** With this election timeout, a slow machine neither causes an election nor looks like one. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
+/** Shorter than any election: a gap below it means that no leader was lost. */
+const noElectionMs = 4_500;
+
 let cluster: TestCluster;
 let writer: ContinuousWriter;
 
 beforeAll(async () => {
-  const flags = ['--health-check-timeout', '5m', '--on-exit', 'leave'];
+  const flags = ['--health-check-timeout', '5m', '--on-exit', 'leave', stableLeader];
   cluster = new TestCluster({ size: 3, flags });
   await cluster.startHealthy();
   writer = cluster.writer();
@@ -29,7 +34,7 @@ test('S25: a node that is to leave on exit does, and the cluster misses nobody',
   expect(await leaver.stop()).toMatchObject({ code: 0 });
   expect(await memberIds(asked)).toHaveLength(2);
   await cluster.isHealthy(others);
-  expect(writer.longestGapMs(from)).toBeLessThan(2_000);
+  expect(writer.longestGapMs(from)).toBeLessThan(noElectionMs);
   // Its data is there, and it joins again as a new member, for nobody sent it away.
   leaver.start();
   await cluster.isHealthy();

@@ -15,12 +15,22 @@ function open(folder: string): readonly string[] {
     ...((mode & 0o077) === 0 ? [] : [`${(mode & 0o777).toString(8)} ${folder}`]),
     ...readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
       const path = join(folder, entry.name);
-      if (entry.isDirectory()) return open(path);
+      if (entry.isDirectory()) return openUnlessGone(path);
       const own = lstatSync(path, { throwIfNoEntry: false });
       const isOpen = own !== undefined && !own.isSymbolicLink() && (own.mode & 0o077) !== 0;
       return isOpen ? [`${(own.mode & 0o777).toString(8)} ${path}`] : [];
     }),
   ];
+}
+
+/** A running e2d renames or removes the temporary folder of each snapshot. */
+function openUnlessGone(folder: string): readonly string[] {
+  try {
+    return open(folder);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
 }
 
 describe('what lies on disk is for its owner alone (S20)', () => {

@@ -10,6 +10,8 @@ import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const timeoutMs = 3_000;
+/** The tests need the leader to stay the same, even if the machine stalls. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 
 let folder: string;
 let network: IsolatedNetwork;
@@ -18,7 +20,7 @@ let cluster: TestCluster;
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'e2d-firewall-'));
   network = await IsolatedNetwork.create({ size: 4, folder });
-  const flags = ['--health-check-timeout', `${timeoutMs}ms`];
+  const flags = ['--health-check-timeout', `${timeoutMs}ms`, stableLeader];
   cluster = new TestCluster({ size: 3, flags, places: network.places.slice(0, 3) });
 });
 

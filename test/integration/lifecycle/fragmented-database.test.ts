@@ -8,7 +8,10 @@ import { fragment } from '../../support/fragment.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const endpoints = createEndpointPool();
+/** Large writes can delay heartbeats, and an election would interrupt the test. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
+
+const endpoints = createEndpointPool({ timeoutMs: 30_000 });
 
 beforeAll(() => loadEtcd3());
 afterAll(() => endpoints.close());
@@ -18,7 +21,7 @@ function clientOf({ endpoint }: { readonly endpoint: string }): EtcdEndpoint {
 }
 
 test('S14: free space is given back one member at a time, the leader last, under writes', async () => {
-  const cluster = new TestCluster({ size: 3 });
+  const cluster = new TestCluster({ size: 3, flags: [stableLeader] });
   try {
     await cluster.startHealthy();
     const writer = cluster.writer();

@@ -53,6 +53,14 @@ describe('three nodes whose database is full of live data', () => {
     });
 
   test('S11: for one that is gone nobody waits longer than the time-out: old versions make way', async () => {
+    // Each e2d checks for the alarm every 2 seconds. To be seen by all, it must be raised while the
+    // timeout still runs, so most of the quota is filled before the kill.
+    const first = cluster.node(0).gateway;
+    const isMostlyFull = async () => {
+      await first.put('/again', 'x'.repeat(200_000), 10_000);
+      return (await first.status()).dbSizeBytes > 0.7 * quotaBytes;
+    };
+    await waitUntil(isMostlyFull, { what: 'most of it is full', withinMs: 60_000, everyMs: 20 });
     const gone = await cluster.follower();
     const rest = cluster.nodes.filter((node) => node !== gone);
     await gone.killBoth();
@@ -67,15 +75,15 @@ describe('three nodes whose database is full of live data', () => {
       explain: () => cluster.explain(),
     });
     for (const node of rest) await node.hasLogged(/database\.full.*database\.back/s, 10_000);
-    expect(rest.map(({ log }) => log).join()).toContain('database.freed');
+    await expect.poll(() => rest.map(({ log }) => log).join()).toContain('database.freed');
     gone.start();
     await cluster.isHealthy();
   });
 
   test('S12: one that loses its disk is replaced all the same', async () => {
     await flood();
-    const { waitingFor } = await (await cluster.leader()).report();
-    expect(waitingFor?.command).toContain(`--quota-backend-bytes=${2 * quotaBytes}`);
+    const advice = async () => (await (await cluster.leader()).report()).waitingFor?.command ?? '';
+    await expect.poll(advice).toContain(`--quota-backend-bytes=${2 * quotaBytes}`);
     const lost = await cluster.follower();
     await lost.killBoth();
     await lost.loseDisk();

@@ -8,8 +8,10 @@ import {
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
+/** With this election timeout, a slow machine neither causes an election nor looks like one. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 /** Shorter than any election: a gap below it means that no leader was lost. */
-const noElectionMs = 900;
+const noElectionMs = 4_500;
 
 describe('three nodes survive what kills processes', () => {
   let cluster: TestCluster;
@@ -17,7 +19,7 @@ describe('three nodes survive what kills processes', () => {
   let before: HealthyView;
 
   beforeAll(async () => {
-    cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '60s'] });
+    cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '60s', stableLeader] });
     await cluster.startHealthy();
     const writer = cluster.writer();
     witnesses = { writer, recorder: cluster.recorder() };

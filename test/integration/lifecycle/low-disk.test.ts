@@ -13,6 +13,8 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const rootTest = process.getuid?.() === 0 ? test : test.skip;
 const mebibyte = 2 ** 20;
+/** Large writes can delay heartbeats, and an election would interrupt the test. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 
 beforeAll(() => loadEtcd3());
 
@@ -36,7 +38,7 @@ function mountSmallDisk(node: TestNode) {
 
 function newCluster(options: ConstructorParameters<typeof TestCluster>[0]) {
   const cluster = new TestCluster({ defaultTimeouts: true, ...options });
-  const endpoints = createEndpointPool();
+  const endpoints = createEndpointPool({ timeoutMs: 30_000 });
   onTestFinished(() => {
     endpoints.close();
     return cluster.destroy();
@@ -53,7 +55,7 @@ const warningsOf = async (node: TestNode) => (await node.report()).warnings.join
 const databaseBytes = (node: TestNode) => statSync(join(node.dataDir, 'member/snap/db')).size;
 
 rootTest('S27: a member is defragmented only once its own disk has enough space', async () => {
-  const { cluster, clientOf, until } = newCluster({ size: 3 });
+  const { cluster, clientOf, until } = newCluster({ size: 3, flags: [stableLeader] });
   const [n1, n2, n3] = [cluster.node(0), cluster.node(1), cluster.node(2)];
   const disk = mountSmallDisk(n3);
   await cluster.startHealthy();
