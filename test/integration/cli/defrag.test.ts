@@ -6,12 +6,15 @@ import { TestCluster } from '../../support/cluster.ts';
 import { fragment } from '../../support/fragment.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
+/** A stall of a few seconds must not cause an election, because the tests check who leads. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
+
 let cluster: TestCluster;
 let flags: readonly string[];
 
 beforeAll(async () => {
   await loadEtcd3();
-  cluster = new TestCluster({ size: 3, flags: ['--defrag-max-stall', 'off'] });
+  cluster = new TestCluster({ size: 3, flags: ['--defrag-max-stall', 'off', stableLeader] });
   await cluster.startHealthy();
   flags = ['--data-dir', cluster.node(0).dataDir];
   const endpoints = createEndpointPool();
@@ -24,7 +27,6 @@ beforeAll(async () => {
 afterAll(() => cluster.destroy());
 
 test('shows what there is to gain, asks, and has one member after the other give it back', async () => {
-  const leader = await cluster.leader();
   const shown = await callE2d('defrag', '--dry-run', ...flags);
   expect(shown).toMatchObject({ exit: 0, err: '' });
   expect(shown.out).toMatch(/^MEMBER +DATABASE +IN USE +GIVES BACK +STALLS FOR\n(n\d .*\n){3}$/);
@@ -43,6 +45,7 @@ test('shows what there is to gain, asks, and has one member after the other give
   });
   await callE2d('cluster', 'resume', ...flags);
 
+  const leader = await cluster.leader();
   const writer = cluster.writer();
   const { out, err, exit } = await callE2d('defrag', '--yes', ...flags);
   expect({ err, exit }).toEqual({ err: '', exit: 0 });

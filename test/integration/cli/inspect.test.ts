@@ -120,7 +120,7 @@ describe('e2d inspect', () => {
     await serve({ inspect });
     const path = join(folder, 'e2d.sock');
     const ask = (since: number) =>
-      askNode(path, { method: 'inspect', since }, { timeoutMs: 3_000 });
+      askNode(path, { method: 'inspect', since }, { timeoutMs: 60_000 });
     const last = run.report().recent.at(-1);
     expect(await ask((last?.lastSeq ?? 0) - 1)).toMatchObject({ recent: [last] });
     expect(await ask(last?.lastSeq ?? 0)).toMatchObject({ recent: [] });

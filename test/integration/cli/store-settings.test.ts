@@ -31,7 +31,12 @@ async function records(): Promise<readonly SnapshotRecord[]> {
 }
 
 function until(what: string, condition: () => Promise<boolean>) {
-  return waitUntil(condition, { what, withinMs: 90_000, explain: () => node.explain() });
+  return waitUntil(condition, {
+    what,
+    withinMs: 90_000,
+    everyMs: 500,
+    explain: () => node.explain(),
+  });
 }
 
 /** Starts the node, waits for a snapshot with its key, and gets one write into the change log. */
@@ -41,7 +46,7 @@ async function startAndWrite(keyFlags: readonly string[], key: string, keyCount:
   await until('a snapshot has the current key', async () => {
     return new Set((await records()).map((one) => one.encryptionKeyId)).size === keyCount;
   });
-  const revision = await node.gateway.put(key, `value of ${key}`);
+  const revision = await node.gateway.put(key, `value of ${key}`, 30_000);
   await until(`${key} is in the change log`, async () => {
     return (await callE2d('snapshot', 'log', '--since', '1h', ...here)).out.includes(key);
   });

@@ -4,11 +4,14 @@ import { TestCluster } from '../../support/cluster.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
+/** A stall of a few seconds must not cause an election, because the tests check who leads. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
+
 let cluster: TestCluster;
 let writer: ContinuousWriter;
 
 beforeAll(async () => {
-  cluster = new TestCluster({ size: 3, tls: {}, flags: ['--control-addr', ':7981'] });
+  cluster = new TestCluster({ size: 3, tls: {}, flags: ['--control-addr', ':7981', stableLeader] });
   await cluster.startHealthy();
   writer = cluster.writer();
   await writer.hasWritten(50);

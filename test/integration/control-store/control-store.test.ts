@@ -62,14 +62,15 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
 
   test('does nothing that was left there before its time', async () => {
     await answered(/for 2019, was answered: nothing was done, for it is older than lineage/);
-    expect((await ctl('list-commands')).out).not.toContain('restore_backup');
+    // The node writes the answer first, and then removes the command.
+    await expect.poll(async () => (await ctl('list-commands')).out).not.toContain('restore_backup');
   });
 
   test('lives on, with all its keys, when the mark of its creation is lost', async () => {
     await waitUntil(() => readFileSync(join(store, created), 'utf8').includes('timestamp'), {
       ...{ what: 'the cluster is marked as created', withinMs: 15_000 },
     });
-    await node.gateway.put('before', '1');
+    await node.gateway.put('before', '1', 30_000);
     const { etcdPid } = node;
     rmSync(join(store, created));
     await waitUntil(() => readFileSync(join(store, created), 'utf8').includes('timestamp'), {
@@ -102,11 +103,11 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
     await waitUntil(async () => (await node.report()).cluster.wantedSize === undefined, {
       ...{ what: 'the size is reached', withinMs: 15_000 },
     });
-    await node.gateway.put('kept', '1');
+    await node.gateway.put('kept', '1', 30_000);
     expect((await node.run('snapshot', 'save')).code).toBe(0);
     const { out } = await ctl('list-backups');
     const backup = out.trim().split('\n').at(-1) ?? '';
-    await node.gateway.put('late', '1');
+    await node.gateway.put('late', '1', 30_000);
     await ctl('restore-backup', backup);
     await answered(/the cluster is alive, and would lose what lineage/);
     expect(await node.gateway.list('late')).toHaveLength(1);

@@ -236,20 +236,20 @@ describe('remote control', () => {
   });
 
   test('hangs up on too much, and on too little', async () => {
-    const port = await start({
-      limits: { strangerMs: 200, idleMs: 200, wholeMs: 400 },
-    });
+    const port = await start({ limits: { idleMs: 200, wholeMs: 400 } });
     expect(await ask(port, 'x'.repeat(100_000), shown(operator))).not.toContain('result');
     expect(await ask(port, '{"method":', shown(operator))).toBe('');
-    const plain = () => createConnection({ host, port });
     const ended = (socket: { on(event: 'close', done: () => void): unknown }) =>
       new Promise<void>((resolve) => socket.on('close', resolve));
-    const silent = plain().on('error', () => undefined);
-    await ended(silent.resume());
     const drip = open(port, shown(operator)).on('error', () => undefined);
     const drops = setInterval(() => drip.write(' '), 50);
     await ended(drip.resume());
     clearInterval(drops);
+    // This limit also applies to the handshakes above, which can take longer on a busy machine.
+    await server?.close();
+    const strictPort = await start({ limits: { strangerMs: 200 } });
+    const silent = createConnection({ host, port: strictPort }).on('error', () => undefined);
+    await ended(silent.resume());
   });
 
   test('lets those in whom it knows, however many strangers hold on to it', async () => {

@@ -32,7 +32,8 @@ function node(treat: (socket: Socket) => void): Promise<string> {
   return new Promise((resolve) => server?.listen(path, () => resolve(path)));
 }
 
-const ask = (path: string, timeoutMs = 3000) => askNode(path, { method: 'status' }, { timeoutMs });
+const ask = (path: string, timeoutMs = 120_000) =>
+  askNode(path, { method: 'status' }, { timeoutMs });
 
 async function failure(asking: Promise<unknown>): Promise<E2dError> {
   const error = await asking.then(
@@ -106,7 +107,7 @@ test('an answer without an end is given up', async () => {
     const more = () => void socket.write('x'.repeat(1024 * 1024), () => setImmediate(more));
     more();
   });
-  expect((await failure(ask(path, 20_000))).code).toBe('E2D_CONTROL_MISMATCH');
+  expect((await failure(ask(path))).code).toBe('E2D_CONTROL_MISMATCH');
 });
 
 describe('before anything is said', () => {

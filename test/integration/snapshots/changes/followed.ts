@@ -6,7 +6,6 @@ import type { CoverageRecord } from '../../../../machines/snapshots/coverage-rec
 import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
-import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { ChangeKeeper } from '../../../../src/node/changes/change-keeper.ts';
 import { segmentFilesIn } from '../../../../src/node/changes/segment-files.ts';
@@ -18,6 +17,7 @@ import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
 import type { ObjectStore } from '../../../../src/snapshots/store/object-store.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
+import { patientEndpoint } from './patient-endpoint.ts';
 
 const { signal } = new AbortController();
 export const key = new SnapshotKey(Buffer.alloc(32, 5));
@@ -37,7 +37,7 @@ export class FollowedEtcd {
     const { clientUrl } = cluster.member(0);
     this.#folder = folder;
     this.cluster = cluster;
-    this.endpoint = createEtcdEndpoint(clientUrl);
+    this.endpoint = patientEndpoint(clientUrl);
     this.client = new Etcd3({
       hosts: clientUrl,
       grpcOptions: { 'grpc.max_receive_message_length': -1 },
@@ -66,12 +66,12 @@ export class FollowedEtcd {
   }
 
   async put(name: string, value = name): Promise<void> {
-    await this.endpoint.put(name, value, { timeoutMs: 10_000 });
+    await this.endpoint.put(name, value);
   }
 
   /** The revisions that the store has, once the last one of etcd is among them. */
   async stored(): Promise<readonly StoredRevision[]> {
-    const { revision } = await this.endpoint.status({ timeoutMs: 30_000 });
+    const { revision } = await this.endpoint.status();
     const list = () => listChain(this.objects, this.record, { keys: [key], signal });
     await waitUntil(async () => (await list()).end.revision >= revision, {
       what: `revision ${revision} is stored`,

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
-import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
 import { ChangeKeeper } from '../../../../src/node/changes/change-keeper.ts';
 import { latestLog } from '../../../../src/node/changes/continue-behind.ts';
 import { segmentFilesIn } from '../../../../src/node/changes/segment-files.ts';
@@ -18,6 +17,7 @@ import { TestCluster } from '../../../support/cluster.ts';
 import { RandomHistory } from '../../../support/random-history.ts';
 import { segmentsIn } from '../../../support/stored-history.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
+import { patientEndpoint } from './patient-endpoint.ts';
 
 const { signal } = new AbortController();
 
@@ -28,6 +28,9 @@ const hurried: Clock = {
   nowMs: () => performance.now() * pace,
   setTimeout: (run, delayMs) => setTimeout(run, delayMs / pace),
 };
+
+/** The keeper may add a file to a directory while the test is removing it. */
+const whileInUse = { recursive: true, maxRetries: 10 };
 
 let cluster: TestCluster;
 
@@ -54,7 +57,7 @@ async function followed() {
     open: async () => ({ catalogue, keys: [] }),
     onProblem: () => undefined,
   });
-  const endpoint = createEtcdEndpoint(url);
+  const endpoint = patientEndpoint(url);
   let told: FollowedChanges | undefined;
   const following = keeper.follow({ snapshotId: record.id, endpoint }).subscribe((news) => {
     told = news;
@@ -113,7 +116,7 @@ test('a change log without segments is continued only if etcd has the hash of it
 test('S24: no changes are stored behind a snapshot that is gone', async () => {
   const { folder, record, writeUntil, ended } = await followed();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
-  await rm(join(folder, record.id), { recursive: true });
+  await rm(join(folder, record.id), whileInUse);
   expect(await ended()).toBe('its snapshot is missing from the backup store');
 });
 
@@ -151,7 +154,7 @@ test('changes that are lost from the state dir end their chain', async () => {
   await endpoint.put('/waits', 'for the store');
   const isReady = async () => (await readdir(spool)).some((name) => /^\d+\.gz$/.test(name));
   await waitUntil(isReady, { what: 'a segment lies ready', withinMs: 30_000 });
-  await rm(spool, { recursive: true });
+  await rm(spool, whileInUse);
   const hasEnded = async () => {
     await keeper.store(signal);
     await endpoint.put('/after', 'it');

@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
-import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
 import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
 import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';
 import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
@@ -8,6 +7,7 @@ import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { type FileShelf, fileShelf } from '../../../support/shelf.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
+import { patientEndpoint } from './patient-endpoint.ts';
 
 const { signal } = new AbortController();
 
@@ -101,23 +101,24 @@ test('R6: a new role brings a snapshot at once, and no write is left out', async
   const node = cluster.node(0);
   const writer = cluster.writer();
   await writer.hasWritten(20);
-  const endpoint = createEtcdEndpoint(`http://${node.endpoint}`);
+  const endpoint = patientEndpoint(`http://${node.endpoint}`);
   onTestFinished(() => endpoint.close());
-  await endpoint.addRole('reader', { timeoutMs: 30_000 });
+  await endpoint.addRole('reader');
   const second = await kept.shelf.hasSnapshot(first.revision + 1, { cluster });
   expect(second.usersMark).not.toBe(first.usersMark);
   await writer.hasWritten(20);
   await writer.stop();
-  const { revision } = await node.gateway.status();
+  const { revision } = await endpoint.status();
   await hasEvery(kept, [first.revision + 1, revision], cluster);
-  await waitUntil(
-    async () => (await node.report()).snapshots?.health?.restorableRevision === revision,
-    {
-      what: 'the status shows that everything is restorable',
-      withinMs: 30_000,
+  // e2d writes keys of its own after a snapshot, so the revision can still grow.
+  const metrics = await waitUntil(
+    async () => {
+      const restorable = (await node.report()).snapshots?.health?.restorableRevision;
+      const shown = await callE2d('metrics', '--data-dir', node.dataDir);
+      return restorable === (await endpoint.status()).revision && shown;
     },
+    { what: 'the status shows that everything is restorable', withinMs: 30_000, everyMs: 250 },
   );
-  const metrics = await callE2d('metrics', '--data-dir', node.dataDir);
   expect(metrics.out).toMatch(/^e2d_changes_behind_seconds\S* 0$/m);
   expect(metrics.out).toMatch(/^e2d_changes_behind_limit_seconds\S* 32$/m);
 });
@@ -138,6 +139,10 @@ test('R16: no revision is left out when all nodes stop while none writes the cha
   await leader.killBoth();
   cluster.start();
   await cluster.isHealthy();
-  await leader.gateway.put('/after', 'the restart');
-  await hasEvery(kept, [first.revision + 1, (await leader.gateway.status()).revision], cluster);
+  await leader.gateway.put('/after', 'the restart', 30_000);
+  const { revision } = await waitUntil(() => leader.gateway.status(), {
+    what: 'etcd reports its revision',
+    withinMs: 30_000,
+  });
+  await hasEvery(kept, [first.revision + 1, revision], cluster);
 });

@@ -187,7 +187,8 @@ describe('an upload that is aborted', () => {
     const from = performance.now();
     control.abort(reason);
     await expect(creating).rejects.toBe(reason);
-    expect(performance.now() - from).toBeLessThan(2_000);
+    // An ignored abort would wait for the store's shortest limit on these requests, which is 10 s.
+    expect(performance.now() - from).toBeLessThan(9_000);
     await waitUntil(() => server.uploads().length === 0, { what: 'none', withinMs: 5_000 });
     expect(server.objects()).toEqual([]);
   });

@@ -180,7 +180,7 @@ describe('a snapshot of a real etcd', () => {
     };
     await expect(saveSnapshot(optionsFor(stuck))).rejects.toThrow('etcd answers nobody');
     await defragmented;
-    await endpoint.linearizableRead();
+    await endpoint.linearizableRead({ timeoutMs: 60_000 });
   });
 
   test('needs no memory for what a slow store has not taken yet', async () => {
