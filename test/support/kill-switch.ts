@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -20,7 +20,10 @@ export class KillSwitch {
 
   /** The next line of the event log, or `renamed FROM to TO`, that matches is the last. */
   arm(pattern: RegExp): void {
-    writeFileSync(this.#file, pattern.source);
+    // A running e2d must never read the file while it is empty: an empty pattern matches any line.
+    const partial = `${this.#file}.partial`;
+    writeFileSync(partial, pattern.source);
+    renameSync(partial, this.#file);
   }
 
   disarm(): void {

@@ -4,12 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Identity, RestoreOrder } from '../../machines/facts.ts';
+import { mayPassAfterStart } from '../../machines/node/restore-order.ts';
 import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
 import { readIdentity } from '../../src/etcd/data-dir/identity-file.ts';
 import type { TestCluster } from './cluster.ts';
 import { expectEqualData } from './cluster-assertions.ts';
 import type { ContinuousWriter } from './continuous-writer.ts';
+import { underLoad } from './deadline-under-load.ts';
 import { EtcdGateway } from './etcd-gateway.ts';
 import { allPairs, fill, ownKeys, type Pair, watchFrom } from './keyspace.ts';
 import { LoopbackBlock } from './loopback.ts';
@@ -25,8 +27,32 @@ export async function giveOrder(node: TestNode, order: RestoreOrder): Promise<vo
   await askNode(
     join(node.dataDir, 'e2d', 'e2d.sock'),
     { method: 'restore', order },
-    { timeoutMs: 5_000 },
+    { timeoutMs: underLoad(10_000) },
   );
+}
+
+/**
+ * Like `giveOrder`, but waits as `e2d restore` does while the node is not ready yet. etcd is
+ * healthy before gossip shows that every node runs. Any other error rejects at once.
+ */
+export async function giveOrderWhenReady(node: TestNode, order: RestoreOrder): Promise<void> {
+  const { error } = await waitUntil<{ readonly error: Error | null }>(
+    () =>
+      giveOrder(node, order).then(
+        () => ({ error: null }),
+        (error: Error) => {
+          if (mayPassAfterStart(error.message.replace('e2d refused: ', ''))) throw error;
+          return { error };
+        },
+      ),
+    {
+      what: `${node.host} is ready for a restore`,
+      withinMs: 30_000,
+      everyMs: 250,
+      explain: () => node.explain(),
+    },
+  );
+  if (error !== null) throw error;
 }
 
 export async function identityOf(node: TestNode): Promise<Identity> {

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
 import { controlSocketOf } from '../../src/config/paths.ts';
+import { underLoad } from './deadline-under-load.ts';
 import type { EtcdProcess } from './etcd-launcher.ts';
 import { childEnvironment } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
@@ -46,7 +47,8 @@ export class Shadow {
 
   async report(): Promise<StatusReport> {
     const socket = controlSocketOf(this.stateDir);
-    return (await askNode(socket, { method: 'status' }, { timeoutMs: 5_000 })) as StatusReport;
+    const timeoutMs = underLoad(5_000);
+    return (await askNode(socket, { method: 'status' }, { timeoutMs })) as StatusReport;
   }
 
   async isInState(pattern: RegExp): Promise<void> {

@@ -295,7 +295,8 @@ test('client guarantees hold while members are defragmented', () =>
   withClients(async () => {
     const [first] = await healthyVoters(3);
     await fragmentDatabase(first!);
-    expect(Math.min(...(await databaseSizes()))).toBeGreaterThan(35_000_000);
+    // A follower may still be applying the writes.
+    await expect.poll(async () => Math.min(...(await databaseSizes()))).toBeGreaterThan(35_000_000);
     const defrag = ['defrag', ...nodes.map(({ name }) => name!), '--yes'];
 
     await lockIsFree(first!);

@@ -10,7 +10,7 @@ import {
   expectIdentity,
   expectOneAtATime,
   expectSecured,
-  giveOrder,
+  giveOrderWhenReady,
   goBackTo,
   hasLeft,
   identityOf,
@@ -37,7 +37,7 @@ test.each([3, 1])(
     const past = await makePast(cluster, shelf);
     const writers = cluster.nodes.map((node) => cluster.writer([node]));
     await Promise.all(writers.map((writer) => writer.hasWritten(20)));
-    await giveOrder(cluster.node(size - 1), goBackTo(past));
+    await giveOrderWhenReady(cluster.node(size - 1), goBackTo(past));
     const lineage = await hasLeft(cluster, past.lineage);
     await cluster.isHealthy();
     await Promise.all(writers.map((writer) => writer.hasWritten(10)));
@@ -66,7 +66,7 @@ test('what an operator gave up stays so, though all disks and the store are lost
   const node = cluster.node(0);
   const past = await makePast(cluster, shelf);
   await shelf.hasSnapshot(await fill(node.gateway, 20, 'bad'), { cluster });
-  await giveOrder(node, goBackTo(past));
+  await giveOrderWhenReady(node, goBackTo(past));
   await node.hasLogged(/"effect":"installSnapshot"/, 20_000);
   renameSync(folder, `${folder}.away`);
   await hasLeft(cluster, past.lineage);

@@ -8,7 +8,7 @@ import {
   appPairs,
   expectGoneBack,
   expectIdentity,
-  giveOrder,
+  giveOrderWhenReady,
   goBackTo,
   hasLeft,
   identityOf,
@@ -63,7 +63,7 @@ export async function goBackWithKill(
   const etcdPids = cluster.nodes.map((node) => node.etcdPid);
   const [node, armed] = [cluster.node(victim), switches[victim]];
   armed?.arm(moment);
-  await giveOrder(cluster.node(0), goBackTo(past)).catch(unlessHungUp);
+  await giveOrderWhenReady(cluster.node(0), goBackTo(past)).catch(unlessHungUp);
   if (armed !== undefined) await isKilled(node, armed);
   node.start();
   if ((await settles(cluster, past)) === 'as before') {

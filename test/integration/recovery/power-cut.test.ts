@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
-import { appPairs, giveOrder, goBackTo, identityOf, makePast } from '../../support/recovery.ts';
+import {
+  appPairs,
+  giveOrderWhenReady,
+  goBackTo,
+  identityOf,
+  makePast,
+} from '../../support/recovery.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, openScene } from './kills.ts';
 
@@ -14,7 +20,7 @@ test.each([
   const [first, ...others] = switches;
   first?.arm(/renamed .*restoring.* to .*\/data\/member$/);
   for (const one of others) one.arm(/"id":"stopReplacedEtcd","src"/);
-  await giveOrder(cluster.node(0), goBackTo(past));
+  await giveOrderWhenReady(cluster.node(0), goBackTo(past));
   await Promise.all(cluster.nodes.map((node, at) => switches[at] && isKilled(node, switches[at])));
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   if (lost !== null) await cluster.node(lost).loseDisk();

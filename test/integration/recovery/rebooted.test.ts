@@ -66,7 +66,12 @@ test('S15: of two that came back, the one with the longer log is proposed', asyn
       const shown = await runE2d('recover', '--dry-run', '--data-dir', behind.dataDir);
       return /data of n2 +\d+ +\d+ +\d+/.test(shown.stdout) ? shown : null;
     },
-    { what: 'each knows what the other has', withinMs: 30_000, explain: () => cluster.explain() },
+    {
+      what: 'each knows what the other has',
+      withinMs: 30_000,
+      everyMs: 2_000,
+      explain: () => cluster.explain(),
+    },
   );
   expect(stdout).toMatch(/data of n1 \(this node\) +\d+ +\d+ +\d+ .* to \d+/);
   expect(stdout).toContain('Proposed: data of n2');

@@ -15,10 +15,10 @@ import { fileShelf } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-async function healthyCluster(size: number) {
+async function healthyCluster(size: number, flags: readonly string[] = []) {
   const { shelf, remove, folder } = fileShelf();
   onTestFinished(remove);
-  const cluster = new TestCluster({ size, flags: shelf.flags });
+  const cluster = new TestCluster({ size, flags: [...shelf.flags, ...flags] });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   return { cluster, shelf, folder, past: await makePast(cluster, shelf) };
@@ -124,7 +124,8 @@ test('of five nodes three are lost for good: the other survivor joins what was r
 });
 
 test('from a snapshot of the store; but not while others have quorum', async () => {
-  const { cluster, past } = await healthyCluster(3);
+  // e2d must not restart the frozen etcd before the test has seen the refusal.
+  const { cluster, past } = await healthyCluster(3, ['--health-check-timeout', '60s']);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const rebuild = { kind: 'rebuild', snapshotId: past.snapshot.id, lineage: past.lineage } as const;
   signal(survivor.etcdPid, 'SIGSTOP');

@@ -10,6 +10,7 @@ import {
   expectGoneBack,
   expectIdentity,
   giveOrder,
+  giveOrderWhenReady,
   goBackTo,
   hasLeft,
   identityOf,
@@ -53,6 +54,10 @@ describe('an order that cannot be carried out changes nothing', () => {
   async function expectAllAsBefore(unchanged: readonly number[] = etcdPids): Promise<void> {
     await cluster.isHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+    // A participant keeps voting while it is bound, and releases the plan once gossip reaches it.
+    for (const node of cluster.nodes) {
+      await expect.poll(async () => (await identityOf(node)).plan).toBeNull();
+    }
     for (const [index, pid] of unchanged.entries()) expect(cluster.node(index).etcdPid).toBe(pid);
     await writer.hasWritten(10);
     for (const node of cluster.nodes) {
@@ -67,7 +72,7 @@ describe('an order that cannot be carried out changes nothing', () => {
   /** The order is tried, comes to nothing, and is dropped; gives the log of it. */
   async function isTriedInVain(node: TestNode, order: Parameters<typeof giveOrder>[1]) {
     const from = node.log.length;
-    await giveOrder(node, order);
+    await giveOrderWhenReady(node, order);
     await node.hasLogged(/restoringFromSnapshot\.faltering","event"/, 30_000, from);
     await node.hasLogged(/"to":"active\.running/, 30_000, from);
     await node.isSettled();
@@ -119,7 +124,7 @@ describe('an order that cannot be carried out changes nothing', () => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
       const empty = await withoutSnapshots(third, first);
       const from = third.log.length;
-      await giveOrder(first, goBackTo(past));
+      await giveOrderWhenReady(first, goBackTo(past));
       await third.hasLogged(/stageSnapshot.*E2D_SNAPSHOT_UNKNOWN/, 30_000, from);
       await waitUntil(async () => (await identityOf(second)).plan?.stage === 'acknowledged', {
         what: 'the other participant is bound',
@@ -145,7 +150,7 @@ describe('an order that cannot be carried out changes nothing', () => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
       const empty = await withoutSnapshots(third, first);
       const from = first.log.length;
-      await giveOrder(first, goBackTo(past));
+      await giveOrderWhenReady(first, goBackTo(past));
       if (how !== 'waits for it') {
         await waitUntil(async () => (await identityOf(second)).plan !== null, {
           what: 'the other participant is bound',
@@ -212,7 +217,7 @@ describe('an order that cannot be carried out changes nothing', () => {
   }
 
   test('and once nothing is in the way any more, it is carried out', async () => {
-    await giveOrder(cluster.node(0), goBackTo(past));
+    await giveOrderWhenReady(cluster.node(0), goBackTo(past));
     const lineage = await hasLeft(cluster, past.lineage);
     await expectGoneBack(cluster, past, lineage);
   });

@@ -77,10 +77,22 @@ describe('S28: the remedy that status prints ends the wait', () => {
     await dead.killBoth();
     const spare = cluster.addNode();
     spare.start('--max-removals-per-hour', '3');
-    const leader = await cluster.leader();
+    const nodes = cluster.nodes.filter((node) => node !== dead);
+    // An election may change the leader before the removal is due.
+    const leader = await waitUntil(
+      async () => {
+        const current = await cluster.leader();
+        return (await current.report()).node.state.includes('membership.capped') && current;
+      },
+      {
+        what: 'the leader has reached the removal limit',
+        withinMs: 90_000,
+        everyMs: 300,
+        explain: () => cluster.explain(),
+      },
+    );
     const [raiseLimit] = await awaitRemedies(leader, 'membership.capped');
     expect(raiseLimit.text).toContain('--max-removals-per-hour');
-    const nodes = cluster.nodes.filter((node) => node !== dead);
     for (const node of nodes.filter((one) => one !== spare)) {
       await node.killE2d();
       node.start('--max-removals-per-hour', '3');

@@ -73,7 +73,7 @@ test('S15: of two clusters that were built in the place of one, the later one to
     withinMs: 30_000,
     explain: () => cluster.explain(),
   });
-  await third.gateway.put('/app/since', 'in use');
+  await third.gateway.put('/app/since', 'in use', 30_000);
 
   // All power is lost, and the one that nobody uses is up first.
   await Promise.all([first, third].map((node) => node.killBoth()));

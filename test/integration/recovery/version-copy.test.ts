@@ -4,7 +4,12 @@ import { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
-import { expectOneAtATime, giveOrder, hasLeft, identityOf } from '../../support/recovery.ts';
+import {
+  expectOneAtATime,
+  giveOrderWhenReady,
+  hasLeft,
+  identityOf,
+} from '../../support/recovery.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -15,7 +20,8 @@ const [from, to] = ['3.5.30', '3.4.23'];
 async function runningCluster(killed?: KillSwitch) {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   onTestFinished(() => void vi.unstubAllEnvs());
-  const { shelf, remove } = fileShelf();
+  // Clients write all the time, and no test here needs a new snapshot every second.
+  const { shelf, remove } = fileShelf(['--snapshot-interval', '10s']);
   onTestFinished(remove);
   const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', from, ...shelf.flags];
   const block = new LoopbackBlock();
@@ -87,7 +93,7 @@ test.for([moments.slice(0, -1), moments.slice(-1)])(
     for (const [name, moment] of toTry) {
       await waitUntil(meetsOthers, { what: `${node.name} meets the others`, withinMs: 20_000 });
       killed.arm(moment);
-      await giveOrder(node, order).catch(unlessHungUp);
+      await giveOrderWhenReady(node, order).catch(unlessHungUp);
       await isKilled(node, killed);
       // Until the commit the others need not wait for it to come back.
       const isCommitted = /committed|aside/.test(name);

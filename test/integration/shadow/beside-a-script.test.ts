@@ -16,6 +16,8 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 /** The longest that two managers may take to do the same, and count as alike. */
 const alikeMs = 5_000;
+/** A busy machine can exceed the client's default timeouts. */
+const patiently = { timeoutMs: 30_000 };
 
 /** The files below a folder, each with the hash of its content. */
 function filesIn(folder: string): readonly string[] {
@@ -32,14 +34,14 @@ function hashOf(path: string): string {
 /** Another manager of etcd, by hand, and the only client of the cluster. */
 class Script {
   readonly #cluster: EtcdCluster;
-  puts = 0;
+  #attempts = 0;
 
   constructor(cluster: EtcdCluster) {
     this.#cluster = cluster;
   }
 
   async ask<T>(act: (etcd: ReturnType<typeof createEtcdEndpoint>) => Promise<T>): Promise<T> {
-    const etcd = createEtcdEndpoint(this.#cluster.member(0).clientUrl);
+    const etcd = createEtcdEndpoint(this.#cluster.member(0).clientUrl, patiently);
     return act(etcd).finally(() => etcd.close());
   }
 
@@ -47,20 +49,26 @@ class Script {
   async writesUntil(holds: () => boolean, what: string): Promise<void> {
     await waitUntil(
       async () => {
-        await this.ask((etcd) => etcd.put('/script', String(this.puts)));
-        this.puts += 1;
+        this.#attempts += 1;
+        await this.ask((etcd) => etcd.put(`/script/${this.#attempts}`, 'a', { timeoutMs: 2_000 }));
         return holds();
       },
       { what, withinMs: 40_000, everyMs: 300 },
     );
   }
 
+  /** Counts the writes in etcd, because one that timed out may have been applied anyway. */
+  countWrites(): Promise<number> {
+    const range = { from: Buffer.from('/script/'), end: Buffer.from('/script0') };
+    return this.ask((etcd) => etcd.countKeys(range));
+  }
+
   /** Replaces a member that has lost its disk, as many scripts do: with a vote at once. */
   async replace(member: EtcdProcess): Promise<void> {
     await this.ask(async (etcd) => {
       const { members } = await etcd.memberList();
-      await etcd.remove(members.find(({ name }) => name === member.name)?.id ?? '');
-      await etcd.addMember([member.peerUrl]);
+      await etcd.remove(members.find(({ name }) => name === member.name)?.id ?? '', patiently);
+      await etcd.addMember([member.peerUrl], patiently);
     });
     member.start('existing', initialClusterOf(this.#cluster.members));
     await healthy(member);
@@ -107,7 +115,7 @@ test('a shadow changes nothing, and tells where e2d would have acted otherwise',
   await beside.isInState(/standing\.voting/);
 
   const { revision } = await script.ask((etcd) => etcd.status());
-  expect(revision).toBe(1 + script.puts);
+  expect(revision).toBe(1 + (await script.countWrites()));
   for (const member of cluster.members) expect(readdirSync(member.dataDir)).toEqual(['member']);
   expect(await Promise.all(shadows.map((shadow) => shadow.stop()))).toEqual([0, 0, 0]);
 

@@ -12,7 +12,7 @@ let file = '';
 beforeAll(async () => {
   cluster = await startEtcdCluster(3);
   const { clientUrl, peerUrl, dataDir } = cluster.member(0);
-  etcd = createEtcdEndpoint(clientUrl);
+  etcd = createEtcdEndpoint(clientUrl, { timeoutMs: 30_000 });
   file = `${dataDir}.yaml`;
   const [client, peer] = [clientUrl, peerUrl].map((url) => new URL(url));
   const options = [

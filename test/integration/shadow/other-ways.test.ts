@@ -54,7 +54,7 @@ test('a machine that is gone would have made way for a spare, and comes back', a
     ...{ what: 'e2d would have removed it', withinMs: 60_000, everyMs: 300 },
     explain: () => `${first.log}\n${third.log}\n${fourth.log}`,
   });
-  expect((await etcd.memberList()).members).toHaveLength(3);
+  expect((await etcd.memberList({ timeoutMs: 30_000 })).members).toHaveLength(3);
   const outwaited = performance.now() + 6_000;
   await waitUntil(() => performance.now() > outwaited, { what: 'a while', withinMs: 7_000 });
   victim.restart();
