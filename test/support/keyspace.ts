@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { etcdctlFlags } from './client-access.ts';
+import { underLoad } from './deadline-under-load.ts';
 import type { EtcdGateway } from './etcd-gateway.ts';
 
 const run = promisify(execFile);
@@ -15,10 +16,10 @@ function toolOfEtcd(name: 'etcdctl' | 'etcdutl'): string {
 
 async function etcdctl(endpoint: string, ...args: string[]): Promise<string> {
   const env = { PATH: process.env['PATH'], ETCDCTL_API: '3' };
-  const options = { env, maxBuffer: 2 ** 26, timeout: 20_000 };
+  const options = { env, maxBuffer: 2 ** 26, timeout: underLoad(20_000) };
   const { stdout } = await run(
     toolOfEtcd('etcdctl'),
-    [...etcdctlFlags([endpoint]), ...args],
+    [...etcdctlFlags([endpoint]), '--dial-timeout=20s', '--command-timeout=20s', ...args],
     options,
   );
   return stdout;
@@ -47,12 +48,25 @@ function decoded(base64: string): string {
   return Buffer.from(base64, 'base64').toString();
 }
 
+/** Writes a key like a real client, which repeats a write that a leader election dropped. */
+export async function putKey(gateway: EtcdGateway, key: string, value: string): Promise<number> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      // etcd reports a dropped write after 7 seconds.
+      return await gateway.put(key, value, underLoad(10_000));
+    } catch (problem) {
+      const wasDropped = /etcdserver: (leader changed|request timed out)/.test(String(problem));
+      if (!wasDropped || attempt === 3) throw problem;
+    }
+  }
+}
+
 /** Writes so many keys, and some of them twice; gives the revision of the last write. */
 export async function fill(gateway: EtcdGateway, count = 40, label = 'value'): Promise<number> {
   let revision = 0;
   for (let number = 0; number < count; number++) {
     const key = `/app/key-${String(number % (count - 5)).padStart(4, '0')}`;
-    revision = await gateway.put(key, `${label} ${number}`, 5_000);
+    revision = await putKey(gateway, key, `${label} ${number}`);
   }
   return revision;
 }

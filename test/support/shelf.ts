@@ -40,11 +40,20 @@ export class Shelf {
   }
 
   /** What e2d took and let show, the latest first. */
-  async snapshots(): Promise<SnapshotRecord[]> {
+  snapshots(): Promise<SnapshotRecord[]> {
+    return this.#snapshotsWith('_etcd_backup.meta');
+  }
+
+  /** Also lists a snapshot whose node was killed before the last file. e2d restores those too. */
+  restorable(): Promise<SnapshotRecord[]> {
+    return this.#snapshotsWith('e2d.json');
+  }
+
+  async #snapshotsWith(file: string): Promise<SnapshotRecord[]> {
     const objects = await this.#read();
-    const shown = [...objects.keys()].filter((key) => key.endsWith('/_etcd_backup.meta'));
+    const shown = [...objects.keys()].filter((key) => key.endsWith(`/${file}`));
     return shown
-      .map((key) => objects.get(key.replace('_etcd_backup.meta', 'e2d.json')))
+      .map((key) => objects.get(key.replace(file, 'e2d.json')))
       .map((bytes) => snapshotRecordSchema.safeParse(bytes && JSON.parse(String(bytes))).data)
       .filter((record) => record !== undefined)
       .sort((a, b) => (a.id < b.id ? 1 : -1));

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
 import type { TestCluster } from './cluster.ts';
 import { expectEqualData } from './cluster-assertions.ts';
-import { clientPairs, fill, ownKeys, type Pair, watchFrom } from './keyspace.ts';
+import { clientPairs, fill, ownKeys, type Pair, putKey, watchFrom } from './keyspace.ts';
 import type { Shelf } from './shelf.ts';
 import type { TestNode } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
@@ -24,7 +24,7 @@ export interface Lost {
 /** Has a healthy cluster hold some keys, and waits until they are all in a snapshot. */
 export async function fillAndShelve(cluster: TestCluster, shelf: Shelf, keys = 40): Promise<Lost> {
   const { gateway, endpoint } = cluster.node(0);
-  await gateway.put('/_e2d/left-over', '"of an earlier life"');
+  await putKey(gateway, '/_e2d/left-over', '"of an earlier life"');
   const seenRevision = await fill(gateway, keys);
   const snapshot = await shelf.hasSnapshot(seenRevision, { cluster });
   const { lineage } = snapshot;
@@ -32,11 +32,18 @@ export async function fillAndShelve(cluster: TestCluster, shelf: Shelf, keys = 4
   return { pairs, snapshot, lineage, fingerprints: await shelf.fingerprints(), seenRevision };
 }
 
+/** A snapshot is in the backup store a moment before the marker files record it. */
+export async function haveRecorded(cluster: TestCluster, { id }: SnapshotRecord): Promise<void> {
+  for (const node of cluster.nodes) {
+    await node.hasRecorded(`snapshot ${id}`, ({ store }) => (store?.newest?.id ?? '') >= id);
+  }
+}
+
 /** Every process is killed, and every disk lost. What the store held then is the reference. */
 export async function loseAll(cluster: TestCluster, shelf: Shelf, lost: Lost): Promise<Lost> {
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
-  const [snapshot] = await shelf.snapshots();
+  const [snapshot] = await shelf.restorable();
   return {
     ...lost,
     snapshot: snapshot ?? lost.snapshot,
@@ -103,7 +110,7 @@ async function restoredFrom({ endpoint }: TestNode, shelf: Shelf): Promise<Snaps
     readonly snapshotId: string;
     readonly revision: number;
   };
-  const found = (await shelf.snapshots()).find(({ id }) => id === marker.snapshotId);
+  const found = (await shelf.restorable()).find(({ id }) => id === marker.snapshotId);
   if (found === undefined) throw new Error(`the store has no snapshot ${marker.snapshotId}`);
   expect(marker.revision).toBeGreaterThanOrEqual(found.revision);
   return { ...found, revision: marker.revision };

@@ -4,7 +4,7 @@ import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { readClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { clientPairs, fill } from '../../support/keyspace.ts';
+import { clientPairs, fill, putKey } from '../../support/keyspace.ts';
 import { identityOf } from '../../support/recovery.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
@@ -20,12 +20,14 @@ async function restoredWithoutItsDisks(size = 3) {
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   const { lineage: former } = await fillAndShelve(cluster, shelf);
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   for (const { dataDir } of cluster.nodes) renameSync(dataDir, `${dataDir}.former`);
   cluster.start();
   await cluster.isHealthy();
   const lineage = await newLineage(cluster, former);
-  await cluster.node(0).gateway.put('/app/since', 'the restore');
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+  await putKey(cluster.node(0).gateway, '/app/since', 'the restore');
   return { cluster, lineage, shelf, folder };
 }
 
@@ -77,16 +79,18 @@ test('S15: members whose former disks come back one by one join what was restore
 test('S2, S15: two former disks elect nobody, and "e2d recover" there goes on with what came later', async () => {
   const { cluster, lineage, shelf, folder } = await restoredWithoutItsDisks();
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-  const { id } = await shelf.hasSnapshot(await fill(first.gateway, 5, 'since'), { cluster });
+  await shelf.hasSnapshot(await fill(first.gateway, 5, 'since'), { cluster });
   await third.killBoth();
   for (const node of [first, second]) await putFormerDiskBack(node);
+  // An election after the first kill can cause one more snapshot.
+  const [newest] = await shelf.restorable();
   for (const node of [first, second]) node.start();
   for (const node of [first, second]) await asks(node, 'S2', /an older disk came back/);
   expect([...first.etcdPids, ...second.etcdPids]).toEqual([]);
   const where = ['--data-dir', first.dataDir, '--snapshot-backup-url', `file://${folder}`];
   const seen = await runE2d('recover', '--dry-run', ...where);
   expect(seen.stdout).toContain(`the cluster went on as lineage ${lineage}`);
-  expect(seen.stdout).toContain(`Proposed: ${id}`);
+  expect(seen.stdout).toContain(`Proposed: ${newest?.id}`);
   const blind = await runE2d('recover', '--yes', '--lineage', lineage, '--data-dir', first.dataDir);
   expect(blind.code, blind.stderr).toBe(0);
   expect(await clientPairs(first.endpoint)).toContainEqual(['/app/since', 'the restore']);
@@ -119,6 +123,7 @@ test('S15: a cluster that was replaced on other machines comes back, and asks', 
   const former = cluster.nodes;
   await cluster.startHealthy();
   await fillAndShelve(cluster, shelf);
+  await Promise.all(former.map((node) => node.isSettled()));
   await Promise.all(former.map((node) => node.killBoth()));
   // Neither side is told where the other is: the snapshot says whose place was taken.
   const fresh = new TestCluster({ size: 3, flags: shelf.flags });

@@ -5,7 +5,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
-import { expectSameKeys, fillAndShelve, loseAll } from '../../support/total-loss.ts';
+import { expectSameKeys, fillAndShelve, haveRecorded, loseAll } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /** Longer than a store is left alone between two readings. */
@@ -20,16 +20,12 @@ test.each([1, 3])(
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
     const older = await fillAndShelve(cluster, shelf, 20);
-    await shelf.hasSnapshot(await fill(cluster.node(0).gateway, 20, 'since'), { cluster });
+    const revision = await fill(cluster.node(0).gateway, 20, 'since');
+    const newer = await shelf.hasSnapshot(revision, { cluster });
     expect(await clientPairs(cluster.node(0).endpoint)).not.toEqual(older.pairs);
-    // A snapshot is in the store a moment before the machines record it.
-    for (const node of cluster.nodes) {
-      await node.hasRecorded('the newer snapshot', ({ store }) => {
-        return (store?.newest?.id ?? '') > older.snapshot.id;
-      });
-    }
+    await haveRecorded(cluster, newer);
     await loseAll(cluster, shelf, older);
-    for (const { id } of await shelf.snapshots()) {
+    for (const { id } of await shelf.restorable()) {
       if (id > older.snapshot.id) rmSync(join(folder, id), { recursive: true });
     }
 
@@ -66,8 +62,9 @@ test('S1: a newest snapshot that has its length, but not yet its content, is wai
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   await fillAndShelve(cluster, shelf, 20);
-  const newest = await fillAndShelve(cluster, shelf, 20);
-  await loseAll(cluster, shelf, newest);
+  const filled = await fillAndShelve(cluster, shelf, 20);
+  await haveRecorded(cluster, filled.snapshot);
+  const newest = await loseAll(cluster, shelf, filled);
   const file = join(folder, newest.snapshot.id, 'etcd.backup.gz');
   const whole = readFileSync(file);
   writeFileSync(file, Buffer.alloc(whole.length));

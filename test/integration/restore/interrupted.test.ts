@@ -1,3 +1,5 @@
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { ownKeys } from '../../support/keyspace.ts';
@@ -85,15 +87,20 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
   async function firstAt(cluster: TestCluster, step: string): Promise<TestNode> {
     const entered = new RegExp(`"to":"[^"]*${step.replaceAll('.', '\\.')}`);
     const from = new Map(cluster.nodes.map((node) => [node, node.log.length]));
-    return waitUntil(
-      () => cluster.nodes.find((node) => entered.test(node.log.slice(from.get(node)))),
-      {
-        what: `a node is at ${step}`,
-        withinMs: 30_000,
-        everyMs: 2,
-        explain: () => cluster.explain(),
-      },
-    );
+    // Reading every log in full 500 times a second would take CPU from the nodes.
+    const sizes = new Map<TestNode, number>();
+    const hasGrown = (node: TestNode) => {
+      const before = sizes.get(node);
+      sizes.set(node, statSync(join(node.dataDir, '../e2d.log')).size);
+      return sizes.get(node) !== before;
+    };
+    const hasEntered = (node: TestNode) => entered.test(node.log.slice(from.get(node)));
+    return waitUntil(() => cluster.nodes.find((node) => hasGrown(node) && hasEntered(node)), {
+      what: `a node is at ${step}`,
+      withinMs: 30_000,
+      everyMs: 2,
+      explain: () => cluster.explain(),
+    });
   }
 
   /** All of the snapshot, one new lineage, and the store as it was but for what that wrote. */

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
 import { fileShelf, shelfAt } from '../../support/shelf.ts';
-import { expectSameKeys, newLineage } from '../../support/total-loss.ts';
+import { expectSameKeys, haveRecorded, newLineage } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /** Longer than a store is left alone between two readings. */
@@ -49,7 +49,7 @@ test('rolled back, written on, and lost: what was written last comes back, once 
   await cluster.isHealthy();
   const revision = await fill(node.gateway, 20, 'since');
   expect(revision).toBeLessThan(abandoned.revision);
-  await waitUntil(
+  const latest = await waitUntil(
     async () =>
       (await shelf.snapshots()).find((one) => one.ordinal > 0 && one.revision >= revision),
     {
@@ -64,6 +64,7 @@ test('rolled back, written on, and lost: what was written last comes back, once 
     (await node.report()).warnings.join().includes(`"e2d restore ${abandoned.id}" brings it back`);
   await waitUntil(isWarned, { what: 'the status tells of it', withinMs: 20_000, explain });
   const pairs = await clientPairs(node.endpoint);
+  await haveRecorded(cluster, latest);
 
   await node.killBoth();
   await node.loseDisk();
@@ -71,13 +72,14 @@ test('rolled back, written on, and lost: what was written last comes back, once 
   mkdirSync(folder);
   cluster.start();
   await node.isInState(/deciding/);
+  await expect.poll(async () => (await node.report()).waitingFor?.sentence).toContain('mounted');
   await staysTrue(() => expect(node.etcdPids).toEqual([]), { forMs: longEnoughMs });
   const { waitingFor } = await node.report();
   expect(waitingFor).toMatchObject({ rule: 'S1', sentence: expect.stringContaining('mounted') });
   expect(readdirSync(folder)).toEqual([]);
 
   rmSync(folder, { recursive: true });
-  const [newest] = (await shelfAt(`${folder}.away`, folder, []).snapshots()).filter(
+  const [newest] = (await shelfAt(`${folder}.away`, folder, []).restorable()).filter(
     ({ ordinal }) => ordinal > 0,
   );
   const name = String(newest?.id);

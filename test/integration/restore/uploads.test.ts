@@ -21,8 +21,9 @@ async function prepare(size: number) {
 async function expectAllWhole(shelf: Shelf): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-whole-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const objects = await shelf.objects();
+  // An upload may finish between the two reads, so the list comes first.
   const snapshots = await shelf.snapshots();
+  const objects = await shelf.objects();
   expect(snapshots.length).toBeGreaterThan(1);
   for (const { id, stored, content, revision } of snapshots) {
     const packed = objects.get(`${id}/etcd.backup.gz`) ?? Buffer.alloc(0);

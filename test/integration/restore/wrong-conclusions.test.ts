@@ -24,7 +24,8 @@ test('S6: a drill that wrote into the store is not taken for the idle cluster th
 
   const drill = clusterWith('--restore-policy', 'manual');
   drill.start();
-  await drill.node(0).isInState(/deciding/);
+  // `e2d restore` can be refused while the node is still gathering facts.
+  await drill.node(0).isInState(/deciding\.(awaitingOperator|presuming)/);
   await restore(drill.node(0));
   await drill.isHealthy();
   const copied = await newLineage(drill, lineage);
