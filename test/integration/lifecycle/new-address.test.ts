@@ -87,7 +87,7 @@ test.each([
     await expectNothingLost(cluster, witnesses, nodes);
     expectNoMembershipChange(before, witnesses.recorder);
     expect(await moved.movedAside()).toEqual([]);
-    expect(await identityOf(moved)).not.toHaveProperty('movedFrom');
+    await expect.poll(() => identityOf(moved)).not.toHaveProperty('movedFrom');
   },
 );
 

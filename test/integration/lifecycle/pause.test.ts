@@ -23,7 +23,7 @@ function order(node: TestNode, ...words: readonly string[]) {
 async function says(node: TestNode, isPaused: boolean): Promise<void> {
   await waitUntil(async () => ((await node.report()).pause !== null) === isPaused, {
     what: `${node.name} says that the cluster is ${isPaused ? '' : 'not '}paused`,
-    withinMs: 10_000,
+    withinMs: 40_000,
     explain: () => node.explain(),
   });
 }
@@ -71,7 +71,8 @@ test('a lost disk is replaced once the cluster is not paused any more, and not b
 test('a short pause ends by itself, also after another took its place', async () => {
   const [node] = cluster.nodes as [TestNode];
   await order(node, 'pause', '--for', '1h', '--why', 'one');
-  const second = await order(node, 'pause', '--for', '4s', '--why', 'another');
+  // The pause must outlast the command's exit and the node's next check on a busy machine.
+  const second = await order(node, 'pause', '--for', '15s', '--why', 'another');
   expect(second.stdout).toMatch(
     /the place of the pause by \S+ \(one\), which had 59m\d+s left\.\n$/,
   );

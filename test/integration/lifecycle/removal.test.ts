@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   expectNoMembershipChange,
@@ -16,23 +16,22 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
   let witnesses: Witnesses;
   let before: HealthyView;
 
-  beforeEach(async () => {
-    cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', `${timeoutMs}ms`] });
+  async function startCluster(...extraFlags: string[]): Promise<void> {
+    const flags = ['--health-check-timeout', `${timeoutMs}ms`, ...extraFlags];
+    cluster = new TestCluster({ size: 3, flags });
     before = await cluster.startHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(50);
     await witnesses.recorder.hasLooked();
-  });
+  }
 
   afterEach(() => cluster.destroy());
 
   const memberOf = (view: HealthyView, node: TestNode) =>
     view.members.find((member) => member.peerUrls.includes(node.peerUrl));
 
-  /** Resolves when it is no member any more, and how long that took in milliseconds. */
-  async function isRemoved(gone: TestNode): Promise<number> {
-    const from = performance.now();
+  async function isRemoved(gone: TestNode): Promise<void> {
     const rest = cluster.nodes.filter((node) => node !== gone);
     await waitUntil(
       async () => {
@@ -41,8 +40,14 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
       },
       { what: 'the lost member is removed', withinMs: 45_000, explain: () => cluster.explain() },
     );
-    return performance.now() - from;
   }
+
+  /** Asks until the node answers, because a stall or an election can fail a single request. */
+  const membersAt = ({ gateway }: TestNode, linearizable = false) =>
+    waitUntil(() => gateway.members({ linearizable }), {
+      what: `${gateway.endpoint} lists its members`,
+      withinMs: 10_000,
+    });
 
   /** Resolves after more than the time-out, in which nobody was removed. */
   const isKept = () =>
@@ -51,6 +56,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     });
 
   test('it is kept, and has quorum with the last of the others', async () => {
+    await startCluster();
     const gone = await cluster.follower();
     const lost = cluster.nodes.find((node) => node !== gone)!;
     await gone.killBoth();
@@ -66,11 +72,16 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
   });
 
   test('a node that waits takes its place, not before, and it takes the next one', async () => {
+    await startCluster();
     const gone = await cluster.follower();
     const successor = cluster.addNode();
     successor.start();
-    await gone.killBoth();
-    expect(await isRemoved(gone)).toBeGreaterThan(timeoutMs - 500);
+    await gone.killE2d();
+    // The timeout runs from the kill, and this process may notice the exit much later.
+    const killedAt = performance.now();
+    await gone.killEtcd();
+    await isRemoved(gone);
+    expect(performance.now() - killedAt).toBeGreaterThan(timeoutMs - 500);
     await cluster.isHealthy(cluster.nodes.filter((node) => node !== gone));
     gone.start();
     await successor.killBoth();
@@ -81,6 +92,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
   });
 
   test('it is frozen, and is the same member once it is thawed', async () => {
+    await startCluster();
     const gone = await cluster.leader();
     gone.freeze();
     await isKept();
@@ -90,6 +102,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
   });
 
   test('only its e2d is frozen: etcd answers, so nobody is removed', async () => {
+    await startCluster();
     const node = await cluster.follower();
     process.kill(node.e2dPid!, 'SIGSTOP');
     await staysTrue(() => expectNoMembershipChange(before, witnesses.recorder), {
@@ -102,6 +115,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
   });
 
   test('it never returns, and a node at a new address takes its place', async () => {
+    await startCluster();
     const gone = await cluster.leader();
     const rest = cluster.nodes.filter((node) => node !== gone);
     await gone.killBoth();
@@ -114,11 +128,12 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
   });
 
   test('two of three are away: nothing is changed, and all goes on when they return', async () => {
+    await startCluster();
     const [stays, ...away] = cluster.nodes;
     await Promise.all(away.map((node) => node.killBoth()));
     await staysTrue(
       async () => {
-        const { members } = await stays!.gateway.members();
+        const { members } = await membersAt(stays!);
         expect(members).toHaveLength(3);
       },
       { forMs: 3 * timeoutMs },
@@ -130,23 +145,20 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
   });
 
   test('past the hourly cap nobody is removed any more', async () => {
-    const capped = ['--max-removals-per-hour', '1'];
-    await Promise.all(cluster.nodes.map((node) => node.killE2d()));
-    for (const node of cluster.nodes) node.start(...capped);
-    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+    await startCluster('--max-removals-per-hour', '1');
     const first = await cluster.follower();
     await first.killBoth();
     await first.loseDisk();
-    first.start(...capped);
+    first.start();
     const replaced = await expectNothingLost(cluster, witnesses);
     const second = await cluster.follower();
     await second.killBoth();
     await second.loseDisk();
-    second.start(...capped);
+    second.start();
     const rest = cluster.nodes.filter((node) => node !== second);
     await staysTrue(
       async () => {
-        const { members } = await rest[0]!.gateway.members({ linearizable: true });
+        const { members } = await membersAt(rest[0]!, true);
         expect(members.map((member) => member.id)).toEqual(
           expect.arrayContaining(replaced.members.map((member) => member.id)),
         );

@@ -11,6 +11,7 @@ let witnesses: Witnesses;
 beforeAll(async () => {
   cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '5m'] });
   await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
   await witnesses.writer.hasWritten(20);
 });

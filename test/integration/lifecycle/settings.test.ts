@@ -10,6 +10,7 @@ let writer: ContinuousWriter;
 beforeAll(async () => {
   cluster = new TestCluster({ size: 3 });
   await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   writer = cluster.writer();
   await writer.hasWritten(20);
 });

@@ -21,6 +21,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
     cluster = new TestCluster({ size: 1, ...(place && { places: [place] }) });
     const first = cluster.node(0);
     await cluster.startHealthy();
+    await first.isSettled();
     const flags = ['--bootstrap-addrs', `${first.host}:7980`];
     for (const at of [0, 1, 2, 3]) {
       cluster.addNode({ size: 3, flags, ...(places[at] && { place: places[at] }) });
@@ -30,9 +31,12 @@ describe('S25: from one member to five and back, under a client that writes, whi
     for (const node of cluster.nodes.slice(1)) node.start();
   }
 
+  /** No member answers during an election, so this asks until one does. */
   async function members() {
-    const asked = cluster.nodes.map((node) => node.gateway.members({ linearizable: true }));
-    return (await Promise.any(asked)).members;
+    const ask = () =>
+      Promise.any(cluster.nodes.map((node) => node.gateway.members({ linearizable: true })));
+    const explain = () => cluster.explain();
+    return (await waitUntil(ask, { what: 'a member answers', withinMs: 30_000, explain })).members;
   }
 
   async function nodesInCluster(): Promise<readonly TestNode[]> {
@@ -54,6 +58,18 @@ describe('S25: from one member to five and back, under a client that writes, whi
         return now.length === size && now.every(({ learner }) => !learner);
       },
       { what: `there are ${size} members`, withinMs, explain: () => cluster.explain() },
+    );
+  }
+
+  /** The cluster has four voters only briefly, so any later step counts too. */
+  async function isHalfwayTo(size: 3 | 5): Promise<void> {
+    await waitUntil(
+      async () => [4, size].includes((await members()).filter(({ learner }) => !learner).length),
+      {
+        what: `there are 4 or ${size} voters`,
+        withinMs: 120_000,
+        explain: () => cluster.explain(),
+      },
     );
   }
 
@@ -98,7 +114,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
       await start();
       await becomes(3);
       await order(5);
-      await hasMembers(4);
+      await isHalfwayTo(5);
       const leader = await cluster.leader();
       const lost = (await nodesInCluster()).find((node) => node !== leader) ?? leader;
       await lost.killBoth();
@@ -125,7 +141,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
         await start(network.places);
         await becomes(3);
         await order(5);
-        await hasMembers(4);
+        await isHalfwayTo(5);
         const cutOff = await cluster.leader();
         network.cut(cutOff.host);
         await witnesses.writer.hasWritten(100, 60_000);
@@ -133,7 +149,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
         await hasMembers(5);
         await expectNothingLost(cluster, witnesses, await nodesInCluster());
         await order(3);
-        await hasMembers(4);
+        await isHalfwayTo(3);
         const next = await cluster.leader();
         network.cut(next.host);
         await witnesses.writer.hasWritten(100, 60_000);

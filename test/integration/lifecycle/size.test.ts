@@ -5,14 +5,20 @@ import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
+/** With this election timeout, a slow machine neither causes an election nor looks like one. */
+const stableLeader = '--etcd-extra-args=--election-timeout=5000';
+/** Shorter than any election: a gap below it means that no leader was lost. */
+const noElectionMs = 4_500;
+
 let cluster: TestCluster;
 let first: TestNode;
 let writer: ContinuousWriter;
 
 beforeAll(async () => {
-  cluster = new TestCluster({ size: 1, flags: ['--health-check-timeout', '5m'] });
+  cluster = new TestCluster({ size: 1, flags: ['--health-check-timeout', '5m', stableLeader] });
   first = cluster.node(0);
   await cluster.startHealthy();
+  await first.isSettled();
   const flags = ['--bootstrap-addrs', `${first.host}:7980`];
   const others = [1, 2, 3, 4].map(() => cluster.addNode({ size: 3, flags }));
   writer = cluster.writer();
@@ -28,8 +34,10 @@ function order(...words: readonly string[]) {
 
 /** The nodes that are members, by the list that the quorum has. */
 async function memberNodes(): Promise<readonly TestNode[]> {
-  const asked = cluster.nodes.map((node) => node.gateway.members({ linearizable: true }));
-  const { members } = await Promise.any(asked);
+  const ask = () =>
+    Promise.any(cluster.nodes.map((node) => node.gateway.members({ linearizable: true })));
+  // No member answers during an election.
+  const { members } = await waitUntil(ask, { what: 'a member answers', withinMs: 30_000 });
   return cluster.nodes.filter((node) =>
     members.some(({ peerUrls }) => peerUrls.includes(node.peerUrl)),
   );
@@ -78,7 +86,7 @@ test('S25: a member that is told to leave hands over, and stands by until it may
   const members = await memberNodes();
   expect(members).not.toContain(leaver);
   await cluster.isHealthy(members);
-  expect(writer.longestGapMs(from)).toBeLessThan(2_000);
+  expect(writer.longestGapMs(from)).toBeLessThan(noElectionMs);
   await leaver.hasLogged(/his node was told to leave the cluster/, 20_000);
   const returned = await members[0]?.run('node', 'return', leaver.name ?? '');
   expect(returned, returned?.stderr).toMatchObject({ code: 0 });

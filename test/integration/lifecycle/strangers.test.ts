@@ -13,6 +13,7 @@ describe('three nodes that share their gossip with another cluster', () => {
 
   beforeAll(async () => {
     await cluster.startHealthy();
+    await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     endStranger = await announceNode('127.0.0.77', {
       seeds: cluster.nodes.map(({ host }) => `${host}:7980`),
       ...{ status: 'running', data: 'readable', requiredSize: 5 },

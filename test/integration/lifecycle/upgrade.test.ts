@@ -47,6 +47,7 @@ beforeAll(async () => {
   const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', version];
   cluster = new TestCluster({ size: 3, flags });
   await cluster.startHealthy();
+  await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   writer = cluster.writer();
   await writer.hasWritten(20);
 });
@@ -90,7 +91,12 @@ test('S23: every member gets another version, one at a time, under a client that
       ({ stdout } = await runE2d('cluster', 'history', '--data-dir', cluster.node(1).dataDir));
       return stdout.includes(`etcd ${later}; reached `);
     },
-    { what: 'every member has it', withinMs: 150_000, explain: () => cluster.explain() },
+    {
+      what: 'every member has it',
+      withinMs: 150_000,
+      everyMs: 3_000,
+      explain: () => cluster.explain(),
+    },
   );
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);

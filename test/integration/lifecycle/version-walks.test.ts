@@ -91,9 +91,18 @@ function someRun(cluster: TestCluster, version: string, count: number) {
     {
       what: `${count} members run etcd ${version}`,
       withinMs: walkWithinMs,
-      explain: () => cluster.explain(),
+      explain: async () => `${await cluster.explain()}\n${await restartsOf(cluster)}`,
     },
   );
+}
+
+/** Describes which members have restarted and what blocks the others, as each node sees it. */
+async function restartsOf({ nodes }: TestCluster): Promise<string> {
+  const lines = nodes.map(async (node) => {
+    const report = await node.report().catch(() => null);
+    return `${node.name}: ${JSON.stringify(report?.cluster.restarts)}`;
+  });
+  return (await Promise.all(lines)).join('\n');
 }
 
 /** The first member that has the next version loses its disk, twice at most. */
@@ -172,7 +181,7 @@ async function refusing({
     explain: () => cluster.explain(),
   });
   await cluster.isHealthy();
-  expect(await running(cluster, from)).toEqual([last]);
+  expect(await someRun(cluster, from, 1)).toEqual([last]);
   await set(cluster, from);
   return someRun(cluster, from, 3);
 }

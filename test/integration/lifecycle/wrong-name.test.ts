@@ -38,5 +38,6 @@ test('S1: an etcd that serves is left alone when the name of its node leads else
   await pause(5_000);
   signal(etcdPid, 'SIGCONT');
   await staysTrue(() => expect(node.etcdPid).toBe(etcdPid), { forMs: 12_000 });
-  expect((await node.report()).quorum.state).toBe('held');
+  await expect.poll(async () => (await node.report()).quorum.state).toBe('held');
+  expect(node.etcdPid).toBe(etcdPid);
 });
