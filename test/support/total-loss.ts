@@ -10,6 +10,9 @@ import { waitUntil } from './wait-until.ts';
 /** How far revisions jump at a restore, at the least. */
 const jump = 1_000_000_000;
 
+/** By default `e2d restore` waits 3 s for each answer, and a busy node can take longer. */
+export const patiently = ['--timeout', '30s'];
+
 /** What was there when the disks were lost. */
 export interface Lost {
   readonly pairs: readonly Pair[];

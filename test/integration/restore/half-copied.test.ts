@@ -5,7 +5,13 @@ import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
-import { expectSameKeys, fillAndShelve, haveRecorded, loseAll } from '../../support/total-loss.ts';
+import {
+  expectSameKeys,
+  fillAndShelve,
+  haveRecorded,
+  loseAll,
+  patiently,
+} from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /** Longer than a store is left alone between two readings. */
@@ -48,6 +54,7 @@ test.each([1, 3])(
     const ordered = await runE2d(
       ...['restore', snapshot.id, '--yes', '--lineage', lineage, '--data-dir', dataDir],
       ...shelf.flags.slice(0, 2),
+      ...patiently,
     );
     expect(ordered, ordered.stderr).toMatchObject({ code: 0 });
     await cluster.isHealthy();

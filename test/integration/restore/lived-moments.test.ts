@@ -4,6 +4,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { hasLeft, identityOf } from '../../support/recovery.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
+import { patiently } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const back = 'went back here';
@@ -37,7 +38,8 @@ test('what a cluster was is found again after it went back, lost all, and undid 
   };
   const goBack = async (...moment: readonly string[]) => {
     const lineage = (await identityOf(node)).lineage ?? '';
-    const { exit, err } = await call('restore', ...moment, '--yes', '--lineage', lineage);
+    const confirmation = ['--yes', '--lineage', lineage];
+    const { exit, err } = await call('restore', ...moment, ...confirmation, ...patiently);
     expect({ exit, err: exit === 0 ? '' : err }).toEqual({ exit: 0, err: '' });
     const next = await hasLeft(cluster, lineage);
     await cluster.isHealthy();

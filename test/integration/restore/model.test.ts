@@ -21,6 +21,7 @@ import {
 import { randomRuns } from '../../support/samples.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
+import { patiently } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Recorded times are accurate to one second, so a time to ask for is further from any write. */
@@ -164,6 +165,7 @@ class Run {
       'restore',
       ...argumentsFor(point),
       ...confirmation,
+      ...patiently,
     );
     expect(exit, err).toBe(0);
     await this.isRestoredWith(point.state?.keys ?? {});

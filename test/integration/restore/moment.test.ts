@@ -10,7 +10,7 @@ import { lastingPairs, RandomHistory } from '../../support/random-history.ts';
 import { hasLeft } from '../../support/recovery.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import { segmentsIn, storeChanges } from '../../support/stored-history.ts';
-import { newLineage } from '../../support/total-loss.ts';
+import { newLineage, patiently } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** A cluster of one that wrote, and a store with a full snapshot of it and all changes after it. */
@@ -196,7 +196,8 @@ test('a lost cluster goes on from the last change, and back to any moment by a w
   await expectPairsOf(moments.at(-1));
   await Promise.all(heirs.nodes.map((node) => node.isSettled()));
   const wanted = ['--to-revision', String(moments[1]?.revision), '--yes', '--lineage', lineage];
-  const { exit, out, err } = await callE2d('restore', ...wanted, '--data-dir', dataDir, ...shelf());
+  const where = ['--data-dir', dataDir, ...shelf()];
+  const { exit, out, err } = await callE2d('restore', ...wanted, ...where, ...patiently);
   expect({ exit, err: exit === 0 ? '' : err, out }).toMatchObject({ exit: 0, err: '' });
   await hasLeft(heirs, lineage);
   await heirs.isHealthy();

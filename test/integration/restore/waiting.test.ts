@@ -13,7 +13,12 @@ import {
   type Volume,
 } from '../../support/snapshot-library.ts';
 import { runE2d } from '../../support/test-node.ts';
-import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
+import {
+  expectOwnSnapshot,
+  expectSameKeys,
+  newLineage,
+  patiently,
+} from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /** Longer than a store is left alone between two readings. */
@@ -98,6 +103,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
       const { id } = library.older.snapshot;
       const approved = await runE2d(
         ...['restore', id, '--yes', '--lineage', library.lineage, '--data-dir', dataDir],
+        ...patiently,
         ...shelf.flags.slice(0, 2),
       );
       expect(approved, approved.stderr).toMatchObject({ code: 0 });
@@ -117,6 +123,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     const { dataDir } = cluster.node(0);
     const approved = await runE2d(
       ...['restore', 'latest', '--yes', '--lineage', library.lineage, '--data-dir', dataDir],
+      ...patiently,
     );
     expect(approved, approved.stderr).toMatchObject({ code: 0 });
     const later = copyOf(library, [library.newer]);
@@ -187,7 +194,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
       const older = library.older.snapshot.id;
       const restored = await cluster
         .node(0)
-        .run('restore', older, '--yes', '--lineage', library.lineage);
+        .run('restore', older, '--yes', '--lineage', library.lineage, ...patiently);
       expect(restored, restored.stderr).toMatchObject({ code: 0 });
       await comesBack(cluster, shelf, library.older);
     },

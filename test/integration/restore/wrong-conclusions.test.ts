@@ -3,7 +3,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { fill } from '../../support/keyspace.ts';
 import { fileShelf } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
-import { expectSameKeys, fillAndShelve, newLineage } from '../../support/total-loss.ts';
+import { expectSameKeys, fillAndShelve, newLineage, patiently } from '../../support/total-loss.ts';
 
 test('S6: a drill that wrote into the store is not taken for the idle cluster that is lost', async () => {
   const { shelf, remove } = fileShelf();
@@ -18,7 +18,7 @@ test('S6: a drill that wrote into the store is not taken for the idle cluster th
   const { snapshot, pairs, lineage } = await fillAndShelve(living, shelf);
   const restore = async ({ dataDir }: TestNode) => {
     const word = ['--yes', '--lineage', lineage, '--data-dir', dataDir];
-    const approved = await runE2d('restore', snapshot.id, ...word);
+    const approved = await runE2d('restore', snapshot.id, ...word, ...patiently);
     expect(approved, approved.stderr).toMatchObject({ code: 0 });
   };
 
