@@ -9,6 +9,12 @@ import { waitUntil } from './wait-until.ts';
 
 type Scheme = 'http' | 'https';
 
+/** Flags that keep the leader in place when it stalls for a few seconds on a busy machine. */
+export const stableLeader = ['--heartbeat-interval=500', '--election-timeout=5000'];
+
+/** Client options for a busy machine, where a healthy etcd can miss the default deadline. */
+export const longDeadline = { timeoutMs: 60_000 };
+
 /**
  * Plain etcd processes on loopback addresses, without e2d: what the etcd client is tested against.
  */

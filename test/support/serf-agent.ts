@@ -75,7 +75,8 @@ export class SerfAgent {
     await waitUntil(async () => isExpected(await this.members()), {
       what: `${what}, at serf agent ${this.name}`,
       withinMs,
-      everyMs: 50,
+      // Each check starts a process.
+      everyMs: 250,
       explain: async () => {
         const seen = await this.members().catch((error) => String(error));
         return `${JSON.stringify(seen, null, 2)}\n${this.log.slice(-3000)}`;

@@ -252,7 +252,7 @@ describe('a transaction that has read a range', () => {
   });
 
   test('is not disturbed by rows elsewhere, and gives up in the end', async () => {
-    const db = await openPeople(namespace(), undefined, 700);
+    const db = await openPeople(namespace(), undefined, 5_000);
     await db.people.insert(ada);
     let attempts = 0;
     const disturbed = (team: string) =>
@@ -361,7 +361,8 @@ describe('a lock', () => {
 test('rows with a time to live end by themselves, with their entries', async () => {
   const space = namespace();
   const db = await openPeople(space);
-  await db.people.insert(ada, { ttlSeconds: 1 });
+  // The row must outlive the next two calls on a busy machine.
+  await db.people.insert(ada, { ttlSeconds: 6 });
   await db.people.update(1, { team: 'x' });
   expect(await db.people.find({ team: 'x' }).count()).toBe(1);
   const isGone = async () => (await db.people.find({ team: 'x' }).count()) === 0;

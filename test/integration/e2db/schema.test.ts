@@ -9,7 +9,7 @@ import { oneEtcd } from '../../support/one-etcd.ts';
 const { url, namespace } = oneEtcd();
 
 async function openWith<const T extends Tables>(space: string, tables: T) {
-  const options = { namespace: space, tables, patienceMs: 2_000 };
+  const options = { namespace: space, tables, patienceMs: 30_000 };
   const db = await open({ etcd: url(), ...options });
   onTestFinished(() => db.close());
   return db;
@@ -51,7 +51,7 @@ describe('a table in a new version', () => {
     await expect(old.people.get(1)).rejects.toThrow('is at version 2');
     await expect(old.people.insert({ name: 'x' })).rejects.toMatchObject({ code: 'schema' });
     await expect(openWith(space, { people })).rejects.toThrow('this program knows version 1');
-    expect(watched).toEqual(['schema']);
+    await expect.poll(() => watched).toEqual(['schema']);
   });
 
   test('loses no write that is made meanwhile', async () => {

@@ -34,9 +34,11 @@ describe('a watch', () => {
     await db.people.insert({ ...ada, name: 'x', team: 'x' });
     await db.people.update(2, { team: 'core' });
     await db.people.update(1, { age: 1 });
+    // A live query merges changes that arrive together.
+    await expect.poll(() => results).toEqual([0, 1]);
     await db.people.update(1, { team: 'x' });
     await db.people.delete(2);
-    const isAll = () => seen.length === 5;
+    const isAll = () => seen.length >= 5 && results.length >= 3;
     await waitUntil(isAll, { what: 'all changes are seen', withinMs: 5_000, everyMs: 5 });
     expect(seen).toEqual(['reset', 'added', 'changed', 'removed', 'removed']);
     expect(results).toEqual([0, 1, 1]);
@@ -69,9 +71,16 @@ describe('a watch', () => {
   test('gives all changes of a transaction to a program that has seen one of them', async () => {
     const db = await openPeople();
     const query = db.people.find();
-    const seen = firstValueFrom(query.watch().pipe(take(2), toArray()));
+    const revisions: number[] = [];
+    const subscription = query.watch().subscribe(({ revision }) => revisions.push(revision));
+    onTestFinished(() => subscription.unsubscribe());
+    // A transaction before the first read would be part of the reset, and not a change.
+    await waitUntil(() => revisions.length > 0, { what: 'it watches', withinMs: 5_000 });
     await db.tx((t) => t.people.insertMany([ada, { ...ada, name: 'Bob' }]));
-    const since = (await seen).at(-1)?.revision ?? 0;
+    const since = await waitUntil(() => revisions[1], {
+      what: 'a change is seen',
+      withinMs: 5_000,
+    });
     const again = await firstValueFrom(query.watch({ since }).pipe(take(2), toArray()));
     expect(again).toMatchObject([{ row: { name: 'Ada' } }, { row: { name: 'Bob' } }]);
   });

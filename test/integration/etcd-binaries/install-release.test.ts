@@ -163,7 +163,8 @@ describe('a transfer that breaks off', () => {
       authorization: null,
       file: `${bench.cacheDir}.part`,
       signal: never,
-      stallTimeoutMs: 200,
+      // It also applies to the second attempt, which must survive a stall of this process.
+      stallTimeoutMs: 4_000,
       onBytes: () => {},
     });
     expect(sha256).toBe(bench.sha256);

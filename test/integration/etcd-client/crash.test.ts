@@ -7,7 +7,7 @@ import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { changeMembership } from '../../../src/etcd/membership/change-membership.ts';
 import { lockKey } from '../../../src/etcd/membership/keys.ts';
-import { startEtcdCluster } from '../../support/etcd-launcher.ts';
+import { longDeadline, startEtcdCluster } from '../../support/etcd-launcher.ts';
 import { killPoints } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -39,7 +39,7 @@ test.concurrent.each(killPoints(crashPoints))(
   'a manager that dies after call %i leaves nothing that another cannot finish',
   async (calls) => {
     const cluster = await startEtcdCluster(1);
-    const endpoints = createEndpointPool();
+    const endpoints = createEndpointPool(longDeadline);
     try {
       const endpoint = endpoints.at(cluster.member(0).clientUrl);
       const { peerUrl } = await cluster.addBlank();

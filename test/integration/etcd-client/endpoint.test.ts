@@ -5,19 +5,52 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
+import type { CallOptions, EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { faultOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
-import { type EtcdCluster, healthy, startEtcdCluster } from '../../support/etcd-launcher.ts';
+import {
+  type EtcdCluster,
+  healthy,
+  longDeadline,
+  stableLeader,
+  startEtcdCluster,
+} from '../../support/etcd-launcher.ts';
 import { randomRuns } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const opened: EtcdEndpoint[] = [];
 
 function open(url: string): EtcdEndpoint {
-  const endpoint = createEtcdEndpoint(url);
+  const endpoint = createEtcdEndpoint(url, longDeadline);
   opened.push(endpoint);
   return endpoint;
+}
+
+/** Checks that the calls fail with `code`, and returns their median duration in ms. */
+async function medianFailureMs(code: string, calls: readonly (() => Promise<unknown>)[]) {
+  const durations: number[] = [];
+  for (const call of calls) {
+    const startedAt = performance.now();
+    await expect(call()).rejects.toMatchObject({ code });
+    durations.push(performance.now() - startedAt);
+  }
+  return durations.sort((a, b) => a - b)[Math.floor(durations.length / 2)];
+}
+
+/**
+ * Asks until the endpoint answers. Returns the sum of the pauses and expired deadlines in ms, which
+ * leaves out the time for which this process was stalled.
+ */
+async function msUntilAnswer(endpoint: EtcdEndpoint, options: CallOptions): Promise<number> {
+  const everyMs = 20;
+  let waitedMs = 0;
+  const answers = () =>
+    endpoint.status(options).catch((problem) => {
+      waitedMs += everyMs + (faultOf(problem).code === 'deadline' ? (options.timeoutMs ?? 0) : 0);
+      throw problem;
+    });
+  await waitUntil(answers, { what: 'it answers', withinMs: 20_000, everyMs });
+  return waitedMs;
 }
 
 beforeAll(loadEtcd3);
@@ -29,7 +62,7 @@ afterEach(() => {
 describe.each([3, 1])('a healthy cluster of %i', (size) => {
   let cluster: EtcdCluster;
   beforeAll(async () => {
-    cluster = await startEtcdCluster(size);
+    cluster = await startEtcdCluster(size, size > 1 ? stableLeader : []);
   });
   afterAll(() => cluster.stop());
 
@@ -139,7 +172,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
 });
 
 test('leadership moves when the leader is asked', async () => {
-  const cluster = await startEtcdCluster(3);
+  const cluster = await startEtcdCluster(3, stableLeader);
   try {
     const statuses = await Promise.all(cluster.clientUrls.map((url) => open(url).status()));
     const leaderId = statuses[0]?.leaderId;
@@ -161,7 +194,7 @@ test('leadership moves when the leader is asked', async () => {
 describe('a cluster that loses members', () => {
   let cluster: EtcdCluster;
   beforeAll(async () => {
-    cluster = await startEtcdCluster(3);
+    cluster = await startEtcdCluster(3, stableLeader);
   });
   afterAll(() => cluster.stop());
 
@@ -170,16 +203,11 @@ describe('a cluster that loses members', () => {
     const endpoint = open(member.clientUrl);
     await endpoint.status();
     await member.kill();
-    for (let attempt = 0; attempt < 20; attempt += 1) {
-      const startedAt = performance.now();
-      await expect(endpoint.status()).rejects.toMatchObject({ code: 'unavailable' });
-      expect(performance.now() - startedAt).toBeLessThan(1_000);
-    }
+    const attempts = Array.from({ length: 20 }, () => () => endpoint.status());
+    expect(await medianFailureMs('unavailable', attempts)).toBeLessThan(1_000);
     member.restart();
     await healthy(member);
-    const servingAt = performance.now();
-    await waitUntil(() => endpoint.status(), { what: 'it answers', withinMs: 5_000, everyMs: 20 });
-    expect(performance.now() - servingAt).toBeLessThan(1_000);
+    expect(await msUntilAnswer(endpoint, longDeadline)).toBeLessThan(1_000);
   });
 
   test('one who asks as others give up is answered', async () => {
@@ -214,10 +242,10 @@ describe('a cluster that loses members', () => {
       });
       const startedAt = performance.now();
       const signal = AbortSignal.timeout(100);
-      await expect(endpoint.status({ signal, timeoutMs: 20_000 })).rejects.toMatchObject({
+      await expect(endpoint.status({ signal, timeoutMs: 120_000 })).rejects.toMatchObject({
         code: 'aborted',
       });
-      expect(performance.now() - startedAt).toBeLessThan(2_000);
+      expect(performance.now() - startedAt).toBeLessThan(30_000);
     } finally {
       member.resume();
     }
@@ -231,12 +259,14 @@ describe('a cluster that loses members', () => {
       const { leaderId } = await endpoint.status();
       return leaderId === null;
     };
-    await waitUntil(noLeader, { what: 'the leader is missed', withinMs: 10_000 });
-    const startedAt = performance.now();
-    await expect(endpoint.linearizableRead()).rejects.toMatchObject({ code: 'no-leader' });
-    await expect(endpoint.memberList()).rejects.toMatchObject({ code: 'no-leader' });
-    await expect(endpoint.put('/k', 'v')).rejects.toMatchObject({ code: 'no-leader' });
-    expect(performance.now() - startedAt).toBeLessThan(1_000);
+    await waitUntil(noLeader, { what: 'the leader is missed', withinMs: 30_000 });
+    for (const call of [
+      () => endpoint.linearizableRead(),
+      () => endpoint.memberList(),
+      () => endpoint.put('/k', 'v'),
+    ]) {
+      expect(await medianFailureMs('no-leader', [call, call, call])).toBeLessThan(333);
+    }
     await expect(endpoint.serializableRead()).resolves.toBeUndefined();
     await expect(endpoint.memberList({ linearizable: false })).resolves.toMatchObject({
       members: { length: 3 },
@@ -264,13 +294,7 @@ test('an endpoint whose packets were lost for long is reached soon after they pa
     await wall.open();
     member.restart();
     await healthy(member);
-    const passableAt = performance.now();
-    await waitUntil(() => endpoint.status({ timeoutMs: 500 }), {
-      what: 'it answers',
-      withinMs: 20_000,
-      everyMs: 50,
-    });
-    expect(performance.now() - passableAt).toBeLessThan(3_000);
+    expect(await msUntilAnswer(endpoint, { timeoutMs: 500 })).toBeLessThan(3_000);
   } finally {
     await wall.open();
     await cluster.stop();

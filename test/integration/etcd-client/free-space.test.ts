@@ -17,6 +17,7 @@ import {
   emptyEtcdCluster,
   healthy,
   initialClusterOf,
+  longDeadline,
 } from '../../support/etcd-launcher.ts';
 
 const quotaBytes = 16 * 1024 * 1024;
@@ -34,7 +35,7 @@ beforeAll(async () => {
   const flags = ['--quota-backend-bytes', String(quotaBytes)];
   member.start('new', initialClusterOf(cluster.members), flags);
   await healthy(member);
-  endpoints = createEndpointPool();
+  endpoints = createEndpointPool(longDeadline);
   endpoint = endpoints.at(member.clientUrl);
   deps = {
     ...{ endpoint, endpoints, policy, requiredSize: 3, nodeName: 'a' },

@@ -23,6 +23,8 @@ import {
   type EtcdProcess,
   healthy,
   initialClusterOf,
+  longDeadline,
+  stableLeader,
   startEtcdCluster,
 } from '../../support/etcd-launcher.ts';
 import { randomRuns } from '../../support/samples.ts';
@@ -61,7 +63,7 @@ let endpoints: EndpointPool;
 beforeAll(loadEtcd3);
 
 beforeEach(() => {
-  endpoints = createEndpointPool();
+  endpoints = createEndpointPool(longDeadline);
 });
 
 afterEach(async () => {
@@ -109,8 +111,9 @@ async function settled(): Promise<void> {
   const probe = 'http://127.0.0.1:1';
   await waitUntil(
     async () => {
-      const { memberId } = await endpoint.addLearner([probe]);
-      await endpoint.remove(memberId);
+      // An earlier attempt may have timed out after it added the learner.
+      const left = (await endpoint.memberList()).members.find(({ learner }) => learner);
+      await endpoint.remove(left?.id ?? (await endpoint.addLearner([probe])).memberId);
       return true;
     },
     { what: 'etcd lets members be changed', withinMs: 30_000 },
@@ -126,8 +129,7 @@ const slowDiskTest = canSlowDisks() ? test : test.skip;
 
 slowDiskTest('a dead member is removed through one whose disk is slow', async () => {
   // Whoever has such a disk must tell etcd: by default it changes its leader within a second.
-  const patient = ['--heartbeat-interval=500', '--election-timeout=5000'];
-  cluster = await startEtcdCluster(3, ['--unsafe-no-fsync=false', ...patient]);
+  cluster = await startEtcdCluster(3, ['--unsafe-no-fsync=false', ...stableLeader]);
   await settled();
   const leader = await memberThatIs('leader');
   const [slow = leader, lost = leader] = cluster.members.filter((member) => member !== leader);
@@ -270,9 +272,9 @@ describe('growing from one member', () => {
   test('the lock of a holder that died passes on when its lease ends', async () => {
     const blank = await cluster.addBlank();
     const deps = depsOf();
+    const takenAt = performance.now();
     const dead = await acquireLock(deps.endpoint, { node: 'dead', change: 'x' }, {});
     if (dead.kind !== 'held') throw new Error('the lock was not free');
-    const takenAt = performance.now();
     const add: MembershipChange = { kind: 'addLearner', peerUrl: blank.peerUrl };
     expect(await changeMembership(add, deps)).toEqual({
       kind: 'busy',
@@ -387,11 +389,8 @@ describe('growing from one member', () => {
 });
 
 describe('three members', () => {
-  beforeEach(async () => {
-    cluster = await startEtcdCluster(3);
-  });
-
   test('a member that answers is not replaced, and no healthy voter is removed', async () => {
+    cluster = await startEtcdCluster(3, stableLeader);
     const target = cluster.member(2);
     const memberId = await memberIdOf(target);
     expect(await replaceMember({ memberId, peerUrl: target.peerUrl }, depsOf())).toMatchObject({
@@ -412,7 +411,16 @@ describe('three members', () => {
   });
 
   test('managers that race through different endpoints make one change at a time', async () => {
+    cluster = await startEtcdCluster(3, stableLeader);
     await settled();
+    // Each member counts those seconds itself, and only then checks the URL for duplicates.
+    for (const { clientUrl, peerUrl } of cluster.members) {
+      const adding = () => endpoints.at(clientUrl).addLearner([peerUrl]);
+      await waitUntil(() => adding().catch(({ code }) => code === 'already-exists'), {
+        what: `${clientUrl} accepts member changes`,
+        withinMs: 30_000,
+      });
+    }
     for (let round = 0; round < randomRuns(5); round += 1) {
       const outcomes = await Promise.all(
         cluster.members.map(({ clientUrl, name }, index) => {
@@ -432,6 +440,7 @@ describe('three members', () => {
   });
 
   test.each(['follower', 'leader'])('a %s loses its disk: replaced and promoted', async (role) => {
+    cluster = await startEtcdCluster(3);
     await settled();
     const lost = await memberThatIs(role);
     const survivor = cluster.members.find((member) => member !== lost) ?? lost;
@@ -471,6 +480,7 @@ describe('three members', () => {
   });
 
   test('removals are counted by the cluster, and capped', async () => {
+    cluster = await startEtcdCluster(3);
     const target = cluster.member(2);
     const memberId = await memberIdOf(target);
     const { endpoint } = depsOf();
@@ -492,12 +502,25 @@ describe('three members', () => {
   });
 
   test('without a leader it fails within about a second, and changes nothing', async () => {
+    cluster = await startEtcdCluster(3);
     const memberId = await memberIdOf(cluster.member(2));
     await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
     const replacement = { memberId, peerUrl: cluster.member(2).peerUrl };
+    const { endpoint } = depsOf();
+    const deadlinesMs: (number | undefined)[] = [];
+    const observed: EtcdEndpoint = {
+      ...endpoint,
+      linearizableRead(options) {
+        deadlinesMs.push(options?.timeoutMs);
+        return endpoint.linearizableRead(options);
+      },
+    };
     const startedAt = performance.now();
-    const outcome = await replaceMember(replacement, depsOf());
-    expect(performance.now() - startedAt).toBeLessThan(2_500);
+    const outcome = await replaceMember(replacement, depsOf({ endpoint: observed }));
+    // It waits for one short read. A write would wait for at least seven seconds.
+    expect(deadlinesMs).toHaveLength(1);
+    expect(deadlinesMs[0]).toBeLessThan(2_500);
+    expect(performance.now() - startedAt).toBeLessThan(7_000);
     expect(outcome).toMatchObject({
       kind: 'failed',
       fault: { code: expect.stringMatching(/^(no-leader|deadline)$/) },

@@ -8,6 +8,8 @@ import {
   of,
   Subject,
   share,
+  skip,
+  take,
   timeout,
 } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -18,14 +20,20 @@ import { probeMembers$ } from '../../../src/etcd/probes/probe-members.ts';
 import { probeOwn$ } from '../../../src/etcd/probes/probe-own.ts';
 import { surveyCluster$, surveyOnce$ } from '../../../src/etcd/probes/survey-cluster.ts';
 import { identity } from '../../support/builders.ts';
-import { type EtcdCluster, healthy, startEtcdCluster } from '../../support/etcd-launcher.ts';
+import {
+  type EtcdCluster,
+  healthy,
+  longDeadline,
+  stableLeader,
+  startEtcdCluster,
+} from '../../support/etcd-launcher.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const timing = { timeoutMs: 500, scheduler: asyncScheduler, now: () => performance.now() };
+const timing = { ...longDeadline, scheduler: asyncScheduler, now: () => performance.now() };
 
-/** The first probe that is as described, within the time. */
-function firstThat<T>(probes$: Observable<T>, is: (probe: T) => boolean, withinMs = 10_000) {
-  return firstValueFrom(probes$.pipe(filter(is), timeout({ first: withinMs })));
+/** The first probe that is as described. The timeout only stops a hang. */
+function firstThat<T>(probes$: Observable<T>, is: (probe: T) => boolean) {
+  return firstValueFrom(probes$.pipe(filter(is), timeout({ first: 120_000 })));
 }
 
 const seeker = identity('a');
@@ -39,8 +47,8 @@ describe('probing three members', () => {
   let endpoints: EndpointPool;
   beforeAll(async () => {
     await loadEtcd3();
-    cluster = await startEtcdCluster(3);
-    endpoints = createEndpointPool();
+    cluster = await startEtcdCluster(3, stableLeader);
+    endpoints = createEndpointPool(longDeadline);
   });
   afterAll(async () => {
     endpoints.close();
@@ -62,11 +70,14 @@ describe('probing three members', () => {
       });
       await member.kill();
       const unavailable = { code: 'unavailable', message: expect.any(String) };
-      const down = await firstThat(probes$, ({ probe: { linearizable } }) => linearizable !== 'ok');
+      // The next probe may have begun before the kill.
+      const later$ = probes$.pipe(skip(1));
+      const down = await firstThat(later$, ({ probe: { linearizable } }) => linearizable !== 'ok');
       expect(down.probe).toMatchObject({ linearizable: unavailable, serializable: unavailable });
       member.restart();
       await healthy(member);
-      await firstThat(probes$, ({ probe: { linearizable } }) => linearizable === 'ok', 1_000);
+      // Six probes span one second, unless the machine stalls.
+      await firstThat(probes$.pipe(take(6)), ({ probe }) => probe.linearizable === 'ok');
     } finally {
       keptAlive.unsubscribe();
     }
@@ -94,7 +105,7 @@ describe('probing three members', () => {
       everyMs$.next(200);
       lost.restart();
       await healthy(lost);
-      await firstThat(probes$, ({ statuses }) => memberId in statuses, 1_500);
+      await firstThat(probes$.pipe(take(8)), ({ statuses }) => memberId in statuses);
     } finally {
       keptAlive.unsubscribe();
     }
@@ -106,7 +117,8 @@ describe('probing three members', () => {
     await paused.pause();
     try {
       const endpoint = endpoints.at(cluster.member(0).clientUrl);
-      const probes$ = probeMembers$({ ...timing, endpoint, endpoints, everyMs$: of(200) });
+      const options = { ...timing, timeoutMs: 500, endpoint, endpoints, everyMs$: of(200) };
+      const probes$ = probeMembers$(options);
       const probe = await firstThat(probes$, ({ statuses }) => Object.keys(statuses).length === 2);
       expect(probe.faults[memberId]).toMatchObject({ code: 'deadline' });
     } finally {
@@ -121,7 +133,12 @@ describe('probing three members', () => {
       () => writeClusterRecord(endpoint, { lineage: 'l-1', requiredSize: 3 }),
       { what: 'there is a leader again', withinMs: 10_000 },
     );
-    const survey$ = surveyOnce$({ endpoints, seeker }, 500);
+    // There is only one survey, and this member was paused a moment ago.
+    await waitUntil(() => endpoints.at(cluster.member(1).clientUrl).memberList(), {
+      what: 'the resumed member answers',
+      withinMs: 30_000,
+    });
+    const survey$ = surveyOnce$({ endpoints, seeker }, longDeadline.timeoutMs);
     const options = { targets$, pauseMs: 60_000, scheduler: asyncScheduler, survey$ };
     const answers$ = surveyCluster$(options).pipe(share());
     const kinds = firstValueFrom(answers$.pipe(map(({ kind }) => kind)));

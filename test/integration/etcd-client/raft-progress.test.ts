@@ -1,14 +1,22 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { type EtcdCluster, healthy, startEtcdCluster } from '../../support/etcd-launcher.ts';
+import {
+  type EtcdCluster,
+  healthy,
+  longDeadline,
+  stableLeader,
+  startEtcdCluster,
+} from '../../support/etcd-launcher.ts';
 
 let cluster: EtcdCluster;
 const endpoints: EtcdEndpoint[] = [];
 
 beforeAll(async () => {
-  cluster = await startEtcdCluster(3);
-  endpoints.push(...cluster.members.map(({ clientUrl }) => createEtcdEndpoint(clientUrl)));
+  cluster = await startEtcdCluster(3, stableLeader);
+  endpoints.push(
+    ...cluster.members.map(({ clientUrl }) => createEtcdEndpoint(clientUrl, longDeadline)),
+  );
   await Promise.all(cluster.members.map((one) => healthy(one)));
 });
 
@@ -19,7 +27,9 @@ afterAll(async () => {
 
 describe('raft’s own account of progress', () => {
   test('comes from the leader, for every member, and from nobody else', async () => {
-    const answers = await Promise.allSettled(endpoints.map((one) => one.raftProgress()));
+    const answers = await Promise.allSettled(
+      endpoints.map((one) => one.raftProgress(longDeadline)),
+    );
     const told = answers.filter((answer) => answer.status === 'fulfilled');
     expect(told).toHaveLength(1);
     const { members } = await (endpoints[0] as EtcdEndpoint).memberList();

@@ -14,7 +14,7 @@ import {
 import { readOrders } from '../../../src/etcd/membership/member-orders.ts';
 import { checkOrder, writeOrder } from '../../../src/etcd/membership/restore-order.ts';
 import { writeRestoredRecord } from '../../../src/etcd/membership/restored-record.ts';
-import { type EtcdCluster, startEtcdCluster } from '../../support/etcd-launcher.ts';
+import { type EtcdCluster, longDeadline, startEtcdCluster } from '../../support/etcd-launcher.ts';
 
 const restored = { id: 's1', sha256: '1'.repeat(64), revision: 9 };
 const record = { lineage: 'l2', requiredSize: 3 };
@@ -29,7 +29,7 @@ let endpoint: EtcdEndpoint;
 beforeAll(async () => {
   await loadEtcd3();
   cluster = await startEtcdCluster(1);
-  endpoints = createEndpointPool();
+  endpoints = createEndpointPool(longDeadline);
   endpoint = endpoints.at(cluster.member(0).clientUrl);
 });
 

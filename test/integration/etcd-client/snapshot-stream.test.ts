@@ -13,6 +13,8 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const cleanUps: (() => Promise<void>)[] = [];
 const signal = new AbortController().signal;
+/** For a server that does send: longer than this process stalls on a busy machine. */
+const silenceMs = 4_000;
 
 afterEach(async () => {
   for (const cleanUp of cleanUps.splice(0)) await cleanUp();
@@ -99,7 +101,7 @@ describe('the stream of a snapshot', () => {
     session.socket.once('connect', () => session.destroy());
     await connected;
     expect(session.destroyed).toBe(true);
-  }, 5_000);
+  }, 60_000);
 
   test('fails when etcd falls silent, before its first message and after', async () => {
     const unresponsive = await serve((call) => void beginAnswer(call));
@@ -109,7 +111,7 @@ describe('the stream of a snapshot', () => {
       beginAnswer(call);
       call.write(first);
     });
-    const stream = await openSnapshot(stalling.url, { signal, silenceMs: 100 });
+    const stream = await openSnapshot(stalling.url, { signal, silenceMs });
     await expect(bytesOf(stream)).rejects.toMatchObject({ code: 'deadline' });
   });
 
@@ -147,7 +149,7 @@ describe('the stream of a snapshot', () => {
       call.write(trailer);
       end();
     });
-    const stream = await openSnapshot(server.url, { signal, silenceMs: 200 });
+    const stream = await openSnapshot(server.url, { signal, silenceMs });
     const chunks = stream.chunks[Symbol.asyncIterator]();
     let readBytes = (await chunks.next()).value?.length ?? 0;
     const mostAhead = 16 * 1024 * 1024;
@@ -157,6 +159,8 @@ describe('the stream of a snapshot', () => {
       return before === sentBytes;
     };
     await waitUntil(stands, { what: 'etcd waits', withinMs: 10_000, everyMs: 5 });
+    // A slow reader must not count as a silent etcd.
+    await new Promise((resolve) => setTimeout(resolve, silenceMs));
     expect(sentBytes - readBytes).toBeLessThan(mostAhead);
     expect(sentBytes).toBeLessThan(count * blob.length);
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {

@@ -7,6 +7,7 @@ import {
   type EtcdCluster,
   emptyEtcdCluster,
   initialClusterOf,
+  longDeadline,
 } from '../../support/etcd-launcher.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -27,7 +28,7 @@ beforeAll(async () => {
     const content = await readFile(certificate);
     return content.includes('END CERTIFICATE') && content;
   }, made);
-  endpoint = createEtcdEndpoint(member.clientUrl, { tls: { ca } });
+  endpoint = createEtcdEndpoint(member.clientUrl, { ...longDeadline, tls: { ca } });
   const answers = { what: 'etcd answers over TLS', withinMs: 20_000 };
   await waitUntil(() => endpoint.linearizableRead().then(() => true), answers);
 });

@@ -8,6 +8,7 @@ import {
   type EtcdCluster,
   emptyEtcdCluster,
   initialClusterOf,
+  longDeadline,
 } from '../../support/etcd-launcher.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -34,7 +35,7 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 async function answerOver(url: string, options: ConnectionOptions): Promise<string> {
-  const endpoint = createEtcdEndpoint(url, options);
+  const endpoint = createEtcdEndpoint(url, { ...longDeadline, ...options });
   return endpoint
     .linearizableRead()
     .then(
@@ -57,7 +58,7 @@ test('an endpoint with TLS is reached by whoever trusts its authority, and by no
 test('an endpoint shows what is renewed at its next call, without being made anew', async () => {
   const { clientUrl } = cluster.member(0);
   let shown: EndpointTls = { ca: Buffer.from('') };
-  const endpoint = createEtcdEndpoint(clientUrl, { tls: () => shown });
+  const endpoint = createEtcdEndpoint(clientUrl, { ...longDeadline, tls: () => shown });
   const read = () => endpoint.linearizableRead().then(() => 'ok', String);
   expect(await read()).not.toBe('ok');
   shown = { ca };

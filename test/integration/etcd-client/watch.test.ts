@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import type { WatchAnswer, WatchedEvent } from '../../../src/etcd/client/watch-messages.ts';
-import { type EtcdCluster, startEtcdCluster } from '../../support/etcd-launcher.ts';
+import { type EtcdCluster, longDeadline, startEtcdCluster } from '../../support/etcd-launcher.ts';
 
 let cluster: EtcdCluster;
 let endpoint: EtcdEndpoint;
@@ -11,7 +11,7 @@ let client: Etcd3;
 
 beforeAll(async () => {
   cluster = await startEtcdCluster(1);
-  endpoint = createEtcdEndpoint(cluster.member(0).clientUrl);
+  endpoint = createEtcdEndpoint(cluster.member(0).clientUrl, longDeadline);
   client = new Etcd3({ hosts: cluster.member(0).clientUrl });
 });
 

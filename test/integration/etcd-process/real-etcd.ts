@@ -90,7 +90,7 @@ export function get(clientUrl: string, key: string): string {
 function etcdctl(clientUrl: string, args: readonly string[]): string {
   const ran = spawnSync(
     join(binDir ?? '', 'etcdctl'),
-    [`--endpoints=${clientUrl}`, '--dial-timeout=1s', '--command-timeout=3s', ...args],
+    [`--endpoints=${clientUrl}`, '--dial-timeout=20s', '--command-timeout=20s', ...args],
     { encoding: 'utf8', env: { ...process.env, ETCDCTL_API: '3' } },
   );
   if (ran.status !== 0) throw new Error(ran.stderr);

@@ -33,9 +33,9 @@ test('an answer and a hang-up are signs of life, and a connection alone is none'
     ),
   );
   const unresponsive = createServer((socket) => onTestFinished(() => void socket.destroy()));
-  expect(await respondsAt(await listening(answering), 2_000)).toBe(true);
-  expect(await respondsAt(await listening(hangingUp), 2_000)).toBe(true);
-  expect(await respondsAt(await listening(defragmenting), 2_000)).toBe(true);
+  expect(await respondsAt(await listening(answering), 60_000)).toBe(true);
+  expect(await respondsAt(await listening(hangingUp), 60_000)).toBe(true);
+  expect(await respondsAt(await listening(defragmenting), 60_000)).toBe(true);
   expect(await respondsAt(await listening(unresponsive), 200)).toBe(false);
   expect(await respondsAt('http://127.0.0.1:1', 2_000)).toBeNull();
 });

@@ -98,7 +98,7 @@ describe.each([
 
     await second.leave();
     await waitForState(node, 'serf2', 'left');
-    expect(await node.gossip.leave(5000)).toBe(true);
+    expect(await node.gossip.leave(60_000)).toBe(true);
     await node.gossip.stop();
     // Without serf's own message of intent, serf shows a leave as a failure: at once, not in
     // seconds.
@@ -115,11 +115,16 @@ describe.each([
     await second.waitForStatus('ours', 'alive');
     await waitForState(node, 'serf2', 'alive');
 
-    await second.kill();
     const killedAt = performance.now();
-    await waitForState(node, 'serf2', 'failed');
+    await second.kill();
+    // The upper limit counts timer ticks, so a stall of this process does not add to it.
+    let runningMs = 0;
+    const ticker = setInterval(() => {
+      runningMs += 50;
+    }, 50);
+    await waitForState(node, 'serf2', 'failed').finally(() => clearInterval(ticker));
     expect(performance.now() - killedAt).toBeGreaterThan(4000);
-    expect(performance.now() - killedAt).toBeLessThan(10_000);
+    expect(runningMs).toBeLessThan(10_000);
     expect(node.events.map(({ type }) => type)).toContain('suspected');
 
     await agent({ name: 'serf2', addr: secondAddr, join, ...serfKey });

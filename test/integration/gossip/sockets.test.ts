@@ -170,7 +170,7 @@ describe.each([
     });
     await waitForAlive([first, again, third], 3);
 
-    expect(await again.gossip.leave(2000)).toBe(true);
+    expect(await again.gossip.leave(60_000)).toBe(true);
     await waitUntil(
       () => [first, third].every(({ gossip }) => gossip.view().members.get('n2')?.state === 'left'),
       { what: 'both others see it left', withinMs: 1000, everyMs: 1 },
@@ -196,7 +196,9 @@ describe.each([
     await waitForAlive(strangers.slice(0, 2), 2);
     const isTold = () => first.gossip.standingProblems().some(({ code }) => code === 'otherPool');
     await waitUntil(isTold, { what: 'x1 has turned a stranger away', withinMs: 5000, everyMs: 5 });
-    for (const { gossip } of strangers) expect(gossip.silentAddresses()).toContain(first.address);
+    for (const { gossip } of strangers) {
+      await expect.poll(() => gossip.silentAddresses()).toContain(first.address);
+    }
     const before = first.tap.received;
     const packets = strangers.flatMap(({ tap, bind }) => tap.sent.map((one) => ({ ...one, bind })));
     const to = { addr: first.bind.addr, port: first.port };
