@@ -1,5 +1,6 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, PeerLog } from '../facts.ts';
+import { inSeries } from '../in-series.ts';
 import { lineageOfNode } from '../lifecycle/ancestry.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
@@ -223,6 +224,5 @@ function recoverOn(
 }
 
 function namesOf(nodes: readonly Pick<Node, 'name'>[]): string {
-  const names = nodes.map(({ name }) => name).sort();
-  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+  return inSeries(nodes.map(({ name }) => name).sort());
 }

@@ -1,8 +1,8 @@
 import type { EtcdSettings } from '../../machines/cluster-orders.ts';
+import { inSeries } from '../../machines/in-series.ts';
 import { judgeData } from '../../machines/membership/judge-data.ts';
 import { hasDowngrade, minorOf, misfitOfMember } from '../../machines/versions/fit.ts';
 import { type VersionWay, wayBetween } from '../../machines/versions/way.ts';
-import { inSeries } from '../errors/shown.ts';
 import { readCache } from '../etcd/binaries/cache.ts';
 import {
   compareVersions,

@@ -1,7 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
+import { inSeries } from '../../../machines/in-series.ts';
 import { textOf } from '../../errors/e2d-error.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { surveyDataDir } from '../../etcd/data-dir/own-data.ts';
 import { readPublishedUrls } from '../../etcd/data-dir/published-urls.ts';

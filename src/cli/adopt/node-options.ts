@@ -1,10 +1,11 @@
 import { dirname, join } from 'node:path';
 import type { Member } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { isEverybodys, memberName } from '../../../machines/quorum.ts';
 import { hostPort, isUnspecified } from '../../config/address.ts';
 import type { OptionName } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { inSeries, shellWord } from '../../errors/shown.ts';
+import { shellWord } from '../../errors/shown.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
 import type { StartedFlags } from '../../etcd/process/started-flags.ts';
 import { hostOf } from '../../node/host-of.ts';

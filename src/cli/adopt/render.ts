@@ -1,6 +1,6 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { options as known, type OptionName, optionOf } from '../../config/options.ts';
-import { inSeries } from '../../errors/shown.ts';
 import type { ClusterSight } from '../../etcd/membership/hand-over.ts';
 import { countOf } from '../output/amounts.ts';
 import { startCommand } from './own-service.ts';

@@ -1,8 +1,8 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import type { Member } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';

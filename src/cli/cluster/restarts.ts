@@ -1,5 +1,6 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { leaderStatus, memberName, votersOf } from '../../../machines/quorum.ts';
 import { markOf, nextSettings, settingsOrdered } from '../../../machines/settings/next-settings.ts';
@@ -7,7 +8,7 @@ import type { RestartReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless, inSeries } from '../../errors/shown.ts';
+import { harmless } from '../../errors/shown.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Terminal } from '../output/terminal.ts';

@@ -1,7 +1,8 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import { type DataVerdict, judgeData } from '../../../machines/membership/judge-data.ts';
 import { knownOn } from '../../../machines/versions/hazards.ts';
 import { type Finding, knownAgainst, soundVersionAfter } from '../../../machines/versions/known.ts';
-import { harmless, inSeries } from '../../errors/shown.ts';
+import { harmless } from '../../errors/shown.ts';
 import type { Alarm } from '../../etcd/client/endpoint.ts';
 import { copiesInWords, type MemberComparison } from '../../node/reports/compare-members.ts';
 import { countOf } from '../output/amounts.ts';

@@ -1,4 +1,5 @@
 import type { Member } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import {
   type HashedMember,
   isSuspect,
@@ -6,7 +7,6 @@ import {
 } from '../../../machines/membership/judge-data.ts';
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { inSeries } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { ClusterSight } from '../../etcd/membership/hand-over.ts';
 import { compareMembers } from '../../node/reports/compare-members.ts';

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
+import { inSeries } from '../../../machines/in-series.ts';
 import { withoutValuesOf } from '../../config/redact.ts';
-import { inSeries, shellWord } from '../../errors/shown.ts';
+import { shellWord } from '../../errors/shown.ts';
 
 /** An etcd as it runs, for a unit that starts it in the same way. */
 export interface RunningAs {

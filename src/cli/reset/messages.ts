@@ -1,6 +1,7 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import type { Membership, ResetDecision } from '../../../machines/lifecycle/reset.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { harmless, inSeries, shellWord } from '../../errors/shown.ts';
+import { harmless, shellWord } from '../../errors/shown.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import type { NodeDirs, NodeFiles } from './node-files.ts';
 

@@ -1,3 +1,4 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import {
   lossOf,
   type RankedSource,
@@ -6,7 +7,6 @@ import {
   type StoredSource,
   type Survivor,
 } from '../../../machines/recovery/rank-sources.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { refused } from './refusals.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import type { RestoreOrder } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { isUnchecked, reportOfCheck, salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { checkData } from '../../etcd/data-dir/check-data.ts';
 import { stampOf } from '../../etcd/data-dir/data-stamp.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';

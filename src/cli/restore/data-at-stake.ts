@@ -1,7 +1,7 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import { isBeside } from '../../../machines/quorum.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { inSeries } from '../../errors/shown.ts';
 
 /**
  * Returns the reason why no snapshot can be restored now, whatever an operator says: other nodes

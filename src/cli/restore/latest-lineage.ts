@@ -1,7 +1,7 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import { lineagesSince } from '../../../machines/snapshots/lineages.ts';
 import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { inSeries } from '../../errors/shown.ts';
 
 /**
  * The lineage that a cluster went on as after the data of a node was written, and a sentence on it

@@ -1,3 +1,4 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import { largest } from '../../../machines/largest.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { salvageOf } from '../../../machines/recovery/survivor.ts';
@@ -6,7 +7,6 @@ import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.t
 import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import { isBehind, type LogPosition } from '../../../machines/snapshots/snapshot-order.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 import { table } from '../output/table.ts';

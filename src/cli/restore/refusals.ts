@@ -1,6 +1,6 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { inSeries } from '../../errors/shown.ts';
 
 /**
  * The orders that `e2d restore` can give, depending on the state of the node: see `RestoreOrder`.

@@ -1,6 +1,6 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
-import { inSeries } from '../../errors/shown.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import type { Fetched, HandRestore, PresentState } from '../../node/restore/by-hand.ts';

@@ -1,7 +1,7 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import { byWhom, howLong } from '../../../machines/membership/refuse-paused.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { healthOf, type Judged } from '../../node/reports/health.ts';
 import { ageInWords, countOf } from '../output/amounts.ts';
 

@@ -1,3 +1,4 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/node/crashes.ts';
 import { ownStatus } from '../../../machines/node/readings.ts';
@@ -10,7 +11,6 @@ import type {
   SyncReport,
   WaitReport,
 } from '../../../machines/status-report.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { electionWindowMs, slowAboveMs } from '../metrics-history.ts';
 import { withoutQuorum } from './lost-quorum.ts';
 import { wholeSeconds } from './snapshot-status.ts';

@@ -5,6 +5,7 @@ import type {
   PinnedSnapshot,
   RestoreOrder,
 } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { leftByOrder } from '../../../machines/membership/size.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import type { NodeEffects } from '../../../machines/node/effects.ts';
@@ -19,7 +20,6 @@ import {
   utcSeconds,
 } from '../../../machines/snapshots/snapshot-id.ts';
 import { formatDuration } from '../../config/durations.ts';
-import { inSeries } from '../../errors/shown.ts';
 import type { DriverEntry } from '../driver.ts';
 import { failedProof } from '../snapshots/proof-status.ts';
 import { controlNews, controlWarning } from './control-news.ts';

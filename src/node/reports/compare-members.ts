@@ -1,6 +1,6 @@
 import type { Member, MemberId, MemberStatus } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { type DataVerdict, judgeData } from '../../../machines/membership/judge-data.ts';
-import { inSeries } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { askMembers } from '../../etcd/membership/member-statuses.ts';

@@ -1,3 +1,4 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import { mebibytes } from '../../../machines/mebibytes.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { ownStatus } from '../../../machines/node/readings.ts';
@@ -10,7 +11,7 @@ import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { type Advice, advise, takeAction } from '../../../machines/remedy.ts';
 import type { PrefixUse, SpaceOutcome } from '../../../machines/room/outcomes.ts';
 import type { RoomReport } from '../../../machines/status-report.ts';
-import { inSeries, shortened } from '../../errors/shown.ts';
+import { shortened } from '../../errors/shown.ts';
 import type { DriverEntry } from '../driver.ts';
 import { memberReports, namesOf } from './member-reports.ts';
 import type { News } from './news.ts';

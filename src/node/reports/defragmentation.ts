@@ -1,9 +1,9 @@
+import { inSeries } from '../../../machines/in-series.ts';
 import { mebibytes } from '../../../machines/mebibytes.ts';
 import type { DefragmentationFacts, NodeContext } from '../../../machines/node/context.ts';
 import { databaseUse, isFragmented } from '../../../machines/room/defragmentation.ts';
 import type { DefragmentationOutcome } from '../../../machines/room/outcomes.ts';
 import { formatDuration } from '../../config/durations.ts';
-import { inSeries } from '../../errors/shown.ts';
 import type { DriverEntry } from '../driver.ts';
 import { skippedDefragmentations } from './disk-space.ts';
 import type { News } from './news.ts';

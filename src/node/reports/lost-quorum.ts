@@ -1,4 +1,5 @@
 import type { Peer } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { isBesideReported } from '../../../machines/membership/untended.ts';
 import { logFor } from '../../../machines/node/announcement.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
@@ -10,7 +11,6 @@ import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts
 import { adviseOnDamage } from '../../../machines/recovery/damage-advice.ts';
 import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { memberReports, namesOf } from './member-reports.ts';
 import { witnessesNow } from './witnesses.ts';
 

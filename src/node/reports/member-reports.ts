@@ -1,9 +1,9 @@
 import type { Member } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { zoneOf } from '../../../machines/membership/zones.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { isListedAt, leaderStatus } from '../../../machines/quorum.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
-import { inSeries } from '../../errors/shown.ts';
 
 /** The members as they last answered, in the order of names. */
 export function memberReports(

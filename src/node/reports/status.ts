@@ -1,4 +1,5 @@
 import type { PeerLog } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { lackingIn } from '../../../machines/lifecycle/older-copy.ts';
 import { untendedMembers } from '../../../machines/membership/untended.ts';
 import { logFor, needsOperator } from '../../../machines/node/announcement.ts';
@@ -24,7 +25,6 @@ import type {
   StoreAges,
 } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { inSeries } from '../../errors/shown.ts';
 import type { PendingTimer } from '../driver.ts';
 import type { GossipSearch } from '../peers/peer-gossip.ts';
 import {

@@ -1,9 +1,9 @@
 import type { Identity, Member, MemberId, MemberStatus } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import { isBeside, isListedAt, quorumOf } from '../../../machines/quorum.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
-import { inSeries } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { isDistrust, isForUsers, toEtcdFault } from '../../etcd/client/etcd-fault.ts';

@@ -1,12 +1,12 @@
 import { filter, firstValueFrom, of, timeout } from 'rxjs';
 import type { Peer } from '../../../machines/facts.ts';
+import { inSeries } from '../../../machines/in-series.ts';
 import {
   isRivalOf,
   planRestoredByHand,
   servesReplaced,
 } from '../../../machines/lifecycle/second-cluster.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { inSeries } from '../../errors/shown.ts';
 import { requireQuorumOf } from '../../etcd/client/quorum-of.ts';
 import type { NodeResources } from '../resources.ts';
 
