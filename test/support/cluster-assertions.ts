@@ -60,7 +60,13 @@ export async function expectEqualData(
 async function hashesOf(endpoints: readonly string[], revision: number): Promise<string[]> {
   const folder = process.env['E2D_ETCD_BIN_DIR'];
   const etcdctl = folder === undefined ? 'etcdctl' : join(folder, 'etcdctl');
-  const args = ['endpoint', 'hashkv', '--rev', String(revision), '--write-out', 'json'];
+  const args = [
+    'endpoint',
+    'hashkv',
+    `--rev=${revision}`,
+    '--write-out=json',
+    '--command-timeout=60s',
+  ];
   const { stdout } = await run(etcdctl, [...etcdctlFlags(endpoints), ...args], {
     env: { ...process.env, ETCDCTL_API: '3' },
   });

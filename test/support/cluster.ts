@@ -127,7 +127,8 @@ export class TestCluster {
     return waitUntil(
       async () => {
         for (const node of this.nodes) {
-          const status = await node.gateway.status().catch(() => null);
+          // A frozen node must not hold up the search, which is repeated anyway.
+          const status = await node.gateway.status(1_500).catch(() => null);
           if (status !== null && status.leaderId === status.memberId) return node;
         }
         return null;

@@ -3,6 +3,7 @@ import { Agent as HttpAgent, request as overHttp } from 'node:http';
 import { Agent as HttpsAgent, request as overHttps } from 'node:https';
 import type { Member, MemberList, MemberStatus } from '../../machines/facts.ts';
 import { accessTo } from './client-access.ts';
+import { underLoad } from './deadline-under-load.ts';
 
 export interface StoredKey {
   readonly key: string;
@@ -20,10 +21,10 @@ export class EtcdGateway {
   readonly endpoint: string;
   readonly #agent: HttpAgent;
   readonly #scheme: 'http' | 'https';
-  readonly #timeoutMs: number;
+  readonly #timeoutMs: number | undefined;
 
-  /** `endpoint` is `host:port`; each call fails after `timeoutMs`. */
-  constructor(endpoint: string, timeoutMs = 1_500) {
+  /** `endpoint` is `host:port`. The default timeout of a call grows with the load. */
+  constructor(endpoint: string, timeoutMs?: number) {
     this.endpoint = endpoint;
     this.#timeoutMs = timeoutMs;
     const files = accessTo(endpoint);
@@ -80,8 +81,8 @@ export class EtcdGateway {
     };
   }
 
-  async status(): Promise<MemberStatus> {
-    const answer = await this.#call('/v3/maintenance/status', {});
+  async status(timeoutMs?: number): Promise<MemberStatus> {
+    const answer = await this.#call('/v3/maintenance/status', {}, timeoutMs);
     const header = headerOf(answer);
     const leaderId = idOf(answer['leader']);
     return {
@@ -102,7 +103,7 @@ export class EtcdGateway {
     this.#agent.destroy();
   }
 
-  #call(path: string, body: Json, timeoutMs = this.#timeoutMs): Promise<Json> {
+  #call(path: string, body: Json, timeoutMs = this.#timeoutMs ?? underLoad(1_500)): Promise<Json> {
     return new Promise((resolve, reject) => {
       const request = this.#scheme === 'http' ? overHttp : overHttps;
       const req = request(

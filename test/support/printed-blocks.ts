@@ -23,9 +23,12 @@ export function printedBlocks(): ReadonlyMap<string, string> {
   return blocks;
 }
 
+let cached: ReadonlyMap<string, string> | undefined;
+
 /** Returns the block at a place; throws where there is none. */
 export function printed(place: string): string {
-  const code = printedBlocks().get(place);
+  cached ??= printedBlocks();
+  const code = cached.get(place);
   if (code === undefined) throw new Error(`no shell lines are printed at ${place}`);
   return code;
 }
