@@ -6,6 +6,8 @@ export interface Acknowledged {
   readonly sequence: number;
   readonly revision: number;
   readonly atMs: number;
+  /** How long this process had been stalled in total by then. It cannot write during a stall. */
+  readonly stalledMs: number;
 }
 
 const writeTimeoutMs = 1_000;
@@ -13,6 +15,8 @@ const writeTimeoutMs = 1_000;
 const defaultEveryMs = 50;
 /** The pace while a test is waiting for writes. */
 const awaitedEveryMs = 5;
+/** A timer that is later than this shows that the test's own process was not running. */
+const tickMs = 100;
 
 /**
  * A client that writes one key after the other, to whichever endpoint takes it, and remembers every
@@ -26,6 +30,9 @@ export class ContinuousWriter {
   #sequence = 0;
   #awaitedCount = 0;
   #running = true;
+  #stalledMs = 0;
+  #tickedAtMs = performance.now();
+  readonly #ticker = setInterval(() => this.#tick(), tickMs).unref();
   readonly #loop: Promise<void>;
 
   /** Two writers of one cluster need a prefix each. */
@@ -47,13 +54,14 @@ export class ContinuousWriter {
     });
   }
 
-  /** The longest time between two acknowledged writes that follow one another, from `fromMs` on. */
+  /** The longest time that the writer waited between two acknowledgements, from `fromMs` on. */
   longestGapMs(fromMs = 0): number {
     let longest = 0;
     for (const [index, write] of this.acknowledged.entries()) {
       const before = this.acknowledged[index - 1];
       if (before !== undefined && write.atMs >= fromMs) {
-        longest = Math.max(longest, write.atMs - before.atMs);
+        const stalledMs = write.stalledMs - before.stalledMs;
+        longest = Math.max(longest, write.atMs - before.atMs - stalledMs);
       }
     }
     return longest;
@@ -61,6 +69,7 @@ export class ContinuousWriter {
 
   async stop(): Promise<void> {
     this.#running = false;
+    clearInterval(this.#ticker);
     await this.#loop;
     for (const gateway of this.#gateways) gateway.close();
   }
@@ -97,13 +106,21 @@ export class ContinuousWriter {
       let pauseMs = this.#everyMs;
       try {
         const revision = await gateway.put(this.#keyOf(sequence), String(sequence), writeTimeoutMs);
-        this.acknowledged.push({ sequence, revision, atMs: performance.now() });
+        this.#tick();
+        const [atMs, stalledMs] = [this.#tickedAtMs, this.#stalledMs];
+        this.acknowledged.push({ sequence, revision, atMs, stalledMs });
         if (this.acknowledged.length < this.#awaitedCount) pauseMs = awaitedEveryMs;
       } catch {
         preferred += 1;
       }
       await pause(pauseMs);
     }
+  }
+
+  #tick(): void {
+    const nowMs = performance.now();
+    this.#stalledMs += Math.max(0, nowMs - this.#tickedAtMs - 2 * tickMs);
+    this.#tickedAtMs = nowMs;
   }
 
   #keyOf(sequence: number): string {
