@@ -29,6 +29,6 @@ export function buildEarlierE2d(folder: string): readonly string[] {
   execFileSync('tar', ['-x', '-C', folder], { input: archive });
   symlinkSync(join(project, 'node_modules'), join(folder, 'node_modules'));
   // It names packages that are not used any more, and is built all the same.
-  spawnSync(join(project, 'node_modules/.bin/tsc'), ['--project', folder]);
+  spawnSync(join(project, 'node_modules/.bin/tsc'), ['--project', folder, '--noCheck']);
   return [process.execPath, join(folder, 'dist/src/cli/main.js')];
 }

@@ -1,6 +1,12 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { giveOrder, goBackTo, hasLeft, makePast, type Past } from '../../support/recovery.ts';
+import {
+  giveOrderWhenReady,
+  goBackTo,
+  hasLeft,
+  makePast,
+  type Past,
+} from '../../support/recovery.ts';
 import { type FileShelf, fileShelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -95,7 +101,7 @@ describe('three nodes whose database is full of live data', () => {
 
   test('S2: they go back to before the flood', async () => {
     await flood();
-    await giveOrder(cluster.node(0), goBackTo(past));
+    await giveOrderWhenReady(cluster.node(0), goBackTo(past));
     await hasLeft(cluster, past.lineage);
     await takesWrites();
   });
