@@ -180,6 +180,7 @@ export class StoreManager implements SnapshotManager {
     const seen = seenByRestore(plan);
     if (seen === null) return;
     const { onProblem } = this.#parts;
+    this.#watch.noteNewer();
     await this.#remember(seen).catch((problem) => onProblem(textOf(problem)));
   }
 
@@ -280,6 +281,7 @@ export class StoreManager implements SnapshotManager {
       : save({}));
     this.#toTake.noteTaken(record.id);
     if (withHashKv && record.hashKv === null) this.#hashMissedMs = this.#parts.clock.nowMs();
+    this.#watch.noteNewer();
     await this.#remember(record).catch((problem) => this.#parts.onProblem(textOf(problem)));
     const most = (this.#parts.config.retention.count ?? Number.POSITIVE_INFINITY) + alwaysKept;
     const tooMany = own.length - this.#lockedCount >= most ? { isOneTooMany: true as const } : {};

@@ -116,6 +116,7 @@ export class StoreWatch {
   #read: ReadStore | null = null;
   #points: Omit<RestorePoints, 'isOverdue'> | null = null;
   #isReadOften = false;
+  #isListingStale = false;
 
   constructor(parts: WatchParts, store: Watched) {
     this.#parts = parts;
@@ -155,6 +156,11 @@ export class StoreWatch {
     return { ...this.#points, isOverdue: ageMs > this.#longestPauseMs + 2 * lookSoonMs };
   }
 
+  /** Call this before recording a newer snapshot, so that a read in progress does not undo it. */
+  noteNewer(): void {
+    this.#isListingStale = true;
+  }
+
   /** While the backup is behind, reads are more frequent, so that its recovery shows soon. */
   readOften(isWanted: boolean): void {
     this.#isReadOften = isWanted;
@@ -191,6 +197,7 @@ export class StoreWatch {
   async #look(signal: AbortSignal): Promise<void> {
     const { clock, config } = this.#parts;
     const startedMs = clock.nowMs();
+    this.#isListingStale = false;
     const { catalogue } = await this.#store.open();
     const { entries, unknown } = await catalogue.list({ signal, isLatestEnough: true });
     const lineage = await this.#parts.lineage();
@@ -213,7 +220,7 @@ export class StoreWatch {
     });
     this.#standstill = missedMs === null ? null : standstillIn(catalogue, missedMs);
     // At once, and with or without quorum: whoever is left over must know it (S1).
-    if (newest !== null && !isInDoubt) {
+    if (newest !== null && !isInDoubt && !this.#isListingStale) {
       const revision = Math.max(newest.record.revision, changes?.revision ?? 0);
       await this.#store.remember({ ...newest.record, revision });
     }

@@ -35,3 +35,33 @@ test('every node warns that the latest proof failed, whoever takes the snapshots
   const said = `snapshot ${failed.id} could not be proven: ${failed.proof?.sentence}`;
   expect(watch.warnings()).toEqual([said]);
 });
+
+test('S1: a read that began before a new snapshot does not record the older one', async () => {
+  const [older, newer] = [buildEntry({ revision: 200 }), buildEntry({ revision: 300 })];
+  const entries = [older];
+  const recorded = [];
+  const list = async () => ({ entries: [...entries], unknown: [] });
+  const takeSnapshotOnce = async () => {
+    if (entries.includes(newer)) return 300;
+    entries.unshift(newer);
+    watch.noteNewer();
+    return 300;
+  };
+  const watch = new StoreWatch(
+    {
+      config: { backupDelayMs: null, intervalMs: 60_000 },
+      clock: hasty,
+      lineage: async () => older.record.lineage,
+      revision: takeSnapshotOnce,
+      onProblem: () => undefined,
+    },
+    {
+      open: async () => ({ catalogue: { list, store: {} } }),
+      remember: async ({ revision }) => void recorded.push(revision),
+    },
+  );
+  onTestFinished(() => watch.stop());
+  watch.begin();
+  await expect.poll(() => recorded.length).toBeGreaterThan(0);
+  expect(recorded[0]).toBe(300);
+});
