@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
+import { identityOf } from '../../support/recovery.ts';
 import { fileShelf, s3Shelf } from '../../support/shelf.ts';
 import { makeLibrary } from '../../support/snapshot-library.ts';
 import { expectSameKeys, expectUntouched, fillAndShelve } from '../../support/total-loss.ts';
@@ -62,13 +63,15 @@ describe('a new cluster with data of its own that is pointed at the store of an 
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
     const node = cluster.node(0);
+    await node.isSettled();
+    const { lineage } = await identityOf(node);
     const seen = new Set<string>();
     for (let round = 0; round < 4; round++) {
       await node.killE2d();
       node.start(...shelf.flags);
       for (let time = 0; time < 3; time++) {
         const revision = await fill(node.gateway, 10, `round ${round} ${time}`);
-        seen.add((await shelf.hasSnapshot(revision)).id);
+        seen.add((await shelf.hasSnapshot(revision, { lineage })).id);
         await expectUntouched(shelf, old);
       }
     }
