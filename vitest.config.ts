@@ -27,6 +27,9 @@ const faultTests = [
   'users/{cluster,versions}',
 ].map((pattern) => `test/integration/${pattern}.test.ts`);
 
+/** This test uses both cores and measures latency, so no cluster may run alongside it. */
+const floodTest = 'test/integration/gossip/flood.test.ts';
+
 /** Vitest sets up projects before the root, so a project with its own setup lists this first. */
 const isolation = 'test/support/isolation.ts';
 
@@ -59,9 +62,17 @@ export default defineConfig({
           ...real,
           name: 'real',
           include: ['test/integration/**/*.test.ts'],
-          exclude: faultTests,
+          exclude: [...faultTests, floodTest],
           globalSetup: [isolation, 'test/support/prepare-real-tools.ts'],
           testTimeout: 300_000,
+        },
+      },
+      {
+        test: {
+          name: 'real-alone',
+          include: [floodTest],
+          testTimeout: 300_000,
+          sequence: { groupOrder: 2 },
         },
       },
       {

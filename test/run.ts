@@ -17,7 +17,7 @@ interface Lane {
 }
 
 const lanes: readonly Lane[] = [
-  { name: 'Tests with real etcd', command: 'vitest run --project real', isShown: true },
+  { name: 'Tests with real etcd', command: "vitest run --project 'real*'", isShown: true },
   {
     name: 'Checks, and tests of pure code',
     command: `npm run --silent check && npm run --silent audit -- --if-answered && vitest run --project 'pure*'`,
