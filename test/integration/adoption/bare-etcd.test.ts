@@ -6,7 +6,6 @@ import {
   expectNothingLost,
   type Witnesses,
 } from '../../support/cluster-assertions.ts';
-import { underLoad } from '../../support/deadline-under-load.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { startPlainEtcd } from '../../support/plain-etcd.ts';
@@ -50,7 +49,7 @@ describe.each(folders)('the etcd of %s', (programs) => {
     expect(await adopt(first)).toContain('etcd goes on as it runs');
     expect(await adopt(second)).toContain('etcd goes on as it runs');
     expect([first.etcdPid, second.etcdPid]).toEqual(pids);
-    expect(witnesses.writer.longestGapMs(from)).toBeLessThan(underLoad(1_000));
+    expect(witnesses.writer.longestGapMs(from)).toBeLessThan(1_000);
     for (const { gateway } of cluster.nodes) await witnesses.writer.assertAllAcknowledged(gateway);
   });
 
