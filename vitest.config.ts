@@ -34,7 +34,7 @@ const floodTest = 'test/integration/gossip/flood.test.ts';
 const isolation = 'test/support/isolation.ts';
 
 /** The deadline of `expect.poll` only stops a hang. */
-const expect = { poll: { timeout: 120_000, interval: 100 } };
+const expect = { poll: { timeout: 120_000, interval: 200 } };
 
 /** `npm test` runs these at a low priority, so their time limit only catches a hang. */
 const pure = { testTimeout: 600_000, maxWorkers: 2, expect, sequence: { groupOrder: 0 } };

@@ -30,12 +30,18 @@ export async function waitUntil<T>(
       lastError = error instanceof Error ? error.message : String(error);
     }
     withinMs = Math.max(withinMs, underLoad(options.withinMs));
-    if (performance.now() - startedAt > withinMs) break;
-    await pause(options.everyMs ?? 100);
+    const waitedMs = performance.now() - startedAt;
+    if (waitedMs > withinMs) break;
+    await pause(options.everyMs ?? pauseAfter(waitedMs));
   }
   const reason = lastError === '' ? '' : `\nlast error: ${lastError}`;
   const world = options.explain === undefined ? '' : `\n${await options.explain()}`;
   throw new Error(`gave up after ${withinMs} ms waiting until ${options.what}${reason}${world}`);
+}
+
+/** Ten probes a second cost as much CPU as an idle cluster, so a long wait probes less often. */
+function pauseAfter(waitedMs: number): number {
+  return Math.min(100 + waitedMs / 10, 400);
 }
 
 /** Checks all the time for `forMs`; rejects as soon as a check does. For what must not happen. */
