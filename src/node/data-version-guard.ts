@@ -48,8 +48,10 @@ export async function admitVersion(
     const { sentence, remedy } = misfit;
     throw new E2dError(`${sentence}.`, { code: 'E2D_ETCD_VERSION', remedy });
   }
-  const stamp = last === version ? null : await dataStamp(dataDir);
-  await writeLastEtcd(stateDir, version, stamp === null ? undefined : { version: last, stamp });
+  // In a downgrade, `last` is the data's format, such as 3.5.0, and not a version that ran.
+  const ran = (await readLastEtcd(stateDir, dataDir)) ?? last;
+  const stamp = ran === version ? null : await dataStamp(dataDir);
+  await writeLastEtcd(stateDir, version, stamp === null ? undefined : { version: ran, stamp });
 }
 
 /** Returns the error for a fallback to a version that can no longer read the data. */
