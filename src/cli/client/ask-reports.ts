@@ -23,13 +23,16 @@ export async function askStatus(node: NodeAddress, options: AskOptions): Promise
   throw otherVersion(node);
 }
 
+/** A missing e2d fails at once. One on a busy machine must not be mistaken for it. */
+const answerWithinMs = 5_000;
+
 /**
  * Asks the e2d that runs here what it was started with, so that nobody has to repeat it: its store,
  * the address of its etcd. Null when none answers. Throws `E2D_CONTROL_DENIED` where one runs that
  * this user may not ask: what it would say must not be guessed.
  */
 export async function askHere(stateDir: string): Promise<StatusReport | null> {
-  return askStatus(stateDir, { timeoutMs: 1_000 }).catch((problem) => {
+  return askStatus(stateDir, { timeoutMs: answerWithinMs }).catch((problem) => {
     if (problem instanceof E2dError && problem.code === 'E2D_CONTROL_DENIED') throw problem;
     return null;
   });

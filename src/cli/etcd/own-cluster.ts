@@ -81,6 +81,9 @@ export interface ReachedNode {
   readonly clusterId: ClusterId | null;
 }
 
+/** A command does not retry, and its first call also sets up the client and the connection. */
+const callTimeoutMs = 5_000;
+
 /**
  * Runs `work` with connections to the etcd of a node, and to whichever member it asks for. The node
  * is that of this machine, or the one behind `--endpoint`: its e2d tells where its etcd is. That is
@@ -93,7 +96,7 @@ export async function withOwnCluster<T>(
   work: (cluster: EtcdCluster, node: () => Promise<ReachedNode>) => Promise<T>,
 ): Promise<T> {
   const { url, tls, node } = await wayToEtcd(invocation, session);
-  const options = tls === undefined ? {} : { tls };
+  const options = { timeoutMs: callTimeoutMs, ...(tls && { tls }) };
   let isRefused = false;
   const onRefused = () => {
     isRefused = true;

@@ -3,8 +3,12 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { askHere } from '../../../../src/cli/client/ask-reports.ts';
 import { askNode } from '../../../../src/cli/client/control-client.ts';
+import { systemClock } from '../../../../src/clock/clock.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
+import { statusReport } from '../../../../src/node/reports/status.ts';
+import { ChartRun } from '../../../support/chart-run.ts';
 
 let folder = '';
 let server: Server | undefined;
@@ -66,6 +70,19 @@ test('a refusal is told with its remedy', async () => {
     code: 'E2D_CONTROL_REFUSED',
     remedy: 'Upgrade it.',
   });
+});
+
+test('a node that answers slowly is not mistaken for a missing one', async () => {
+  const result = statusReport(new ChartRun().snapshot, {
+    processId: 1,
+    certificates: [],
+    search: null,
+    room: null,
+    warnings: [],
+    clock: systemClock,
+  });
+  await node((socket) => setTimeout(() => socket.end(`${JSON.stringify({ result })}\n`), 1_100));
+  expect(await askHere(folder)).toMatchObject({ node: { pid: 1 } });
 });
 
 test('no socket', async () => {
