@@ -52,6 +52,7 @@ test('S28: when every snapshot is lost, a reset and a new store give an empty cl
   await cluster.isHealthy();
   const filled = await fillAndShelve(cluster, lost.shelf, 5);
   await node.hasRecorded('a snapshot', ({ store }) => store?.newest !== undefined);
+  await node.hasRecorded('its lineage', ({ reach }) => reach?.lineage === filled.lineage);
   await loseAll(cluster, lost.shelf, filled);
   for (const { id } of await lost.shelf.snapshots()) {
     rmSync(join(lost.folder, id), { recursive: true });
