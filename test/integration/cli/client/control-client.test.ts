@@ -75,6 +75,9 @@ test('a refusal is told with its remedy', async () => {
 test('a node that answers slowly is not mistaken for a missing one', async () => {
   const result = statusReport(new ChartRun().snapshot, {
     processId: 1,
+    stateSinceMs: 0,
+    quorumSinceMs: 0,
+    faultAgeMs: 0,
     certificates: [],
     search: null,
     room: null,
