@@ -29,6 +29,12 @@ export interface TestClusterOptions {
 
 const shortTimeouts = ['--health-check-timeout', '6s', '--health-check-interval', '1s'];
 
+/** A flag that keeps the leader in place when the machine stalls for a few seconds. */
+export const stableLeader = '--etcd-extra-args=--election-timeout=5000';
+
+/** With `stableLeader`, a write gap below this means that no leader was lost. */
+export const noElectionMs = 4_500;
+
 /** Several machines on one: real e2d and etcd processes, each node on an address of its own. */
 export class TestCluster {
   readonly nodes: TestNode[] = [];

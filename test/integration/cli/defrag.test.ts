@@ -2,12 +2,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
-import { TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { fragment } from '../../support/fragment.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-
-/** A stall of a few seconds must not cause an election, because the tests check who leads. */
-const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 
 let cluster: TestCluster;
 let flags: readonly string[];

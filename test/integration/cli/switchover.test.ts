@@ -1,11 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
-import { TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import type { TestNode } from '../../support/test-node.ts';
-
-/** A stall of a few seconds must not cause an election, because the tests check who leads. */
-const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 
 let cluster: TestCluster;
 let writer: ContinuousWriter;

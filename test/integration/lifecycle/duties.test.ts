@@ -1,11 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { signal } from '../../../src/playground/processes.ts';
-import { TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { type FileShelf, fileShelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-
-/** The tests need the leader to stay the same, even if the machine stalls. */
-const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 
 /** No duty hangs on one process: what each of them would leave undone, another one does. */
 let store: FileShelf;

@@ -1,13 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { TestCluster } from '../../support/cluster.ts';
+import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-
-/** With this election timeout, a slow machine neither causes an election nor looks like one. */
-const stableLeader = '--etcd-extra-args=--election-timeout=5000';
-/** Shorter than any election: a gap below it means that no leader was lost. */
-const noElectionMs = 4_500;
 
 let cluster: TestCluster;
 let writer: ContinuousWriter;

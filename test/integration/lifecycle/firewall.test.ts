@@ -3,15 +3,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'vitest';
-import { TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectNoMembershipChange } from '../../support/cluster-assertions.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const timeoutMs = 3_000;
-/** The tests need the leader to stay the same, even if the machine stalls. */
-const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 
 let folder: string;
 let network: IsolatedNetwork;

@@ -3,13 +3,10 @@ import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { beginPause, endPause } from '../../../src/etcd/membership/pause.ts';
-import { TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { fragment } from '../../support/fragment.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-
-/** Large writes can delay heartbeats, and an election would interrupt the test. */
-const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 
 const endpoints = createEndpointPool({ timeoutMs: 30_000 });
 

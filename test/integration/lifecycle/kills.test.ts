@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { TestCluster } from '../../support/cluster.ts';
+import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
 import {
   expectNoMembershipChange,
   expectNothingLost,
@@ -7,11 +7,6 @@ import {
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-
-/** With this election timeout, a slow machine neither causes an election nor looks like one. */
-const stableLeader = '--etcd-extra-args=--election-timeout=5000';
-/** Shorter than any election: a gap below it means that no leader was lost. */
-const noElectionMs = 4_500;
 
 describe('three nodes survive what kills processes', () => {
   let cluster: TestCluster;

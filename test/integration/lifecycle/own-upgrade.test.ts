@@ -3,17 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { identityPath } from '../../../src/etcd/data-dir/identity-file.ts';
-import { TestCluster } from '../../support/cluster.ts';
+import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { buildEarlierE2d, isEarlierHere, laterE2d } from '../../support/other-e2d.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 
 type Program = TestNode['program'];
-
-/** With this election timeout, a slow machine neither causes an election nor looks like one. */
-const stableLeader = '--etcd-extra-args=--election-timeout=5000';
-/** Shorter than any election: a gap below it means that no leader was lost. */
-const noElectionMs = 4_500;
 
 /** A cluster of three whose nodes run another e2d than the one under test. */
 async function clusterOf(other: Program): Promise<TestCluster> {
