@@ -1,4 +1,5 @@
 import { hasGained } from '../room/defragmentation.ts';
+import { isTemporary } from '../room/outcomes.ts';
 import { snapshotIsDue } from './backup-guards.ts';
 import { replacementPauseMs } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
@@ -179,8 +180,7 @@ function spaceBackoffMs({ vainSpaceAttempts, settings }: NodeContext): number {
 
 function defragmentationPauseMs({ defragmentation }: NodeContext): number {
   const { members = [], obstacle } = defragmentation?.outcome ?? {};
-  if (obstacle?.kind === 'busy' || obstacle?.kind === 'refused')
-    return waits.defragmentationRetryMs;
+  if (obstacle && isTemporary({ members, obstacle })) return waits.defragmentationRetryMs;
   const hasHelped = obstacle === undefined && members.length > 0 && members.every(hasGained);
   const isSkipping = defragmentation?.skipped !== undefined;
   if (isSkipping && (hasHelped || defragmentation.outcome === undefined)) return waits.diskSpaceMs;

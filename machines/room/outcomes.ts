@@ -1,7 +1,7 @@
 import type { Fault } from '../facts.ts';
 import type { Refusal } from '../rules.ts';
 import type { RoomReport } from '../status-report.ts';
-import type { Defragmented, MemberDatabase } from './defragmentation.ts';
+import { type Defragmented, hasGained, type MemberDatabase } from './defragmentation.ts';
 
 /** The live data below one prefix of keys. */
 export interface PrefixUse {
@@ -15,7 +15,8 @@ export type Obstacle =
   | { readonly kind: 'refused'; readonly refusal: Refusal }
   /** Another node changes or restarts a member, or is at this very work. */
   | { readonly kind: 'busy'; readonly holder: string }
-  | { readonly kind: 'failed'; readonly fault: Fault };
+  /** `wasUnderWay` is set if etcd failed during the defragmentation itself. */
+  | { readonly kind: 'failed'; readonly fault: Fault; readonly wasUnderWay?: true };
 
 /** The outcome of an attempt to make a full database take writes again. */
 export type SpaceOutcome =
@@ -48,4 +49,16 @@ export interface DefragmentationOutcome {
 export interface TooLong {
   readonly kind: 'tooLong';
   readonly database: MemberDatabase;
+}
+
+const transientCodes = ['deadline', 'unavailable', 'no-leader', 'not-leader'];
+
+/**
+ * Tells whether a defragmentation ended for a reason that may be gone in a few minutes. A failure
+ * of the defragmentation itself does not count, because each retry would stall the member again.
+ */
+export function isTemporary({ members, obstacle }: DefragmentationOutcome): boolean {
+  if (obstacle?.kind !== 'failed') return obstacle?.kind === 'busy' || obstacle?.kind === 'refused';
+  const isTransient = transientCodes.includes(obstacle.fault.code) && !obstacle.wasUnderWay;
+  return isTransient && members.every(hasGained);
 }

@@ -132,6 +132,9 @@ async function defragmentNext(
     if (seen.kind === 'refused') return seen;
     const voter = seen.voters.find(({ id }) => left.includes(id));
     return voter === undefined ? null : await defragmentVoter(voter, seen, work);
+  } catch (problem) {
+    if (!work.isUnderWay) throw problem;
+    return { kind: 'failed', fault: faultOf(problem), wasUnderWay: true };
   } finally {
     // A member that may still be at work keeps the lock: its lease ends it.
     if (!work.isUnderWay) await releaseLock(deps.endpoint, lock).catch(() => undefined);

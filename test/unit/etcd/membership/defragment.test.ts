@@ -1,8 +1,9 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import {
   createEndpointPool,
   type EndpointPool,
 } from '../../../../src/etcd/client/endpoint-pool.ts';
+import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
 import { defragment, weighDatabases } from '../../../../src/etcd/membership/defragment.ts';
 import { lockKey, pauseKey } from '../../../../src/etcd/membership/keys.ts';
 import {
@@ -128,3 +129,16 @@ describe('S14: no member is defragmented', () => {
 function clientIn({ world }: WorldRun, pool: EndpointPool) {
   return pool.at(machineAt(world, 0).config.urls.clientAdvertise);
 }
+
+test.each([
+  ['transfers', {}],
+  ['defragment', { wasUnderWay: true }],
+] as const)('a timeout in %s says whether the member was stalled', async (call, expected) => {
+  const { run, pool, begin } = await fragmented();
+  const fault = new EtcdFault('deadline', 'No answer came in time.');
+  for (const { config } of run.world.machines) {
+    vi.spyOn(pool.at(config.urls.clientAdvertise), call).mockRejectedValue(fault);
+  }
+  const { obstacle } = await answerOf(run, begin());
+  expect(obstacle).toEqual({ kind: 'failed', fault: fault.fault(), ...expected });
+});

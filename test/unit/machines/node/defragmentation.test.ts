@@ -82,12 +82,14 @@ test('a stall that is too long waits for a person', () => {
 
 describe('it never runs in circles', () => {
   const vain = { ...database, laterBytes: database.sizeBytes, stallMs: 900 };
-  const fault = { code: 'deadline', message: 'too late' };
+  const failed = { kind: 'failed', fault: { code: 'deadline', message: 'too late' } } as const;
   const refusal = { rule: 'S14', sentence: 'not now' } as const;
   test.each<[string, DefragmentationOutcome, number]>([
     ['nothing was gained', { members: [vain] }, 3_600_000],
     ['nobody was left', { members: [] }, 3_600_000],
-    ['it failed', { members: [], obstacle: { kind: 'failed', fault } }, 3_600_000],
+    ['a request timed out', { members: [], obstacle: failed }, 300_000],
+    ['nothing was gained before a timeout', { members: [vain], obstacle: failed }, 3_600_000],
+    ['etcd failed midway', { members: [], obstacle: { ...failed, wasUnderWay: true } }, 3_600_000],
     ['another node works', { members: [], obstacle: { kind: 'busy', holder: 'b' } }, 300_000],
     ['a rule forbade it', { members: [], obstacle: { kind: 'refused', refusal } }, 300_000],
   ])('after a run in which %s', (_, outcome, pauseMs) => {
@@ -95,8 +97,14 @@ describe('it never runs in circles', () => {
     expect(run.delayOf('defragmentationPause')).toBe(pauseMs);
   });
 
+  test('after a timeout while the databases were measured', () => {
+    const run = fragmented().fails('weighDefragmentation', 'deadline');
+    expect(run.delayOf('defragmentationPause')).toBe(300_000);
+  });
+
   test('after one that broke off', () => {
-    const run = fragmented().done('weighDefragmentation', [database]).fails('defragment');
+    const run = fragmented().done('weighDefragmentation', [database]);
+    run.fails('defragment', 'unexpected');
     expect(run.delayOf('defragmentationPause')).toBe(3_600_000);
   });
 });
