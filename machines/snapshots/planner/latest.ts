@@ -273,22 +273,29 @@ export function orphanLogs({ lineage, snapshots }: History, { entries, logs }: S
   );
 }
 
-/** S1: a segment that joins nothing may belong to the history that the cluster really had. */
+/**
+ * S1: a segment that joins nothing may belong to the history that the cluster really had, so only
+ * an operator may ignore it. S15: the segments that do join are offered first, as they lose least.
+ */
 function conflictIn(
   { entry, legs, revision }: RestorePlan,
   { logs }: StoreContents,
 ): Refusal | null {
   if (entry.kind !== 'e2d' || revision === null) return null;
-  const conflict = legs
+  const conflicts = legs
     .flatMap(({ snapshotId }) => logs.get(snapshotId)?.breaks ?? [])
-    .find(
+    .filter(
       ({ kind, from, to }) => kind !== 'missing' && to > entry.record.revision && from <= revision,
     );
+  const [conflict] = conflicts;
   if (conflict === undefined) return null;
+  const message = `Cannot restore the latest revision (${revision}): the backup store holds conflicting changes for ${revisions(conflict.from, conflict.to)}.`;
+  const before = { entry, revision: Math.max(entry.record.revision, conflict.from - 1) };
+  if (conflicts.some(({ kind }) => kind === 'forked')) return refusal('gap', message, [before]);
   return refusal(
     'gap',
-    `Cannot restore the latest revision (${revision}): the backup store holds conflicting changes for ${revisions(conflict.from, conflict.to)}.`,
-    [{ entry, revision: Math.max(entry.record.revision, conflict.from - 1) }],
+    `${message} Only one version of them continues snapshot ${entry.id}. To accept that version, ask for revision ${revision} by its number.`,
+    [{ entry, revision }, before],
   );
 }
 

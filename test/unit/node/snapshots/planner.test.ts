@@ -113,6 +113,18 @@ describe('a plan', () => {
     expect(base).toMatchObject({ record: { revision: 10 } });
   });
 
+  test('S15: a segment that joins nothing stops "latest", but costs no writes', async () => {
+    const store = new BuiltBackup();
+    const only = store.snapshot(10);
+    await store.log(only, 30);
+    const marks = `-${'f0'.repeat(8)}-${'f1'.repeat(8)}`;
+    store.objects.put(store.segmentKey(only, 16).replace(/(-[0-9a-f]{16}){2}/, marks), 'theirs');
+    await expect(ends(store, latest)).rejects.toMatchObject(
+      refusal('conflicting changes for revisions 16 to 20', '--to-revision 30 or --to-revision 15'),
+    );
+    expect(await ends(store, revision(30))).toEqual([10, 30]);
+  });
+
   test('ignores what a cluster wrote before it was rolled back, and a copy for another etcd', async () => {
     const store = new BuiltBackup();
     await store.log(store.snapshot(1_000), 1_050);
