@@ -96,7 +96,7 @@ function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitRep
       ),
       takeAction(
         'choose-backup',
-        `If they are permanently lost, pick an earlier point from "e2d snapshot list --ranges" and run "${command}".`,
+        `If they are permanently lost, run "${command}" with the point that the error names, or with an earlier one from "e2d snapshot list --ranges".`,
       ),
       abandonBackup(),
     ],

@@ -8,7 +8,7 @@ import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.t
 import { nameOfMoment, parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
-import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
+import { BrokenChain, DamagedSegment } from '../../snapshots/chain/broken-chain.ts';
 import type { BackupReader, Seeker } from './backup-reader.ts';
 
 /** A request to the restore planner. */
@@ -82,9 +82,7 @@ export async function followPlan<T>(
   let failure: E2dError | undefined;
   for (;;) {
     const plan = await backup.plan(query.request, { ...query.seeker, unusable, brokenSegments });
-    if (plan.kind === 'refusal') {
-      throw failure instanceof BrokenChain ? failure : errorOf(plan, query, failure);
-    }
+    if (plan.kind === 'refusal') throw finalError(plan, query, failure);
     try {
       return await work(plan);
     } catch (problem) {
@@ -98,6 +96,20 @@ export async function followPlan<T>(
       failure = problem;
     }
   }
+}
+
+/**
+ * S28: a listing does not show damage inside a segment, so only this error can tell the operator
+ * which point to restore instead. A failed replay already names its own revision.
+ */
+function finalError(refusal: Refusal, query: Query, failure: E2dError | undefined): E2dError {
+  if (!(failure instanceof BrokenChain)) return errorOf(refusal, query, failure);
+  if (!(failure instanceof DamagedSegment) || refusal.nearest.length === 0) return failure;
+  return new DamagedSegment(failure.message, {
+    lastGoodRevision: failure.lastGoodRevision,
+    remedy: `${nearestInWords(refusal.nearest)} ${errorOf(refusal, query).remedy}`,
+    cause: failure.cause,
+  });
 }
 
 function segmentAfter(revision: number, { legs }: RestorePlan): string | undefined {
@@ -132,15 +144,18 @@ export function errorOf(
   const { code, remedy } = answers[reason];
   const options = { code: cause?.code ?? code, cause };
   if (nearest.length === 0) return new E2dError(message, { ...options, remedy });
-  const points = nearest.map(({ revision }) => `revision ${revision}`).join(' and ');
-  const subject = nearest.length === 1 ? 'point is' : 'points are';
   // A bare revision could mean another history than the one that the request named.
   const isNamed = request !== undefined && 'from' in request;
   const choices = nearest.map(optionFor ?? (isNamed ? nameOfPoint : restoreOption)).join(' or ');
-  return new E2dError(`${message} The nearest restorable ${subject} ${points}.`, {
+  return new E2dError(`${message} ${nearestInWords(nearest)}`, {
     ...options,
     remedy: remedy === listThem ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
   });
+}
+
+function nearestInWords(nearest: readonly RestorePoint[]): string {
+  const points = nearest.map(({ revision }) => `revision ${revision}`).join(' and ');
+  return `The nearest restorable ${nearest.length === 1 ? 'point is' : 'points are'} ${points}.`;
 }
 
 function restoreOption({ entry, revision }: RestorePoint): string {

@@ -16,3 +16,6 @@ export class BrokenChain extends E2dError {
     this.lastGoodRevision = lastGoodRevision;
   }
 }
+
+/** A segment is listed, but its content is cut short, corrupt, or from another history. */
+export class DamagedSegment extends BrokenChain {}

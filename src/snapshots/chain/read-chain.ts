@@ -3,7 +3,7 @@ import { textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
-import { BrokenChain } from './broken-chain.ts';
+import { BrokenChain, DamagedSegment } from './broken-chain.ts';
 import { readHead, readSegment } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
 import type { StoredChain } from './stored-chain.ts';
@@ -77,13 +77,13 @@ export async function pointBefore(
   return { revision: first - 1, digest: before };
 }
 
-function brokenBetween(
+export function brokenBetween(
   { safe, last }: { readonly safe: number; readonly last: number },
   what: string,
-  cause: unknown,
-): BrokenChain {
+  cause?: unknown,
+): DamagedSegment {
   const lost = `revisions ${safe + 1} to ${last} cannot be reached`;
-  return new BrokenChain(`The stored changes break off, and ${lost}: ${what}.`, {
+  return new DamagedSegment(`The stored changes break off, and ${lost}: ${what}.`, {
     lastGoodRevision: safe,
     remedy: `Revision ${safe} is the newest that can be reached here.`,
     cause,

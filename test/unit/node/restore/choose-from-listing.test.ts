@@ -88,6 +88,30 @@ test('R2: a restore that keeps failing says so, and names a point that it has tr
   });
 });
 
+test('S28: a requested restore that meets a damaged segment names a command that works', async () => {
+  const withLog = new BuiltBackup();
+  const only = withLog.snapshot(10);
+  await withLog.log(only, 30);
+  withLog.objects.put(withLog.segmentKey(only, 21), 'damaged');
+  const backup = await withLog.reader();
+  const admit = async ({ entry: { id }, legs }) => {
+    let revision = 0;
+    for await (const change of backup.changes(legs)) revision = change.revision;
+    return { choice: { id, sha256: 'b'.repeat(64), revision }, passedOver: [] };
+  };
+  const restore = (snapshotId: string) =>
+    chooseFromListing(
+      { kind: 'approve', snapshotId, lineage: 'oak' },
+      { ...store([]), backup, admit },
+    );
+  await expect(restore(`${only.id}@30`)).rejects.toMatchObject({
+    code: 'E2D_CHAIN_BROKEN',
+    message: expect.stringContaining(withLog.segmentKey(only, 21)),
+    remedy: `The nearest restorable point is revision 20. Use "e2d restore ${only.id}@20" instead.`,
+  });
+  expect((await restore(`${only.id}@20`)).choice.revision).toBe(20);
+});
+
 test('the command to skip a damaged snapshot includes the changes that can be replayed', async () => {
   const withLog = new BuiltBackup();
   const first = withLog.snapshot(10, { usersMark: '1' });
