@@ -158,7 +158,9 @@ async function watch(world: World, machine: SimulatedMachine, request: Request):
     await world.passed(500);
     const failed = life.entries.slice(first).find(({ snapshot }) => snapshot.matches(faltering));
     const report = failed && statusOf(machine, failed.snapshot);
-    if (!report || life.node.driver.snapshot.matches(faltering)) continue;
+    // Only an approval can be replaced during the pause that follows a failure.
+    const isBusy = request.order.kind !== 'approve' && life.node.driver.snapshot.matches(faltering);
+    if (!report || isBusy) continue;
     throw new RestoreFailed(report, request.otherSources ?? []);
   }
 }

@@ -62,8 +62,11 @@ async function suggestedSteps(
   const ownData = refusal.includes('--source this-node')
     ? [commandStep(['recover', '--source', 'this-node'], atLeast(risks.picked), scene)]
     : [];
+  // All nodes read the same backup, so a failed restore is not worth repeating on the others first.
+  const isOnlyWay = error instanceof RestoreFailed && args[0] === 'restore';
+  const pointRisk = isOnlyWay ? risks.next : atLeast(risks.suggested);
   const points = pointsIn(refusal).map((point) =>
-    commandStep(withSource(args[0], point), atLeast(risks.suggested), scene),
+    commandStep(withSource(args[0], point), pointRisk, scene),
   );
   if (!(error instanceof RestoreFailed)) return [...elsewhere, ...points, ...ownData];
   const others = error.otherSources.map((source) =>

@@ -11,15 +11,17 @@ export interface Node {
 /** How much a step can discard. The operator takes the least risky step that any node offers. */
 export const risks = {
   none: 0,
+  /** Uses the point that a failed restore named, after the operator had chosen that backup. */
+  next: 1,
   /** Keeps the source that e2d proposes. */
-  proposed: 1,
+  proposed: 2,
   /** Uses a source that a refusal named instead of the proposed one. */
-  suggested: 2,
+  suggested: 3,
   /** Uses a source that the operator picked. */
-  picked: 3,
-  replaceMachine: 4,
-  reset: 5,
-  abandonBackup: 6,
+  picked: 4,
+  replaceMachine: 5,
+  reset: 6,
+  abandonBackup: 7,
 } as const;
 
 /** One concrete thing that the operator can try. */

@@ -1,8 +1,8 @@
 import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
 import type { Leg } from '../../../machines/snapshots/planner/types.ts';
 import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
-import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
 import { eventLine } from '../../snapshots/chain/event-lines.ts';
+import { brokenBetween } from '../../snapshots/chain/read-chain.ts';
 import { RunningHash } from '../../snapshots/chain/running-hash.ts';
 import { type Keyspace, sealed } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
@@ -21,6 +21,8 @@ export async function changesAlong(
   const wanted = chain.segments.filter((segment) => segment.last >= first && segment.first <= last);
   let hash =
     start && wanted[0]?.first === start.revision + 1 ? RunningHash.from(start, null) : null;
+  const broken = ({ key, first: from }: Segment) =>
+    brokenBetween({ safe: from - 1, last: chain.last }, `${key} cannot be used`);
   const bodies = await Promise.all(wanted.map(({ key }) => read(key)));
   const changes = wanted.flatMap((segment, at) => {
     const body = bodies[at];
@@ -35,10 +37,6 @@ export async function changesAlong(
     return body.changes;
   });
   return changes.filter(({ revision }) => revision >= first && revision <= last);
-}
-
-function broken({ key, first }: Segment): BrokenChain {
-  return new BrokenChain(`${key} cannot be used.`, { lastGoodRevision: first - 1, remedy: '' });
 }
 
 /** Makes those of the changes again that a keyspace lacks: it may be newer than its record says. */

@@ -53,11 +53,20 @@ export async function choose(
     ...listing,
     foundFit,
     ownRevision: own !== null && state === 'readable' ? keyspaceOn(own).revision : 0,
-    failure: new RepeatedFailure(),
+    failure: failureOf(parts.life),
     membersIn: async () => [],
     refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, parts),
   });
   return { choice, keyspace: contentOf(choice.choice.id, contents) };
+}
+
+const failures = new WeakMap<E2dProcess, RepeatedFailure>();
+
+/** Like the real host, each run of e2d remembers how its last restore failed. */
+function failureOf(life: E2dProcess): RepeatedFailure {
+  const failure = failures.get(life) ?? new RepeatedFailure();
+  failures.set(life, failure);
+  return failure;
 }
 
 /** Fetches the newest snapshot that can be opened; null when there is none. */
