@@ -57,12 +57,18 @@ async function measure(name: string): Promise<Row[]> {
   const of = `of e2d at ${keysPerSecond} writes a second, ${name} (reference: its etcd)`;
   return [
     {
-      ...{ measure: `CPU ${of}`, unit: '% of one core', ...beside(cpu) },
-      ...{ goal: 'less than a core', met: (e2d) => e2d < 100 },
+      measure: `CPU ${of}`,
+      unit: '% of one core',
+      ...beside(cpu),
+      goal: 'less than a core',
+      met: (e2d) => e2d < 100,
     },
     {
-      ...{ measure: `resident memory ${of}`, unit: 'MB', ...beside(memory) },
-      ...{ goal: 'at most 256 MB', met: (e2d) => e2d <= 256 },
+      measure: `resident memory ${of}`,
+      unit: 'MB',
+      ...beside(memory),
+      goal: 'at most 256 MB',
+      met: (e2d) => e2d <= 256,
     },
   ];
 }

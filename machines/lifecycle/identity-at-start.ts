@@ -143,8 +143,12 @@ export function newcomer(
   return {
     nodeId,
     name: name ?? nameOfUnnamed(nodeId),
-    ...{ peerUrl, requiredSize },
-    ...{ memberId: null, clusterId: null, lineage: null, plan: null },
+    peerUrl,
+    requiredSize,
+    memberId: null,
+    clusterId: null,
+    lineage: null,
+    plan: null,
     ...keeps,
   };
 }

@@ -26,7 +26,9 @@ export function identityBeside(
   const listed = seen.members.find(({ id }) => id === memberId)?.name;
   return {
     ...known,
-    ...{ peerUrl, memberId, clusterId },
+    peerUrl,
+    memberId,
+    clusterId,
     // Without a name of its own a node is known by that of its member.
     name: started.name ?? (listed || known.name),
     requiredSize: Math.max(started.requiredSize, votersOf(seen.members).length),

@@ -86,7 +86,9 @@ export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;
   return {
-    ...{ ...decision, moveAside: 'removed', rule: 'S2' },
+    ...decision,
+    moveAside: 'removed',
+    rule: 'S2',
     reason: `${sentence}: it is moved aside, and this node joins anew`,
   };
 }

@@ -57,7 +57,8 @@ export function rejoinAfterAll(facts: LifecycleFacts, answer: Answering): Decisi
   if (decision.kind !== 'act') return decision;
   return {
     ...decision,
-    ...{ moveAside: 'superseded', rule: 'S2' },
+    moveAside: 'superseded',
+    rule: 'S2',
     reason: `cluster ${answer.clusterId} was to go back to a snapshot, and only this node did: what it restored is moved aside, and it joins the others again`,
   };
 }

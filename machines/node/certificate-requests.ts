@@ -72,7 +72,8 @@ export function fetchForCopy(
   const snapshot = { id: version, sha256: '', revision: 0, replaces: identity.lineage ?? '' };
   const plan = { id: `etcd-${version}`, coordinator: '', members: [], snapshot };
   return {
-    ...{ version, order: { plan, isOwn } },
+    version,
+    order: { plan, isOwn },
     ...because('S2', `clients are shut out only once every node has etcd ${version}`),
   };
 }

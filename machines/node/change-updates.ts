@@ -31,7 +31,8 @@ export function takeStoredChanges(context: NodeContext, stored: StoredChanges | 
   const isBehind = waits && stored.snapshotId === followed?.snapshotId;
   return {
     changes: {
-      ...{ ...rest, failures: 0 },
+      ...rest,
+      failures: 0,
       ...(followed && { followed: { ...followed, waits: isBehind } }),
       ...(stored && { stored }),
     },

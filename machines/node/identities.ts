@@ -60,7 +60,9 @@ function asNew(context: NodeContext, { snapshot }: BootstrapPlan): Identity {
   // The record of the new one is to name those before it.
   const ancestors = ancestorsOf(identity);
   return {
-    ...{ ...ofLineage(identity, null), memberId: null, clusterId: null },
+    ...ofLineage(identity, null),
+    memberId: null,
+    clusterId: null,
     ...settingsAnew(identity.settings ?? storeOrigin?.settings, snapshot.copy),
     ...(ancestors.length === 0 ? {} : { ancestors }),
     ...formerMembersIn(context),
@@ -79,9 +81,14 @@ export function ofLineage(identity: Identity, record: ClusterRecord | null): Ide
   const lineage = record?.lineage ?? null;
   const parentLineage = parent?.lineage ?? null;
   return {
-    ...{ nodeId, name, peerUrl },
+    nodeId,
+    name,
+    peerUrl,
     ...ordersIn({ ...record, requiredSize }),
-    ...{ memberId, clusterId, lineage, plan },
+    memberId,
+    clusterId,
+    lineage,
+    plan,
     ...(formerMembers === undefined ? {} : { formerMembers }),
     ...(calledOff === undefined ? {} : { calledOff }),
     ...(withstood && lineage === identity.lineage ? { withstood } : {}),

@@ -86,7 +86,9 @@ export function claimRequest(context: NodeContext): Input<'vouchForOrder'> {
   const snapshot = proposal?.snapshot;
   return {
     plan: {
-      ...{ id, coordinator: claim?.nodeId ?? '', members: [] },
+      id,
+      coordinator: claim?.nodeId ?? '',
+      members: [],
       ...(snapshot === undefined ? {} : { snapshot }),
     },
     isOwn: false,

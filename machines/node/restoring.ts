@@ -312,7 +312,9 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
         onError: [
           {
             guard: 'rebuildIsProposed',
-            ...{ ...onFailed, target: 'withdrawing', meta: { rule: 'S15' } },
+            ...onFailed,
+            target: 'withdrawing',
+            meta: { rule: 'S15' },
           },
           { ...onFailed, target: 'withdrawing', meta: { rule: 'S2' } },
         ],

@@ -48,8 +48,14 @@ export function nextStep(snapshot: NodeSnapshot, event: AnyEventObject): Step {
 const idle = createActor(createMachine({}));
 const nothing = () => {};
 const scope: AnyActorScope = {
-  ...{ self: idle, system: idle.system, id: '', sessionId: '' },
-  ...{ logger: nothing, defer: nothing, stopChild: nothing, emit: nothing },
+  self: idle,
+  system: idle.system,
+  id: '',
+  sessionId: '',
+  logger: nothing,
+  defer: nothing,
+  stopChild: nothing,
+  emit: nothing,
   actionExecutor: nothing,
 };
 

@@ -353,7 +353,8 @@ export function takeSettleFault({ failedSettles }: NodeContext, fault: Fault): U
 /** Whoever has a seat in the cluster waits for no other one, and needs no approval to restore. */
 export function noteSettled({ order, commandsSeen }: NodeContext): Update {
   return {
-    ...{ failedSettles: 0, successor: null },
+    failedSettles: 0,
+    successor: null,
     order: order?.kind === 'approve' ? null : order,
     // What comes while the cluster lives is no word on its loss.
     ...(commandsSeen && { commandsSeen: null }),

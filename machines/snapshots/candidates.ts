@@ -104,7 +104,11 @@ function whatMayOpen(
 
 function withoutCandidates(ambiguous: readonly string[]): Candidates {
   return {
-    ...{ candidates: [], reasons: new Map(), passedOver: [], obstructed: [], inDoubt: [] },
+    candidates: [],
+    reasons: new Map(),
+    passedOver: [],
+    obstructed: [],
+    inDoubt: [],
     ambiguous,
   };
 }

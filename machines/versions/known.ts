@@ -20,7 +20,11 @@ export interface Finding {
 export function knownAgainst(version: string): readonly Finding[] {
   const told = advisories.flatMap(({ id, severity, sentence, source, versions }) =>
     mendedBy(version, versions).map((mendedIn) => ({
-      ...{ id, severity, sentence, mendedIn, sources: [source] },
+      id,
+      severity,
+      sentence,
+      mendedIn,
+      sources: [source],
     })),
   );
   const met = hazards.flatMap((hazard) => {
@@ -28,13 +32,20 @@ export function knownAgainst(version: string): readonly Finding[] {
     if (hazard.answer === 'notes') return [];
     const { sentence, sources } = hazard;
     return mendedBy(version, hazard.versions).map((mendedIn) => ({
-      ...{ id: null, severity: null, sentence, mendedIn, sources },
+      id: null,
+      severity: null,
+      sentence,
+      mendedIn,
+      sources,
     }));
   });
   const ended = endsOfLife
     .filter(({ minor }) => minor === minorOf(version))
     .map(({ minor, since, source, successor }) => ({
-      ...{ id: null, severity: null, mendedIn: successor, sources: [source] },
+      id: null,
+      severity: null,
+      mendedIn: successor,
+      sources: [source],
       sentence: `etcd ${minor} gets no more fixes, security ones included, since ${since}`,
     }));
   return [...ended, ...told, ...met];

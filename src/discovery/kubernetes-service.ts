@@ -128,7 +128,9 @@ async function ensureService(
   const there = await api.find(`${at}/${name}`, serviceSchema);
   if (there === null) {
     const body = {
-      ...{ apiVersion: 'v1', kind: 'Service', metadata: { name, labels: managed } },
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name, labels: managed },
       spec: { clusterIP: 'None', ports: ports.slice(0, 1) },
     };
     const made = await api.find(at, anything, { method: 'POST', body });
@@ -178,7 +180,8 @@ async function keepSlices(
     addressType: slice.addressType,
     ports: portsOf(slice),
     endpoints: slice.endpoints.map(({ address, isReady: ready, hostname }) => ({
-      ...{ addresses: [address], conditions: { ready } },
+      addresses: [address],
+      conditions: { ready },
       ...(hostname && { hostname }),
     })),
   }));
@@ -250,8 +253,10 @@ async function keepEndpoints(
   // Kubernetes would make slices of its own from them.
   const labels = { ...there.metadata.labels, 'endpointslice.kubernetes.io/skip-mirror': 'true' };
   const body = {
-    ...{ apiVersion: 'v1', kind: 'Endpoints' },
-    ...{ metadata: { ...there.metadata, labels }, subsets },
+    apiVersion: 'v1',
+    kind: 'Endpoints',
+    metadata: { ...there.metadata, labels },
+    subsets,
   };
   await api.find(at, anything, { method: 'PUT', body });
 }

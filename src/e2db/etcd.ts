@@ -121,7 +121,8 @@ export function operationToWire(one: Read | Write): IRequestOp {
   if ('delete' in one) return { request_delete_range: { key: toBytes(one.delete), ...end } };
   return {
     request_range: {
-      ...{ key: toBytes(one.key), ...end },
+      key: toBytes(one.key),
+      ...end,
       ...(one.limit === undefined ? {} : { limit: one.limit }),
       ...(one.revision === undefined ? {} : { revision: one.revision }),
       ...(one.changedAfter === undefined ? {} : { min_mod_revision: one.changedAfter + 1 }),

@@ -58,7 +58,9 @@ export class Inspector {
     return Object.keys(catalogue.schema.tables)
       .sort()
       .map((name) => ({
-        ...{ namespace, name, table: catalogue.rowsOf(name).table },
+        namespace,
+        name,
+        table: catalogue.rowsOf(name).table,
         find: (filter = {}) => new Query<AnyRow>(scope, { table: name, filter }),
       }));
   }

@@ -97,7 +97,10 @@ function candidateFor(
   const isWhole = depth === columns.length && (index === null || index.unique);
   const worth = depth * 10 + (isWhole ? 100 : 0) + (index === null ? 1 : 0);
   return {
-    ...{ index, ranges, isSorted, order },
+    index,
+    ranges,
+    isSorted,
+    order,
     isExact: all && terms.every((term) => used.has(term)),
     base: ranges.length === 1 ? groupStart(prefix, starts[0]?.slice(0, fixed) ?? []) : undefined,
     worth: worth + (bounds === undefined ? 0 : 5) + (order !== undefined && isSorted ? 3 : 0),

@@ -44,7 +44,10 @@ export class StreamClient {
   request(request: StreamRequest): () => void {
     const { clock, keyring, label, transport, settings } = this.#deps;
     const decoder = new StreamDecoder({
-      ...{ role: 'dialler', keyring, label, limits: STREAM_LIMITS },
+      role: 'dialler',
+      keyring,
+      label,
+      limits: STREAM_LIMITS,
       acceptPlaintext: settings.plaintext !== 'refused',
     });
     const settle = (report?: () => void) => {

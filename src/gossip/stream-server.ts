@@ -29,7 +29,10 @@ export class StreamServer {
   accept(stream: ByteStream, from: SocketAddress): StreamHandlers {
     const { settings, clock, keyring, label } = this.#deps;
     const decoder = new StreamDecoder({
-      ...{ role: 'acceptor', keyring, label, limits: STREAM_LIMITS },
+      role: 'acceptor',
+      keyring,
+      label,
+      limits: STREAM_LIMITS,
       acceptPlaintext: settings.plaintext !== 'refused',
     });
     let answered = false;

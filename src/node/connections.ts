@@ -55,7 +55,9 @@ export async function openConnections(
   const endpoints = createEndpointPool({ tls: shown, onFault, dialled });
   const own = endpoints.at(config.urls.clientAdvertise);
   const follower: RotationFollower = new RotationFollower({
-    ...{ ...parts, files, own },
+    ...parts,
+    files,
+    own,
     member: () => ownVoter(snapshot()),
     trustOfEtcd: () => certificates.inEtcd,
     takeUp: () => watch.look(),
@@ -65,13 +67,21 @@ export async function openConnections(
   const serverKey = () => readTlsFile(tls.server.keyFile);
   const user = isShown ? { ...parts, shown, serverKey, own } : null;
   const certificates = new FileCertificateManager({
-    ...{ ...parts, tls, caKeyFile, watch, follower, user },
+    ...parts,
+    tls,
+    caKeyFile,
+    watch,
+    follower,
+    user,
     cluster: () => knownMembers(config, snapshot()),
   });
   const witnesses = () => quorumWitnesses(snapshot().context);
   const distrust = watchDistrust({ ...parts, tls, witnesses });
   return {
-    ...{ endpoints, watch, certificates, distrust },
+    endpoints,
+    watch,
+    certificates,
+    distrust,
     stop: () => {
       distrust.stop();
       follower.stop();

@@ -349,7 +349,9 @@ export class RealHost implements Host {
     await refuseWrittenOn(plan, this.#config.dataDir);
     const { data } = survey;
     const installed = {
-      ...{ plan, node: identity.name, nodeId: identity.nodeId },
+      plan,
+      node: identity.name,
+      nodeId: identity.nodeId,
       clusterId: data.kind === 'readable' ? (data.member?.clusterId ?? null) : null,
       secured: this.snapshots?.secured ?? null,
     };

@@ -38,7 +38,11 @@ export async function rememberReach(
       );
       const { lineage } = resources.belonging;
       const reach = {
-        ...{ memberId, clusterId, index, voters, without: known.without },
+        memberId,
+        clusterId,
+        index,
+        voters,
+        without: known.without,
         requiredSize: Math.max(requiredSize, sizeWith(voters.length)),
         ...(lineage ? { lineage } : {}),
       };

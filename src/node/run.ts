@@ -151,8 +151,11 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
   const node: ComposedNode = composeNode({
     config,
     settings,
-    ...{ clock: systemClock, scheduler: asyncScheduler },
-    ...{ actors: actingActors, host, gossipKeys },
+    clock: systemClock,
+    scheduler: asyncScheduler,
+    actors: actingActors,
+    host,
+    gossipKeys,
     endpoints: reach.endpoints,
     meetPeers: (identity) => meetPeers(config, identity, { keyring: gossipKeys?.keyring, log }),
     ...cloudWork(log, machine),
@@ -169,15 +172,19 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
   const warnings = () => [...parts, resources.gossip].flatMap(warned);
   const status = () =>
     statusReport(driver.snapshot, {
-      ...{ processId: process.pid, clock: systemClock },
+      processId: process.pid,
+      clock: systemClock,
       ...inspection.since.ages(),
       warnings: [...warnings(), ...recordingWarnings(journal), ...config.warnings],
       certificates: reach.watch?.report() ?? [],
-      ...{ installing: host.installing, ...host.snapshots?.told(driver.snapshot.context) },
+      installing: host.installing,
+      ...host.snapshots?.told(driver.snapshot.context),
       diskFreeBytes: host.disk.freeBytes(),
       memberMetrics: metrics.reports(),
       search: resources.gossip?.search() ?? null,
-      ...{ room: room.room(), timers: driver.timers(), loopDelayMs: resources.loopDelayMs },
+      room: room.room(),
+      timers: driver.timers(),
+      loopDelayMs: resources.loopDelayMs,
     });
   const methods = {
     status,

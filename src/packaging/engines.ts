@@ -28,7 +28,9 @@ function component({ name, path }: Engine) {
   const content = createHash('sha256').update(readFileSync(path)).digest('hex');
   const { cpe, purl } = known[name];
   return {
-    ...{ 'bom-ref': name, type: 'application', name },
+    'bom-ref': name,
+    type: 'application',
+    name,
     ...(version && { version, cpe: `${cpe}:${version}:*:*:*:*:*:*:*`, purl: `${purl}${version}` }),
     hashes: [{ alg: 'SHA-256', content }],
   };

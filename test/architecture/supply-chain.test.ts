@@ -103,7 +103,9 @@ describe('the SBOM', () => {
     }
     const args = ['ls', '--all', '--omit=dev', '--json', '--package-lock-only'];
     const printed = execFileSync('npm', args, {
-      ...{ cwd: folder, encoding: 'utf8' as const, maxBuffer: 2 ** 25 },
+      cwd: folder,
+      encoding: 'utf8' as const,
+      maxBuffer: 2 ** 25,
       stdio: ['ignore', 'pipe', 'ignore'],
     });
     const { components } = JSON.parse(committed) as { components: { 'bom-ref': string }[] };

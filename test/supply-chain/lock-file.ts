@@ -34,8 +34,12 @@ export interface Manifest {
 }
 
 const manifestSchema = z.object({
-  ...{ name: z.string(), version: z.string(), license: z.string(), description: z.string() },
-  ...{ dependencies: versions, devDependencies: versions },
+  name: z.string(),
+  version: z.string(),
+  license: z.string(),
+  description: z.string(),
+  dependencies: versions,
+  devDependencies: versions,
 });
 
 export function readManifest(): Manifest {

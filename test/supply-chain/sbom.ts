@@ -38,7 +38,10 @@ function ownComponent(manifest: Manifest) {
   return {
     'bom-ref': refOf(manifest),
     type: 'application',
-    ...{ name, version, description, purl: purlOf(manifest) },
+    name,
+    version,
+    description,
+    purl: purlOf(manifest),
     licenses: [{ license: { id: license } }],
   };
 }
@@ -49,7 +52,10 @@ function component(one: LockedPackage) {
   return {
     'bom-ref': refOf(one),
     type: 'library',
-    ...{ name, version, scope: 'required', purl: purlOf(one) },
+    name,
+    version,
+    scope: 'required',
+    purl: purlOf(one),
     hashes: [{ alg: 'SHA-512', content: Buffer.from(digest, 'base64').toString('hex') }],
     licenses: [{ license: { id: license } }],
   };

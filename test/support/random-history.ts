@@ -103,8 +103,11 @@ export class RandomHistory {
         type === 'DELETE'
           ? { kind: 'delete', key }
           : {
-              ...{ kind: 'put', key, value: Buffer.from(kv['value'] ?? '', 'base64') },
-              ...{ createRevision: Number(kv['create_revision']), version: Number(kv['version']) },
+              kind: 'put',
+              key,
+              value: Buffer.from(kv['value'] ?? '', 'base64'),
+              createRevision: Number(kv['create_revision']),
+              version: Number(kv['version']),
               ...(lease === undefined ? {} : { leaseId: lease }),
             };
       (change.events as StoredEvent[]).push(event);

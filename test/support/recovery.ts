@@ -134,13 +134,21 @@ export async function expectGoneBack(
   );
   expect(Object.fromEntries(own)).toEqual({
     '/_e2d/cluster': expect.objectContaining({
-      ...{ lineage, requiredSize: cluster.nodes.length },
+      lineage,
+      requiredSize: cluster.nodes.length,
       parent: expect.objectContaining({
-        ...{ lineage: past.lineage, snapshotId, revision, replaces: past.lineage },
+        lineage: past.lineage,
+        snapshotId,
+        revision,
+        replaces: past.lineage,
       }),
     }),
     '/_e2d/snapshot': {
-      ...{ lineage, snapshotId, revision, from: past.lineage, sha256: content.sha256 },
+      lineage,
+      snapshotId,
+      revision,
+      from: past.lineage,
+      sha256: content.sha256,
     },
   });
   expect(await watchFrom(cluster.node(0).endpoint, past.seenRevision)).toMatch(/compacted/);
@@ -151,7 +159,12 @@ export async function expectGoneBack(
 export async function expectIdentity(node: TestNode, lineage: string): Promise<void> {
   const { memberId, clusterId } = await node.gateway.status();
   expect(await identityOf(node)).toMatchObject({
-    ...{ name: node.name, peerUrl: node.peerUrl, memberId, clusterId, lineage, plan: null },
+    name: node.name,
+    peerUrl: node.peerUrl,
+    memberId,
+    clusterId,
+    lineage,
+    plan: null,
   });
 }
 

@@ -53,7 +53,8 @@ export class Shadow {
 
   async isInState(pattern: RegExp): Promise<void> {
     await waitUntil(async () => pattern.test((await this.report()).node.state), {
-      ...{ what: `the state matches ${pattern}`, withinMs: 30_000 },
+      what: `the state matches ${pattern}`,
+      withinMs: 30_000,
       explain: () => this.log.slice(-4_000),
     });
   }
@@ -61,7 +62,8 @@ export class Shadow {
   /** Resolves when it has taken its place beside its member, and hears so many other shadows. */
   async seesPeers(count: number): Promise<void> {
     await waitUntil(async () => (await this.report()).peers.length === count, {
-      ...{ what: `${count} shadows are heard`, withinMs: 30_000 },
+      what: `${count} shadows are heard`,
+      withinMs: 30_000,
       explain: () => this.log.slice(-4_000),
     });
     await this.isInState(/standing\.voting/);

@@ -72,7 +72,10 @@ export async function expectRestored(
       parent: { lineage: lost.lineage, snapshotId, revision },
     }),
     '/_e2d/snapshot': {
-      ...{ lineage, snapshotId, revision, from: lost.lineage },
+      lineage,
+      snapshotId,
+      revision,
+      from: lost.lineage,
       // With changes after the snapshot it is the hash of all that it was made of.
       sha256: expect.stringMatching(/^[0-9a-f]{64}$/),
     },

@@ -68,8 +68,11 @@ async function askFor(
   if (isOn('yes', invocation)) return;
   const name = config.name ?? '';
   await confirm({
-    ...{ sentence: `e2d looks after ${name} from then on.`, word: name },
-    ...{ command: callWith('--yes', invocation), terminal: invocation.terminal, signal },
+    sentence: `e2d looks after ${name} from then on.`,
+    word: name,
+    command: callWith('--yes', invocation),
+    terminal: invocation.terminal,
+    signal,
   });
 }
 

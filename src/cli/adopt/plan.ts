@@ -102,7 +102,15 @@ export async function planAdoption(
   const disabled = supervisor.kind === 'unit' ? supervisor.name : waiting;
   if (disabled !== null) await refuseDependents(disabled, signal);
   return {
-    ...{ found, supervisor, file, text, options, config, unit, waiting, isOurs },
+    found,
+    supervisor,
+    file,
+    text,
+    options,
+    config,
+    unit,
+    waiting,
+    isOurs,
     owner: await ownerOf(found),
     isKept: pid !== null && supervisor.kind === 'nobody' && (await fits(pid, config)),
   };

@@ -41,8 +41,15 @@ export function refuseWithoutMargin(
 ): void {
   const voters = votersOf(members).length;
   const refusal = refuseSecondAway({
-    ...{ clusterId, members, statuses, peers: [], raft: null, isLocked: true },
-    ...{ requiredSize: members.length, removedLastHour: [], unfinishedAdditions: [] },
+    clusterId,
+    members,
+    statuses,
+    peers: [],
+    raft: null,
+    isLocked: true,
+    requiredSize: members.length,
+    removedLastHour: [],
+    unfinishedAdditions: [],
   });
   if (refusal !== null) {
     throw refused(

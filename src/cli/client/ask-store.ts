@@ -48,8 +48,17 @@ export async function askStore(
   const url = (status ?? (await askStatus(node, options))).snapshots?.storeUrl ?? null;
   if (url === null) return null;
   return {
-    ...{ url, endpoint: null, region: null, isHostStyle: false, caCertFile: null, proxy: null },
-    ...{ kmsKeyId: null, azureAccount: null, compression: false },
-    ...{ encryptionKeyFile: null, readKeyFiles: [], withheld: [] },
+    url,
+    endpoint: null,
+    region: null,
+    isHostStyle: false,
+    caCertFile: null,
+    proxy: null,
+    kmsKeyId: null,
+    azureAccount: null,
+    compression: false,
+    encryptionKeyFile: null,
+    readKeyFiles: [],
+    withheld: [],
   };
 }

@@ -76,8 +76,11 @@ export async function orderChange(
   if (isOn('dry-run', invocation)) return;
   if (question !== null && !isOn('yes', invocation)) {
     await confirm({
-      ...{ sentence: question, word: 'restart' },
-      ...{ command: callWith('--yes', invocation), terminal, signal: session.signal },
+      sentence: question,
+      word: 'restart',
+      command: callWith('--yes', invocation),
+      terminal,
+      signal: session.signal,
     });
   }
   const order = {

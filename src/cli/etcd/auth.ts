@@ -39,7 +39,11 @@ async function enable(etcd: EtcdAsUser, { invocation, moreUsers }: Asked) {
   const { tls, endpoint, admin, ownUser, bounds } = etcd;
   const { certificate: _, key: __, ...stranger } = tls;
   const enabled = await enableAuth({
-    ...{ endpoint, admin, ownUser, moreUsers, bounds },
+    endpoint,
+    admin,
+    ownUser,
+    moreUsers,
+    bounds,
     asE2d: (url) => createEtcdEndpoint(url, { tls }),
     asStranger: (url) => createEtcdEndpoint(url, { tls: stranger }),
     hasJsonGateway: (url) => hasJsonGateway(url, tls, bounds),

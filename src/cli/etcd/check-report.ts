@@ -52,7 +52,10 @@ export function checkReport({ alarms, comparison, newestOf }: Checked): CheckRep
     alarms.length === 0 &&
     verdict.kind === 'same';
   return {
-    ...{ isSound, knownOn, members, versions },
+    isSound,
+    knownOn,
+    members,
+    versions,
     alarms: [...new Set(alarms.map(({ kind }) => kind))],
     data: { ...verdict, revision: comparison.revision },
   };

@@ -34,7 +34,8 @@ export async function serveInspection(inspection: Inspection): Promise<number> {
   const chart = readChart('node', charts.node);
   const files = new Map([...(await readPageFiles()), ...(await chartFiles(chart))]);
   const server = await startPageServer({
-    ...{ files, port },
+    files,
+    port,
     ask: async (options) => atAGlance(await ask(options)),
   });
   terminal.out(`${server.entrance}\n`);

@@ -54,8 +54,11 @@ export async function run(invocation: Invocation): Promise<number> {
     if (isOn('dry-run', invocation)) return 0;
     if (!isOn('yes', invocation)) {
       await confirm({
-        ...{ sentence: 'Nobody heals this member from then on.', word: release.etcd.name },
-        ...{ command: callWith('--yes', invocation), terminal, signal: session.signal },
+        sentence: 'Nobody heals this member from then on.',
+        word: release.etcd.name,
+        command: callWith('--yes', invocation),
+        terminal,
+        signal: session.signal,
       });
     }
     if (returning === null) await carryOut(release, session.signal);
@@ -93,7 +96,9 @@ async function planRelease(invocation: Invocation, session: Session): Promise<Re
   const manifest = ownFlag('manifest', invocation);
   const file = configFileOf(invocation, environment);
   return {
-    ...{ etcd, config, report: await askHere(config.stateDir) },
+    etcd,
+    config,
+    report: await askHere(config.stateDir),
     service: await serviceOf(file, signal),
     unit: hasSystemd() ? String(ownFlag('unit', invocation)) : null,
     manifest: typeof manifest === 'string' ? resolve(environment.cwd, manifest) : null,

@@ -31,7 +31,11 @@ export async function run(invocation: Invocation): Promise<number> {
       terminal.err(`To be removed from ${place}, for good:\n${lines.join('')}`);
       const command = callWith('--yes', invocation);
       await confirm({
-        ...{ sentence: 'This cannot be undone.', word: 'delete', command, terminal, signal },
+        sentence: 'This cannot be undone.',
+        word: 'delete',
+        command,
+        terminal,
+        signal,
       });
     }
     const removed: string[] = [];

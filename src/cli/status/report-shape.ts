@@ -71,7 +71,9 @@ export const statusReport: Shape<StatusReport> = {
     quorum: { fields: { state: 'text', sinceMs: maybeNumber, witnesses: { listOf: 'text' } } },
     cluster: {
       fields: {
-        ...{ id: maybeText, lineage: maybeText, requiredSize: 'number' },
+        id: maybeText,
+        lineage: maybeText,
+        requiredSize: 'number',
         successor: { maybe: { fields: { clusterId: 'text', lineage: maybeText } } },
       },
     },

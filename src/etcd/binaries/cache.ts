@@ -51,8 +51,14 @@ export async function readCached(
   const warnings = warningsFor(version, etcdutl ?? null);
   const { source } = manifest;
   return {
-    ...{ dir, etcd, etcdctl, etcdutl: etcdutl ?? null },
-    ...{ version, origin: 'cache', source, warnings },
+    dir,
+    etcd,
+    etcdctl,
+    etcdutl: etcdutl ?? null,
+    version,
+    origin: 'cache',
+    source,
+    warnings,
   };
 }
 

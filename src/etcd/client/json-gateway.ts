@@ -21,7 +21,9 @@ export async function hasJsonGateway(
     method: 'POST',
     agent: false,
     signal: limit,
-    ...{ ca, cert: certificate, key },
+    ca,
+    cert: certificate,
+    key,
   };
   return new Promise((resolve, reject) => {
     const asked = request(`${url}/v3/maintenance/status`, settings, (answer) => {

@@ -49,7 +49,12 @@ export async function lookAtVoters(
   const next = chooseNextLeader({ members, statuses }, leaderId);
   const revisions = Object.values(statuses).map(({ revision }) => revision);
   return {
-    ...{ kind: 'clear', members, statuses, voters, leader, isLocked: evidence.isLocked },
+    kind: 'clear',
+    members,
+    statuses,
+    voters,
+    leader,
+    isLocked: evidence.isLocked,
     heir: voters.find(({ id }) => id === next?.id),
     revision: Math.max(...revisions),
   };

@@ -31,7 +31,9 @@ export async function writeRestoredRecord(
   const lineage = known?.lineage ?? replaces ?? null;
   const isGivenUp = isOrdered === true && replaces !== undefined;
   const parent = {
-    ...{ lineage, snapshotId, revision },
+    lineage,
+    snapshotId,
+    revision,
     ...(isGivenUp ? { replaces } : {}),
     ...(isByHand === true ? { isByHand } : {}),
     ...(leftBehind === undefined ? {} : { leftBehind }),
@@ -43,7 +45,9 @@ export async function writeRestoredRecord(
       : [{ kind: 'put', key: ordersKey, value: JSON.stringify(orders) } as const];
   // S23: its nodes may run another version by now, which cannot go back to the one of then.
   const renewed: ClusterRecord = {
-    ...{ lineage: record.lineage, requiredSize: record.requiredSize, parent },
+    lineage: record.lineage,
+    requiredSize: record.requiredSize,
+    parent,
     ...withFormer(record.requiredSize, known ?? {}),
     ...settingsAnew(known?.settings, restored.copy),
     ...(ancestors.length === 0 ? {} : { ancestors }),

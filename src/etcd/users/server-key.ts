@@ -22,7 +22,12 @@ export async function serverKeyOf(
   const named = isIP(host) === 0 ? { servername: host } : {};
   const bounds = deadline(timeoutMs, signal);
   const socket = connect({
-    ...{ host, port: Number(port), ca, cert: certificate, key, ...named },
+    host,
+    port: Number(port),
+    ca,
+    cert: certificate,
+    key,
+    ...named,
   });
   const stop = () => socket.destroy(new Error('it takes too long'));
   bounds.addEventListener('abort', stop, { once: true });

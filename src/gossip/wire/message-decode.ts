@@ -22,15 +22,23 @@ const NO_BYTES = new Uint8Array();
 const SOURCE = { SourceAddr: bytes, SourcePort: uint16, SourceNode: nameText } as const;
 const PING = { SeqNo: uint32, Node: nameText, ...SOURCE } as const;
 const INDIRECT_PING = {
-  ...{ SeqNo: uint32, Target: bytes, Port: uint16, Node: nameText, Nack: bool },
+  SeqNo: uint32,
+  Target: bytes,
+  Port: uint16,
+  Node: nameText,
+  Nack: bool,
   ...SOURCE,
 } as const;
 const ACK = { SeqNo: uint32, Payload: bytes } as const;
 const NACK = { SeqNo: uint32 } as const;
 const ACCUSATION = { Incarnation: uint32, Node: nameText, From: nameText } as const;
 const ALIVE = {
-  ...{ Incarnation: uint32, Node: nameText, Addr: bytes, Port: uint16 },
-  ...{ Meta: bytes, Vsn: bytes },
+  Incarnation: uint32,
+  Node: nameText,
+  Addr: bytes,
+  Port: uint16,
+  Meta: bytes,
+  Vsn: bytes,
 } as const;
 
 /**

@@ -14,8 +14,13 @@ const MAX_SENSELESS = 1_000;
 const STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 const HEADER = { Nodes: count, UserStateLen: count, Join: bool } as const;
 const NODE = {
-  ...{ Name: nameText, Addr: bytes, Port: uint16, Meta: bytes },
-  ...{ Incarnation: uint32, State: uint8, Vsn: bytes },
+  Name: nameText,
+  Addr: bytes,
+  Port: uint16,
+  Meta: bytes,
+  Incarnation: uint32,
+  State: uint8,
+  Vsn: bytes,
 } as const;
 
 /** @throws RangeError as `encodeMessage` does. */

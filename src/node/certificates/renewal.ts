@@ -28,7 +28,10 @@ const ripeAfter = 2 / 3;
 /** Returns the certificates of a node; a file that serves two roles counts once. */
 function leafsOf({ server, peer, client, caCertFile, peerCaCertFile }: TlsFiles): readonly Leaf[] {
   const leaf = (role: string, { certFile, keyFile }: KeyPairFiles, caFile: string) => ({
-    ...{ role, path: certFile, keyFile, caFile },
+    role,
+    path: certFile,
+    keyFile,
+    caFile,
   });
   const leafs = [
     leaf('server', server, caCertFile),

@@ -165,7 +165,10 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<Meetin
     const end = (trouble: string | null) => {
       const isKin = authorities?.some((one) => issuers.includes(one)) ?? false;
       done({
-        ...{ id, url, authorities: authorities ?? [], hasAnswered: asks && trouble === null },
+        id,
+        url,
+        authorities: authorities ?? [],
+        hasAnswered: asks && trouble === null,
         problem: isKin ? null : trouble,
         refusedBy: authorities === null ? 'this' : 'other',
       });

@@ -178,7 +178,12 @@ export class ChangeKeeper {
   #logOf(request: Pick<ChangeLogParts, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
     const { clock, config, open, onProblem } = this.#parts;
     return new ChangeLog({
-      ...{ ...request, clock, open, onProblem, spool: this.#spool, records: this.#records },
+      ...request,
+      clock,
+      open,
+      onProblem,
+      spool: this.#spool,
+      records: this.#records,
       delayMs: config.backupDelayMs ?? defaultDelayMs,
       onAbandoned: () => {
         this.#abandonedId = request.snapshotId;

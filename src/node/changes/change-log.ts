@@ -133,7 +133,10 @@ export class ChangeLog {
     const watched = { catalogue, keys, snapshotId, storedRevision, listedMs: clock.nowMs() };
     const follower: ChangeFollower = new ChangeFollower(
       {
-        ...{ endpoint, clock, delayMs, spool },
+        endpoint,
+        clock,
+        delayMs,
+        spool,
         watchForEnd: (until) =>
           Promise.race([coverage.watch(until), watchChain(watched, { clock, signal: until })]),
         onProgress: (revision, sizeBytes) => {

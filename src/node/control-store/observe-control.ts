@@ -52,7 +52,9 @@ async function readBoth(
   const objects = await storeOf(host).openControl(signal);
   const restoredFrom = record.parent?.snapshotId;
   return {
-    ...{ files: await readControl(objects, { signal }), agreed, ordered },
+    files: await readControl(objects, { signal }),
+    agreed,
+    ordered,
     ...(restoredFrom === undefined ? {} : { restoredFrom }),
   };
 }

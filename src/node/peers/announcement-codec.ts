@@ -412,7 +412,9 @@ function decodeSnapshot(
     fields;
   const replaces = replaced === 0 ? lineage : replaced;
   return {
-    ...{ id, sha256: Buffer.from(hash, 'base64url').toString('hex'), revision },
+    id,
+    sha256: Buffer.from(hash, 'base64url').toString('hex'),
+    revision,
     ...(replaces === null ? {} : { replaces }),
     ...(ordered ? { isOrdered: true } : {}),
     ...(leftBehind ? { leftBehind } : {}),

@@ -125,9 +125,18 @@ async function heardAsMember(
 function announcementOf({ urls }: NodeConfig, identity: Identity): Announcement {
   const { nodeId, name, clusterId, lineage, requiredSize } = identity;
   return {
-    ...{ nodeId, name, clusterId, lineage, requiredSize },
-    ...{ peerUrl: urls.peerAdvertise, clientUrl: urls.clientAdvertise },
-    ...{ status: 'starting', data: 'readable', plan: null, unreachable: [] },
-    ...{ etcdVersion: 'unknown', e2dVersion: e2dVersion() },
+    nodeId,
+    name,
+    clusterId,
+    lineage,
+    requiredSize,
+    peerUrl: urls.peerAdvertise,
+    clientUrl: urls.clientAdvertise,
+    status: 'starting',
+    data: 'readable',
+    plan: null,
+    unreachable: [],
+    etcdVersion: 'unknown',
+    e2dVersion: e2dVersion(),
   };
 }

@@ -71,7 +71,10 @@ export async function compareMembers(
         differ && (await endpoint.wasSentDatabase({ timeoutMs: hashTimeoutMs }).catch(() => true));
       return {
         ...(mayBeCopy && { mayBeCopy }),
-        ...{ ...own, clusterId, version, revision: status.revision },
+        ...own,
+        clusterId,
+        version,
+        revision: status.revision,
         leader: leaderId && nameOf(leaderId),
         members: known === null ? null : namesIn(known.members, nameOf),
         hash: (await hashes).get(member.id) ?? null,
@@ -108,8 +111,12 @@ async function hashAll(
 }
 
 const silent = {
-  ...{ clusterId: null, leader: null, members: null },
-  ...{ version: null, revision: null, hash: null },
+  clusterId: null,
+  leader: null,
+  members: null,
+  version: null,
+  revision: null,
+  hash: null,
 } as const;
 
 function namesIn(members: readonly Member[], nameOf: (id: MemberId) => string): string {

@@ -201,14 +201,28 @@ export class HandRestore {
     const now = () => utcSeconds(clock.wallTime().getTime());
     const owner = data.kind === 'readable' ? data.member : null;
     const begun: HandRestoreReceipt = {
-      ...{ version: 1, kind: 'byHand', writtenAt: now(), node: name },
+      version: 1,
+      kind: 'byHand',
+      writtenAt: now(),
+      node: name,
       source: { name: facts.id, revision: facts.revision, lineage: facts.lineage },
       before: { lineage: identity?.lineage ?? null, clusterId: owner?.clusterId ?? null },
       after: { lineage: plan.id, clusterId: null, revision: null },
-      ...{ leftBehind: this.leftBehind(facts), freshSnapshot: null, movedAside: [] },
-      ...{ name, plan, from, snapshot: facts, dataDir, peerUrl },
-      ...{ etcdVersion: binaries.version, e2dVersion: e2dVersion(), begunAt: now() },
-      ...{ installedAt: null, movedTo: null, replacedIdentity: identity },
+      leftBehind: this.leftBehind(facts),
+      freshSnapshot: null,
+      movedAside: [],
+      name,
+      plan,
+      from,
+      snapshot: facts,
+      dataDir,
+      peerUrl,
+      etcdVersion: binaries.version,
+      e2dVersion: e2dVersion(),
+      begunAt: now(),
+      installedAt: null,
+      movedTo: null,
+      replacedIdentity: identity,
       ...(warnings.length > 0 && { warnings: [...warnings] }),
     };
     await this.#staging.stage({ plan, name, peerUrl }, { signal });
@@ -217,8 +231,13 @@ export class HandRestore {
     this.#isPinned = true;
     const nodeId = plan.members.find((member) => member.name === name)?.nodeId ?? '';
     await writeIdentity(stateDir, {
-      ...{ nodeId, name, peerUrl, requiredSize },
-      ...{ memberId: null, clusterId: null, lineage: null },
+      nodeId,
+      name,
+      peerUrl,
+      requiredSize,
+      memberId: null,
+      clusterId: null,
+      lineage: null,
       ...(facts.lineage === null ? {} : { parentLineage: facts.lineage }),
       plan: { stage: 'launched', plan },
     });

@@ -59,14 +59,17 @@ const anyReceiptSchema = z.union([
     const { plan, snapshot, name, begunAt, installedAt, movedTo, replacedIdentity } = first;
     return {
       ...first,
-      ...{ kind: 'byHand', writtenAt: installedAt ?? begunAt, node: name },
+      kind: 'byHand',
+      writtenAt: installedAt ?? begunAt,
+      node: name,
       source: { name: snapshot.id, revision: snapshot.revision, lineage: snapshot.lineage },
       before: {
         lineage: replacedIdentity?.lineage ?? null,
         clusterId: replacedIdentity?.clusterId ?? null,
       },
       after: { lineage: plan.id, clusterId: null, revision: null },
-      ...{ leftBehind: null, freshSnapshot: null },
+      leftBehind: null,
+      freshSnapshot: null,
       movedAside: movedTo === null ? [] : [movedTo],
     };
   }),

@@ -104,8 +104,13 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
   const gossipKeys = await openGossipKeys(config, log);
   const onWish = wishTeller(log, () => node);
   const node: ComposedNode<ShadowHost> = composeNode({
-    ...{ config, settings, host, gossipKeys, endpoints },
-    ...{ clock: systemClock, scheduler: asyncScheduler },
+    config,
+    settings,
+    host,
+    gossipKeys,
+    endpoints,
+    clock: systemClock,
+    scheduler: asyncScheduler,
     actors: (resources) => ({
       effects: createShadowEffects(resources, onWish),
       observers: createShadowObservers(resources),
@@ -187,11 +192,15 @@ function methodsOf(
 ) {
   const status = () => {
     const report = statusReport(driver.snapshot, {
-      ...{ processId: process.pid, clock: systemClock, certificates: [], room: null },
+      processId: process.pid,
+      clock: systemClock,
+      certificates: [],
+      room: null,
       ...inspection.since.ages(),
       warnings: [...warnings(), ...(resources.gossip?.warnings() ?? [])],
       search: resources.gossip?.search() ?? null,
-      ...{ timers: driver.timers(), loopDelayMs: resources.loopDelayMs },
+      timers: driver.timers(),
+      loopDelayMs: resources.loopDelayMs,
     });
     return withMissedEtcd(report);
   };

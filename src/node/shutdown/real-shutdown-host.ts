@@ -77,8 +77,13 @@ async function saveStoppedData(
     source: await sourceOf(databaseIn(dataDir), { ...newest, etcdVersion: version }),
     store: catalogue.store,
     describe: {
-      ...{ lineage, parent, requiredSize, ...(settings && { settings }) },
-      ...{ e2dVersion: e2dVersion(), retention: config.retention, trigger: 'interval' },
+      lineage,
+      parent,
+      requiredSize,
+      ...(settings && { settings }),
+      e2dVersion: e2dVersion(),
+      retention: config.retention,
+      trigger: 'interval',
       // Each member keeps the machine id that the newest snapshot has for it.
       machines: {},
     },

@@ -230,7 +230,8 @@ export class StoreManager implements SnapshotManager {
       .toSorted()
       .at(-1);
     return {
-      ...{ ...reading, commands },
+      ...reading,
+      commands,
       ...(owner && { commandsFor: owner }),
       ...(newestTakenAt && { newestTakenAt }),
     };

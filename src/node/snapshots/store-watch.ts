@@ -214,7 +214,7 @@ export class StoreWatch {
     this.#successor = successorWarning(currentLineage(entries, lineage), lineage);
     const { newest, isInDoubt } = pastOf({ entries, unknown }, lineage);
     const missedMs = this.#arrivals.missedFor({
-      ...{ newest: furthest(newest?.record ?? null, changes) },
+      newest: furthest(newest?.record ?? null, changes),
       revision: await this.#parts.revision(),
       nowMs: clock.nowMs(),
     });

@@ -48,7 +48,9 @@ export async function takeInto(
     source: sourceOf(endpoint),
     store: catalogue.store,
     describe: {
-      ...{ lineage, parent: cluster.parent ?? null, requiredSize: request.requiredSize },
+      lineage,
+      parent: cluster.parent ?? null,
+      requiredSize: request.requiredSize,
       ...(usersMark === null ? {} : { usersMark }),
       ...(cluster.settings && { settings: { flags: cluster.settings.flags } }),
       e2dVersion: e2dVersion(),
@@ -63,7 +65,9 @@ export async function takeInto(
     withHashKv: request.withHashKv,
     onBegun: ({ id: snapshotId, revision, takenAtMs }) =>
       request.onBegun?.({
-        ...{ start: { lineage, snapshotId, revision }, key: encryptionKey, takenAtMs },
+        start: { lineage, snapshotId, revision },
+        key: encryptionKey,
+        takenAtMs,
         usersMark: usersMark ?? undefined,
       }),
     onHashMissed: (problem) => onProblem(`${hashMissed} ${textOf(problem)}`),

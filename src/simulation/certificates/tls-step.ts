@@ -29,7 +29,12 @@ function filesOf(migration: TlsFiles['migration']): TlsFiles {
   const pair = { certFile: '/etc/e2d/node.crt', keyFile: '/etc/e2d/node.key' };
   const authority = '/etc/e2d/ca.crt';
   return {
-    ...{ caCertFile: authority, peerCaCertFile: authority, clientCertAuth: true },
-    ...{ server: pair, peer: pair, client: pair, migration },
+    caCertFile: authority,
+    peerCaCertFile: authority,
+    clientCertAuth: true,
+    server: pair,
+    peer: pair,
+    client: pair,
+    migration,
   };
 }

@@ -32,9 +32,12 @@ export function simulatedShutdownHost(life: E2dProcess, store: SimulatedStore): 
       const data = await readData();
       const { revision, config } = stateOf(data, 'committed');
       return {
-        ...{ memberId: data.memberId, memberIds: config.members.map(({ id }) => id) },
-        ...{ appliedIndex: data.commit, logIndex: lastIndex(data) },
-        ...{ revision, loggedRevision: stateOf(data, 'whole').revision },
+        memberId: data.memberId,
+        memberIds: config.members.map(({ id }) => id),
+        appliedIndex: data.commit,
+        logIndex: lastIndex(data),
+        revision,
+        loggedRevision: stateOf(data, 'whole').revision,
       };
     },
     async saveStoppedData({ record: newest }, signal) {
@@ -84,10 +87,15 @@ function snapshotOf(data: DataDir, newest: SnapshotRecord, { time, machine }: E2
     ...newest,
     id: makeSnapshotId({ takenAtMs, revision, suffix: machine.random.hexadecimal(6) }),
     takenAt: utcSeconds(takenAtMs),
-    ...{ revision, raftIndex: Math.max(commit, newest.raftIndex), stored, content: stored },
+    revision,
+    raftIndex: Math.max(commit, newest.raftIndex),
+    stored,
+    content: stored,
     members: state.config.members.map((member) => ({
-      ...{ ...member, learner: false },
-      ...{ peerUrls: [...member.peerUrls], clientUrls: [...member.clientUrls] },
+      ...member,
+      learner: false,
+      peerUrls: [...member.peerUrls],
+      clientUrls: [...member.clientUrls],
     })),
     trigger: 'interval',
   };

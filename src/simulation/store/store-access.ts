@@ -35,7 +35,9 @@ export class StoreAccess {
         await this.create(key, { kind: 'coverage' }, { lineage, signal });
         return true;
       },
-      ...{ read: noBytes, replace: noBytes, close: () => undefined },
+      read: noBytes,
+      replace: noBytes,
+      close: () => undefined,
     };
     this.view = { keys: [], catalogue: { store: { objects }, list: (asked) => this.list(asked) } };
   }

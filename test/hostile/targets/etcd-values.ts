@@ -123,7 +123,10 @@ function rotationCorpus(): readonly string[] {
   const warrant = warrantFor(change, oldKey);
   const known = { ...change, warrant, beganAt: at, phaseBeganAt: at };
   const report = {
-    ...{ node: 'a', rotation: { id: 'r', phase: 'reissue' }, problems: [], reportedAt: at },
+    node: 'a',
+    rotation: { id: 'r', phase: 'reissue' },
+    problems: [],
+    reportedAt: at,
     trusted: [{ path: '/ca', authorities: [written(old).fingerprint] }],
     etcd: { clients: [written(old).fingerprint], peers: [] },
     certificates: [{ role: 'peer', path: '/p', certificate: leaf }],
@@ -162,8 +165,11 @@ const rotations: Target = {
     if (bundleAfter('trust-both', bundle, rotation) !== bundle) throw new Error('it grows');
     const members = [
       {
-        ...{ id: '8e9e05c52164694d', name: 'a', learner: false },
-        ...{ peerUrls: ['https://10.0.0.1:2380'], clientUrls: ['https://10.0.0.1:2379'] },
+        id: '8e9e05c52164694d',
+        name: 'a',
+        learner: false,
+        peerUrls: ['https://10.0.0.1:2380'],
+        clientUrls: ['https://10.0.0.1:2379'],
       },
     ];
     const view = { rotation, reports, reissued, members };

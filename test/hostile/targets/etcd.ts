@@ -18,8 +18,15 @@ const wireMembers = {
   members: [{ ID: '17', name: 'a', peerURLs: ['http://a:1'], clientURLs: [], isLearner: false }],
 };
 const wireStatus = {
-  ...{ header, version: '3.5.30', dbSize: '4096', leader: '17', raftIndex: '9', raftTerm: '2' },
-  ...{ raftAppliedIndex: '8', errors: ['memberID:17 alarm:NOSPACE '], dbSizeInUse: '1' },
+  header,
+  version: '3.5.30',
+  dbSize: '4096',
+  leader: '17',
+  raftIndex: '9',
+  raftTerm: '2',
+  raftAppliedIndex: '8',
+  errors: ['memberID:17 alarm:NOSPACE '],
+  dbSizeInUse: '1',
   isLearner: false,
 };
 
@@ -51,7 +58,10 @@ const answers: Target = {
 const variables = JSON.stringify({
   cmdline: ['etcd'],
   'raft.status': {
-    ...{ id: 'a', lead: 'a', commit: 9, term: 2 },
+    id: 'a',
+    lead: 'a',
+    commit: 9,
+    term: 2,
     progress: { a: { match: 9, next: 10 }, b: { match: 7, next: 8 } },
   },
 });

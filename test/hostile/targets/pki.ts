@@ -12,7 +12,8 @@ const now = new Date('2026-11-21T10:00:00Z');
 function material() {
   const authority = new CertificateAuthority('authority', { from: new Date(0) });
   const leaf = authority.issue('leaf', ['10.0.0.1'], {
-    ...{ dnsNames: ['a.example', 'b.example'], from: new Date(0) },
+    dnsNames: ['a.example', 'b.example'],
+    from: new Date(0),
   });
   return { authority, leaf };
 }
@@ -29,15 +30,20 @@ function look(pem: string): void {
   const key = { path: '/k', pem: leaf.key };
   const flaws = [
     ...examine({
-      ...{ certificate: file, key, purposes: ['server', 'client'] as const, now },
-      ...{
-        hosts: ['a.example', '10.0.0.1'],
-        authorities: { path: '/c', pem: authority.certificate },
-      },
+      certificate: file,
+      key,
+      purposes: ['server', 'client'] as const,
+      now,
+      hosts: ['a.example', '10.0.0.1'],
+      authorities: { path: '/c', pem: authority.certificate },
     }),
     ...examine({
-      ...{ certificate: { path: '/l', pem: leaf.certificate }, key: file, purposes: ['server'] },
-      ...{ hosts: [], authorities: file, now },
+      certificate: { path: '/l', pem: leaf.certificate },
+      key: file,
+      purposes: ['server'],
+      hosts: [],
+      authorities: file,
+      now,
     }),
     ...examineAuthorities(file),
   ];

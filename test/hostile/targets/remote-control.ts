@@ -69,7 +69,10 @@ class Served {
     const told: string[] = [];
     const orders: Asked[] = [];
     const server = await serveRemoteControl({
-      ...{ host, port: 0, files, limits },
+      host,
+      port: 0,
+      files,
+      limits,
       service: {
         methods: { status: () => 'known', inspect: ({ since }) => since ?? null, restore: () => 1 },
         onAsked: (asked) => orders.push(asked),

@@ -70,8 +70,15 @@ const locks = inFolder(
 );
 
 const pidFile = {
-  ...{ pid: 1, startTime: '1', bootId: 'b', exe: '/usr/bin/etcd', name: 'a', dataDir: '/d' },
-  ...{ clientUrl: 'http://a:2379', version: '3.6.14', logOffset: 3 },
+  pid: 1,
+  startTime: '1',
+  bootId: 'b',
+  exe: '/usr/bin/etcd',
+  name: 'a',
+  dataDir: '/d',
+  clientUrl: 'http://a:2379',
+  version: '3.6.14',
+  logOffset: 3,
 };
 const pidFiles = inFolder(
   { name: 'pid files', corpus: [JSON.stringify(pidFile)], syntax: 'json' },

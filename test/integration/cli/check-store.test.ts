@@ -42,7 +42,9 @@ test.each([
   const { server, check } = await startBucket();
   Object.assign(server.faults, traits);
   expect(await check()).toMatchObject({
-    ...{ exit: 1, result: 'failed', leftBehind: [] },
+    exit: 1,
+    result: 'failed',
+    leftBehind: [],
     others: [{ id, result: 'failed', consequence: expect.stringMatching(consequence) }],
   });
 });

@@ -21,9 +21,12 @@ let remote: RemoteControl;
 
 beforeAll(async () => {
   remote = await serveRemoteControl({
-    ...{ host, port: 0, files: { caCertFile: ca, certFile: server.cert, keyFile: server.key } },
+    host,
+    port: 0,
+    files: { caCertFile: ca, certFile: server.cert, keyFile: server.key },
     service: { methods: { status: () => degraded } },
-    ...{ onTurnedAway: () => undefined, onTrouble: () => undefined },
+    onTurnedAway: () => undefined,
+    onTrouble: () => undefined,
   });
 });
 const ending: (() => void)[] = [];

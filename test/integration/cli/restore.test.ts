@@ -97,11 +97,16 @@ class ScriptedNode {
 
 /** As the node writes it. */
 const receipt: RestoreReceipt = {
-  ...{ version: 1, kind: 'approve', writtenAt: '2026-11-21T10:00:01Z', node: 'm1' },
+  version: 1,
+  kind: 'approve',
+  writtenAt: '2026-11-21T10:00:01Z',
+  node: 'm1',
   source: { name: record.id, revision: 4650, lineage: 'l-1' },
   before: { lineage: 'l-1', clusterId: null },
   after: { lineage: 'l-2', clusterId: 'c2', revision: 1_000_004_650 },
-  ...{ leftBehind: null, freshSnapshot: null, movedAside: [] },
+  leftBehind: null,
+  freshSnapshot: null,
+  movedAside: [],
 };
 
 /** What a node shows once the new lineage runs. */
@@ -393,7 +398,8 @@ describe.each(['restore', 'recover'])('S27: the preflight of e2d %s', (command) 
 describe('e2d endpoints', () => {
   test('prints the members that serve, for etcdctl, a shell or a program', async () => {
     expect(await e2d('endpoints')).toEqual({
-      ...{ exit: 0, err: '' },
+      exit: 0,
+      err: '',
       out: 'http://m1:2379,http://m2:2379\n',
     });
     expect((await e2d('endpoints', '--format=env')).out).toMatch(/^ETCDCTL_ENDPOINTS=http:/);

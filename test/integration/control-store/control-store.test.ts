@@ -47,7 +47,8 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
 
   const answered = (pattern: RegExp) =>
     waitUntil(async () => pattern.test((await ctl('list-commands')).err), {
-      ...{ what: `a command is answered by ${pattern}`, withinMs: 15_000 },
+      what: `a command is answered by ${pattern}`,
+      withinMs: 15_000,
       explain: () => node.explain(),
     });
 
@@ -68,13 +69,15 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
 
   test('lives on, with all its keys, when the mark of its creation is lost', async () => {
     await waitUntil(() => readFileSync(join(store, created), 'utf8').includes('timestamp'), {
-      ...{ what: 'the cluster is marked as created', withinMs: 15_000 },
+      what: 'the cluster is marked as created',
+      withinMs: 15_000,
     });
     await node.gateway.put('before', '1', 30_000);
     const { etcdPid } = node;
     rmSync(join(store, created));
     await waitUntil(() => readFileSync(join(store, created), 'utf8').includes('timestamp'), {
-      ...{ what: 'it is marked anew', withinMs: 15_000 },
+      what: 'it is marked anew',
+      withinMs: 15_000,
     });
     expect(node.etcdPid).toBe(etcdPid);
     expect(await node.gateway.list('before')).toHaveLength(1);
@@ -85,12 +88,14 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
     await waitUntil(
       async () => (await node.gateway.list(controlKey))[0]?.value.includes('memberCount'),
       {
-        ...{ what: 'the file and the cluster have agreed', withinMs: 15_000 },
+        what: 'the file and the cluster have agreed',
+        withinMs: 15_000,
       },
     );
     await ctl('-member-count=3', 'configure-cluster');
     await waitUntil(async () => (await node.report()).cluster.wantedSize === 3, {
-      ...{ what: 'three members are ordered', withinMs: 15_000 },
+      what: 'three members are ordered',
+      withinMs: 15_000,
       explain: () => node.explain(),
     });
     const history = await node.run('cluster', 'history');
@@ -101,7 +106,8 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
 
   test('goes back only for whoever gives up what it has written since', async () => {
     await waitUntil(async () => (await node.report()).cluster.wantedSize === undefined, {
-      ...{ what: 'the size is reached', withinMs: 15_000 },
+      what: 'the size is reached',
+      withinMs: 15_000,
     });
     await node.gateway.put('kept', '1', 30_000);
     expect((await node.run('snapshot', 'save')).code).toBe(0);
@@ -114,7 +120,8 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
     const { lineage } = (await node.report()).cluster;
     await ctl('--lineage', String(lineage), 'restore-backup', backup);
     await waitUntil(async () => (await node.report()).cluster.lineage !== lineage, {
-      ...{ what: 'the cluster has gone back', withinMs: 30_000 },
+      what: 'the cluster has gone back',
+      withinMs: 30_000,
       explain: () => node.explain(),
     });
     await node.isSettled();

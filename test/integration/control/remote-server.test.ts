@@ -174,7 +174,9 @@ describe('remote control', () => {
     const only = (version: 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3') =>
       askFor(port, 'status', {
         ...shown(viewer),
-        ...{ minVersion: version, maxVersion: version, ciphers: 'DEFAULT@SECLEVEL=0' },
+        minVersion: version,
+        maxVersion: version,
+        ciphers: 'DEFAULT@SECLEVEL=0',
       });
     expect(await only('TLSv1.3')).toContain('well');
     expect(await only('TLSv1.2')).toContain('well');
@@ -276,8 +278,11 @@ describe('remote control', () => {
   test('says so where it cannot be served, or has no files to be served with', async () => {
     const port = await start();
     const more = {
-      ...{ host, port, service: { methods: {} } },
-      ...{ onTurnedAway: () => undefined, onTrouble: () => undefined },
+      host,
+      port,
+      service: { methods: {} },
+      onTurnedAway: () => undefined,
+      onTrouble: () => undefined,
     };
     await expect(serveRemoteControl({ ...more, files })).rejects.toMatchObject({
       code: 'E2D_CONTROL_ADDR',

@@ -178,7 +178,10 @@ function follow(name: 'ec2-tags' | 'aws-autoscaling-group') {
   const watch = followDiscovery({
     methods: [{ name, argument: name === 'ec2-tags' ? 'role=etcd' : '' }],
     access: { doToken: null, own: '10.0.0.1:7980', env: {} },
-    ...{ port: 7980, ownAddresses: () => [], isComplete: () => false, onFound: () => undefined },
+    port: 7980,
+    ownAddresses: () => [],
+    isComplete: () => false,
+    onFound: () => undefined,
     clock: {
       setTimeout: (run, ms) => setTimeout(run, ms / 100),
       clearTimeout: (timer) => clearTimeout(timer as NodeJS.Timeout),

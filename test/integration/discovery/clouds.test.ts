@@ -36,7 +36,10 @@ async function serve(answer: (url: URL, request: IncomingMessage) => Answer): Pr
 
 test('servers of Hetzner are found by labels, page after page, by their private addresses, also those that are off', async () => {
   const server = (ip: string | null, status = 'running') => ({
-    ...{ id: 42, name: 'etcd', status, labels: { role: 'etcd' } },
+    id: 42,
+    name: 'etcd',
+    status,
+    labels: { role: 'etcd' },
     private_net: ip === null ? [] : [{ network: 4711, ip, alias_ips: [], mac_address: '86:00' }],
     public_net: { ipv4: { ip: '198.51.100.7', blocked: false }, ipv6: null, floating_ips: [] },
   });

@@ -71,8 +71,13 @@ test('rows are shown and exported, and encrypted values only as such', async () 
   const exported = (await call('export', 'shop', 'people')).out.trimEnd().split('\n');
   expect(exported.map((line) => JSON.parse(line))).toEqual([
     {
-      ...{ id: 1, name: 'Ada', team: 'core', born: born.toISOString() },
-      ...{ pin: { encrypted: 'k1' }, coins: '5', home: { street: 'High' } },
+      id: 1,
+      name: 'Ada',
+      team: 'core',
+      born: born.toISOString(),
+      pin: { encrypted: 'k1' },
+      coins: '5',
+      home: { street: 'High' },
     },
     {
       id: 2,

@@ -230,9 +230,16 @@ test('values of all kinds come back as they were, nested ones too', async () => 
   });
   const db = await openWith({ kinds });
   const row = {
-    ...{ id: 'x', whole: -5, number: 0.1, big: -(2n ** 200n), yes: false },
-    ...{ when: new Date(5), raw: new Uint8Array([0, 255]), any: { a: [1, null] } },
-    ...{ home: { street: 'High', since: new Date(0) }, tags: ['a', ''] },
+    id: 'x',
+    whole: -5,
+    number: 0.1,
+    big: -(2n ** 200n),
+    yes: false,
+    when: new Date(5),
+    raw: new Uint8Array([0, 255]),
+    any: { a: [1, null] },
+    home: { street: 'High', since: new Date(0) },
+    tags: ['a', ''],
   };
   expect(await db.kinds.insert(row)).toEqual(row);
   expect(await db.kinds.get('x')).toEqual(row);

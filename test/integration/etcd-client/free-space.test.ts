@@ -38,7 +38,11 @@ beforeAll(async () => {
   endpoints = createEndpointPool(longDeadline);
   endpoint = endpoints.at(member.clientUrl);
   deps = {
-    ...{ endpoint, endpoints, policy, requiredSize: 3, nodeName: 'a' },
+    endpoint,
+    endpoints,
+    policy,
+    requiredSize: 3,
+    nodeName: 'a',
     peers: () => [peer('b')],
     clock: systemClock,
   };

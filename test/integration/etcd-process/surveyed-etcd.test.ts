@@ -44,7 +44,9 @@ test('S23: each look at a host tells which etcd is there now, and which ran last
 test('S23: data without a record counts as of the version that its cluster works by', async () => {
   const [client, peer] = [await freePort(), await freePort()];
   const { config, host } = await hostWith({
-    ...{ host: '127.0.0.1', 'client-addr': `:${client}`, 'peer-addr': `:${peer}` },
+    host: '127.0.0.1',
+    'client-addr': `:${client}`,
+    'peer-addr': `:${peer}`,
   });
   const initialCluster = `n1=${config.urls.peerAdvertise}`;
   const launch = { clusterState: 'new', initialCluster, clusterToken: 't1' } as const;
@@ -57,7 +59,9 @@ test('S23: data without a record counts as of the version that its cluster works
 test('a stop waits for a launch that was called off, whatever was done since', async () => {
   const [client, peer] = [await freePort(), await freePort()];
   const { config, host } = await hostWith({
-    ...{ host: '127.0.0.1', 'client-addr': `:${client}`, 'peer-addr': `:${peer}` },
+    host: '127.0.0.1',
+    'client-addr': `:${client}`,
+    'peer-addr': `:${peer}`,
   });
   const known = { host, config, gossip: null, underWay: null, etcd: null };
   const effects = createEffects(known as unknown as NodeResources);
@@ -75,7 +79,9 @@ test('a stop waits for a launch that was called off, whatever was done since', a
 test('an etcd whose launch was called off is nobody else’s, and makes way for the next', async () => {
   const [client, peer] = [await freePort(), await freePort()];
   const { config, host } = await hostWith({
-    ...{ host: '127.0.0.1', 'client-addr': `:${client}`, 'peer-addr': `:${peer}` },
+    host: '127.0.0.1',
+    'client-addr': `:${client}`,
+    'peer-addr': `:${peer}`,
   });
   const known = { host, config, gossip: null, underWay: null, etcd: null };
   const { launchEtcd } = createEffects(known as unknown as NodeResources);

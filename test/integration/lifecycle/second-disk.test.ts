@@ -77,7 +77,8 @@ test.each<[string, () => Promise<unknown>]>([
   await start();
   const { waitingFor } = await old.isInState(/awaitingOperator/);
   expect(waitingFor).toMatchObject({
-    ...{ rule: 'S22', sentence: expect.stringContaining('lives at another address') },
+    rule: 'S22',
+    sentence: expect.stringContaining('lives at another address'),
   });
   expect(old.etcdPids).toEqual([]);
   const isTold = async () =>

@@ -16,8 +16,11 @@ describe('three nodes that share their gossip with another cluster', () => {
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     endStranger = await announceNode('127.0.0.77', {
       seeds: cluster.nodes.map(({ host }) => `${host}:7980`),
-      ...{ status: 'running', data: 'readable', requiredSize: 5 },
-      ...{ clusterId: 'c9', lineage: 'of-another-cluster' },
+      status: 'running',
+      data: 'readable',
+      requiredSize: 5,
+      clusterId: 'c9',
+      lineage: 'of-another-cluster',
     });
   });
 

@@ -196,7 +196,8 @@ describe.each([
     const { clientUrl, peerUrl } = cluster.member(0);
     const { clientUrl: secondUrl } = cluster.member(1);
     await waitUntil(() => etcdctl(clientUrl, dir, 'client', 'put', 'kept', 'yes'), {
-      ...{ what: 'two members have a leader over TLS', withinMs: 30_000 },
+      what: 'two members have a leader over TLS',
+      withinMs: 30_000,
       explain: () => cluster.member(0).log(),
     });
     expect(await etcdctl(secondUrl, dir, 'client', 'get', 'kept')).toContain('yes');

@@ -24,27 +24,36 @@ import { waitUntil } from '../../support/wait-until.ts';
 /** A stranger who may gossip, and not write to etcd. Comes first, by its node id. */
 function stranger(host: string, lineage: string): Announcement {
   return {
-    ...{ nodeId: '000000000000', name: 'stranger', requiredSize: 3, lineage },
-    ...{ peerUrl: `http://${host}:2380`, clientUrl: `http://${host}:2379` },
-    ...{ status: 'running', data: 'readable', clusterId: null, plan: null, unreachable: [] },
-    ...{ etcdVersion: '3.6.0', e2dVersion: '1.0.0' },
+    nodeId: '000000000000',
+    name: 'stranger',
+    requiredSize: 3,
+    lineage,
+    peerUrl: `http://${host}:2380`,
+    clientUrl: `http://${host}:2379`,
+    status: 'running',
+    data: 'readable',
+    clusterId: null,
+    plan: null,
+    unreachable: [],
+    etcdVersion: '3.6.0',
+    e2dVersion: '1.0.0',
   };
 }
 
 /** What a coordinator announces that was told to have the cluster go back. */
 function proposing(self: Announcement, peers: readonly Peer[], past: Past): Announcement {
   const choice: PinnedSnapshot = {
-    ...{ id: past.snapshot.id, revision: past.snapshot.revision, replaces: past.lineage },
+    id: past.snapshot.id,
+    revision: past.snapshot.revision,
+    replaces: past.lineage,
     sha256: past.snapshot.content.sha256,
   };
   const { withstands: _, ...known } = self;
   const step = planStep({
     identity: { ...known, memberId: null, plan: null },
-    ...{
-      peers,
-      nonce: '0011223344556677.0',
-      restore: { choice, hasFetched: false, order: goBackTo(past) },
-    },
+    peers,
+    nonce: '0011223344556677.0',
+    restore: { choice, hasFetched: false, order: goBackTo(past) },
   });
   if (step.kind !== 'acknowledge') throw new Error(`no plan, but ${JSON.stringify(step)}`);
   const vote = { id: step.plan.id, stage: 'acknowledged' as const };
@@ -64,7 +73,8 @@ test('who may only gossip cannot have the cluster go back', async () => {
   const host = new LoopbackBlock().next();
   const self = stranger(host, past.lineage);
   const gossip = createGossip({
-    ...{ name: 'stranger', bind: { addr: host, port: 7980 } },
+    name: 'stranger',
+    bind: { addr: host, port: 7980 },
     bootstrap: cluster.nodes.map((node) => `${node.host}:7980`),
     meta: encodeAnnouncement(self) ?? new Uint8Array(),
   });

@@ -92,8 +92,11 @@ test('with "e2d restore", to before the last time too; and then a lost disk is r
   for (const [at, freshSnapshot] of [null, fresh.id, null].entries()) {
     const { dataDir } = cluster.node(at);
     expect(await readReceipt(join(dataDir, 'e2d'), lineage)).toMatchObject({
-      ...{ kind: 'goBack', freshSnapshot, movedAside: [expect.stringContaining(dataDir)] },
-      ...{ before: { lineage: first.lineage }, after: { clusterId: expect.any(String) } },
+      kind: 'goBack',
+      freshSnapshot,
+      movedAside: [expect.stringContaining(dataDir)],
+      before: { lineage: first.lineage },
+      after: { clusterId: expect.any(String) },
     });
   }
 

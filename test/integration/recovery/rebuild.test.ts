@@ -95,7 +95,9 @@ test('of three nodes two are lost for good: "e2d recover" rebuilds from the thir
     await expectIdentity(node, lineage);
   }
   expect((await ownKeys(first.endpoint))['/_e2d/cluster']).toMatchObject({
-    ...{ lineage, requiredSize: 3, parent: { lineage: past.lineage } },
+    lineage,
+    requiredSize: 3,
+    parent: { lineage: past.lineage },
   });
   await expectEqualData(cluster.nodes);
 });

@@ -31,7 +31,8 @@ test('what a cluster was is found again after it went back, lost all, and undid 
     const { header } = (await answer.json()) as { header: { revision: string } };
     const isStored = async () => (await call('snapshot', 'log', '--since', '10m')).out;
     await waitUntil(async () => (await isStored()).includes(`  ${header.revision}  delete`), {
-      ...{ what: `the deletion of ${key} is stored`, withinMs: 20_000 },
+      what: `the deletion of ${key} is stored`,
+      withinMs: 20_000,
       explain: isStored,
     });
     return header.revision;

@@ -178,7 +178,8 @@ test('a lost cluster goes on from the last change, and back to any moment by a w
     const refusal = async () =>
       (await callE2d('restore', 'latest', '--dry-run', '--data-dir', dataDir, ...shelf())).err;
     await waitUntil(async () => /Cannot restore the latest revision/.test(await refusal()), {
-      ...{ what: '"latest" is refused', withinMs: 30_000 },
+      what: '"latest" is refused',
+      withinMs: 30_000,
       explain: refusal,
     });
   });

@@ -51,7 +51,9 @@ test('a machine that is gone would have made way for a spare, and comes back', a
     return [first, third].some(({ log }) => /would have removed member m1/.test(log));
   };
   await waitUntil(isMissed, {
-    ...{ what: 'e2d would have removed it', withinMs: 60_000, everyMs: 300 },
+    what: 'e2d would have removed it',
+    withinMs: 60_000,
+    everyMs: 300,
     explain: () => `${first.log}\n${third.log}\n${fourth.log}`,
   });
   expect((await etcd.memberList({ timeoutMs: 30_000 })).members).toHaveLength(3);
@@ -61,7 +63,10 @@ test('a machine that is gone would have made way for a spare, and comes back', a
   await healthy(victim);
   const told = () => disagreements(first, second, third, fourth);
   await waitUntil(async () => /nothing until \S+, when the member was back/.test(await told()), {
-    ...{ what: 'the log tells that it is back', withinMs: 20_000, everyMs: 2_000, explain: told },
+    what: 'the log tells that it is back',
+    withinMs: 20_000,
+    everyMs: 2_000,
+    explain: told,
   });
   expect(await told()).toMatch(/e2d would have removed member m1: member m1 has been missing for/);
 });

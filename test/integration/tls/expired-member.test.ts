@@ -28,7 +28,8 @@ test('S11: a member whose certificate ran out while it was off stays one, and co
   copyFileSync(certificate, `${certificate}.good`);
   copyFileSync(key, `${key}.good`);
   const expired = tls.authority.issue('etcd server', [node.host, '127.0.0.1'], {
-    ...{ usages: ['server'], from: new Date(Date.now() - 7_200_000) },
+    usages: ['server'],
+    from: new Date(Date.now() - 7_200_000),
     to: new Date(Date.now() - 3_600_000),
   });
   writeFileSync(certificate, expired.certificate);

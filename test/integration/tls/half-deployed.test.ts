@@ -47,8 +47,13 @@ async function node() {
     keyFile: join(folder, `${role}.key`),
   });
   const tls = {
-    ...{ caCertFile: ca, peerCaCertFile: ca, clientCertAuth: true, migration: null },
-    ...{ server: pairOf('server'), peer: pairOf('peer'), client: pairOf('client') },
+    caCertFile: ca,
+    peerCaCertFile: ca,
+    clientCertAuth: true,
+    migration: null,
+    server: pairOf('server'),
+    peer: pairOf('peer'),
+    client: pairOf('client'),
   };
   const deploy = async (authority: CertificateAuthority, names: readonly string[]) => {
     if (names.includes('ca')) await writeFile(ca, authority.certificate);
@@ -63,12 +68,17 @@ async function node() {
   const inEtcd = await readAuthorities(tls);
   const [clientUrl, peerUrl] = ['https://127.0.0.1:2379', 'https://127.0.0.1:2380'];
   const urls = {
-    ...{ clientListen: [clientUrl], clientAdvertise: clientUrl },
-    ...{ peerListen: [peerUrl], peerAdvertise: peerUrl },
+    clientListen: [clientUrl],
+    clientAdvertise: clientUrl,
+    peerListen: [peerUrl],
+    peerAdvertise: peerUrl,
   };
   const wouldBeAlone = async (others: Awaited<ReturnType<typeof member>>[]) => {
     const manager = new FileCertificateManager({
-      ...{ tls, caKeyFile: null, user: null, clock: systemClock },
+      tls,
+      caKeyFile: null,
+      user: null,
+      clock: systemClock,
       watch: { looks$: of(undefined), warnings: () => [] },
       follower: { demand$: of(null), run: async () => undefined as never, follow: async () => {} },
       cluster: () => ({ urls, others, size: 3 }),

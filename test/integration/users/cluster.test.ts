@@ -103,7 +103,8 @@ describe('a cluster that comes to demand users', () => {
     const { verdicts } = await askE2d('snapshot', 'verify', '--restore', id, ...guarded.storeFlags);
     expect(verdicts).toEqual([
       expect.objectContaining({
-        ...{ id, sound: true },
+        id,
+        sound: true,
         sentence: expect.stringMatching(/it holds \d+ keys, and its hash .* is the one recorded/),
       }),
     ]);

@@ -28,7 +28,10 @@ function request(etcd: GuardedEtcd, over: Partial<EnableAuth> = {}): EnableAuth 
     asStranger: (url) => etcd.as(null, url),
     hasJsonGateway: (url) => hasJsonGateway(url, etcd.tls(ownUser), bounds),
     serverKeyAt: (url) => serverKeyOf(url, etcd.tls(ownUser), bounds),
-    ...{ ownUser, moreUsers: [], bounds, onStep: () => undefined },
+    ownUser,
+    moreUsers: [],
+    bounds,
+    onStep: () => undefined,
     ...over,
   };
 }

@@ -11,8 +11,14 @@ function checked(
 ) {
   const views = members.map(
     ([version, hash], at): MemberView => ({
-      ...{ name: `n${at + 1}`, clientUrl: null, clusterId: 'c1', leader: 'n1', members: '' },
-      ...{ version, hash, revision: version === null ? null : 812 },
+      name: `n${at + 1}`,
+      clientUrl: null,
+      clusterId: 'c1',
+      leader: 'n1',
+      members: '',
+      version,
+      hash,
+      revision: version === null ? null : 812,
     }),
   );
   const comparison = { revision: 812, members: views, differences: [] };

@@ -13,7 +13,9 @@ const hourMs = 3_600_000;
 
 beforeAll(async () => {
   const { certificate, key } = await createAuthority({
-    ...{ algorithm: 'ecdsa-p256', commonName: 'ca', now: new Date() },
+    algorithm: 'ecdsa-p256',
+    commonName: 'ca',
+    now: new Date(),
     lifetimeMs: parseDurationMs('1y') ?? 0,
   });
   writeFileSync(join(folder, 'ca.crt'), certificate);
@@ -69,7 +71,9 @@ describe('a certificate is issued', () => {
 
   test('for ten years unless told', async () => {
     const { certificate: ca, key } = await createAuthority({
-      ...{ algorithm: 'ecdsa-p256', commonName: 'ca', now: new Date() },
+      algorithm: 'ecdsa-p256',
+      commonName: 'ca',
+      now: new Date(),
       lifetimeMs: parseDurationMs('20y') ?? 0,
     });
     writeFileSync(join(folder, 'old.crt'), ca);

@@ -7,7 +7,9 @@ import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { commandLine, environment } from '../config/machine.ts';
 
 const [outside, inside, bridge] = ['198.51.100.7', '10.0.0.2', '172.17.0.1'].map((address) => ({
-  ...{ address, family: 'IPv4', internal: false },
+  address,
+  family: 'IPv4',
+  internal: false,
 })) as [Address, Address, Address];
 type Address = { address: string; family: string; internal: boolean };
 
@@ -33,8 +35,10 @@ async function hostOf({
   awaitsKnown = true,
 }: Case) {
   const line = commandLine({
-    ...{ 'required-cluster-size': '3', 'peer-discovery': 'hetzner-labels:role=etcd' },
-    ...{ 'state-dir': stateDir(), ...flags },
+    'required-cluster-size': '3',
+    'peer-discovery': 'hetzner-labels:role=etcd',
+    'state-dir': stateDir(),
+    ...flags,
   });
   const ask = found === undefined ? silent : async () => found;
   const config = await loadNodeConfig(line, environment({ addresses }), { ask, awaitsKnown });
@@ -97,9 +101,15 @@ describe('a member', () => {
   ) => {
     const folder = stateDir();
     await writeIdentity(folder, {
-      ...{ nodeId: 'n-1', name: 'n1', peerUrl: given.known ?? 'http://10.0.0.2:2380' },
+      nodeId: 'n-1',
+      name: 'n1',
+      peerUrl: given.known ?? 'http://10.0.0.2:2380',
       ...(given.movedFrom === undefined ? {} : { movedFrom: given.movedFrom }),
-      ...{ requiredSize: 3, memberId: 'a1', clusterId: 'c1', lineage: 'l-1', plan: null },
+      requiredSize: 3,
+      memberId: 'a1',
+      clusterId: 'c1',
+      lineage: 'l-1',
+      plan: null,
     });
     return hostOf({ ...given, flags: { 'state-dir': folder, ...given.flags } });
   };

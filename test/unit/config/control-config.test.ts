@@ -27,8 +27,11 @@ describe('remote control', () => {
     const flags = { ...tls, 'control-addr': address };
     const { remoteControl } = await load({ flags, files, hosts: { 'node1.example': '10.0.0.9' } });
     expect(remoteControl).toEqual({
-      ...{ host, port, caCertFile: '/srv/ca.crt' },
-      ...{ certFile: '/srv/server.crt', keyFile: '/srv/server.key' },
+      host,
+      port,
+      caCertFile: '/srv/ca.crt',
+      certFile: '/srv/server.crt',
+      keyFile: '/srv/server.key',
     });
   });
 

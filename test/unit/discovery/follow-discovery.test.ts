@@ -19,7 +19,10 @@ function follow(commands: readonly string[], isComplete = () => false) {
   const tell = (text: string) => void told.push(text);
   const watch = followDiscovery({
     methods: commands.map((argument): DiscoveryMethod => ({ name: 'exec', argument })),
-    ...{ access: { doToken: null, own: '10.0.0.1:7980', env: {} }, port: 7980, isComplete, clock },
+    access: { doToken: null, own: '10.0.0.1:7980', env: {} },
+    port: 7980,
+    isComplete,
+    clock,
     ownAddresses: () => ['10.0.0.1', '10.1.0.1'],
     onFound: (addresses) => void found.push([...addresses]),
     log: { info: tell, warn: tell },

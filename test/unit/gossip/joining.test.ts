@@ -306,7 +306,10 @@ describe('one name at two addresses', () => {
     const [first, second, third] = nodes as [PoolNode, PoolNode, PoolNode];
     await pool.kill(third);
     const moved = await pool.start('n3', {
-      ...{ addr: '10.0.0.33', bootstrap: addresses(2), settings, incarnation: 2 },
+      addr: '10.0.0.33',
+      bootstrap: addresses(2),
+      settings,
+      incarnation: 2,
     });
     const placeOf3 = ({ gossip }: PoolNode) => gossip.view().members.get('n3')?.addr;
     const hasMoved = () => [first, second].every((one) => placeOf3(one) === '10.0.0.33');

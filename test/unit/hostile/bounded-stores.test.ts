@@ -58,7 +58,8 @@ describe('a terminal is not steered', () => {
 
 const meta = (takenAtSeconds: number) =>
   renderBackupMeta({
-    ...{ etcdVersion: '3.6.14', takenAtSeconds },
+    etcdVersion: '3.6.14',
+    takenAtSeconds,
     clusterSpec: { memberCount: 3, etcdVersion: '3.6.14' },
   });
 

@@ -30,7 +30,8 @@ test('a database that fills up is told of once, before etcd refuses a write', as
   }
   expect(lines.map((line) => JSON.parse(line))).toMatchObject([
     {
-      ...{ level: 'warn', news: 'database.filling' },
+      level: 'warn',
+      news: 'database.filling',
       msg: 'The database takes up 18.2 MiB of its quota of 19.1 MiB, and once it is full etcd refuses every write: "e2d defrag" gives back 10.6 MiB of it, which are free.',
     },
   ]);

@@ -6,7 +6,8 @@ test('who gave an order is in the log, in either format', async () => {
   const order = { kind: 'approve', snapshotId: null, lineage: null } as const;
   const caller = {
     ...({ kind: 'remote', name: 'olga', role: 'operator' } as const),
-    ...{ address: '10.0.0.9', serialNumber: '01' },
+    address: '10.0.0.9',
+    serialNumber: '01',
   };
   const asked = { method: 'restore', parameters: { order }, isOrder: true, refusal: null };
   for (const format of ['json', 'pretty'] as const) {

@@ -6,8 +6,10 @@ import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
 import { nodeOn } from './scripted-host.ts';
 
 const policy = {
-  ...{ healthCheckTimeoutMs: 1_000, learnerTimeoutMs: 1_000 },
-  ...{ maxRemovalsPerHour: 3, learnerLagMaxEntries: 100 },
+  healthCheckTimeoutMs: 1_000,
+  learnerTimeoutMs: 1_000,
+  maxRemovalsPerHour: 3,
+  learnerLagMaxEntries: 100,
 };
 
 /** An etcd with quorum, of this cluster; `asked` has each write that it was asked for. */
@@ -25,7 +27,9 @@ function etcdOf(clusterId: string, url: string, asked: string[]) {
 async function changeThrough(pool: EndpointPool, signal: AbortSignal) {
   const { resources } = await nodeOn({});
   const { changeMembership } = createEffects({
-    ...{ ...resources, endpoints: pool, clock: systemClock },
+    ...resources,
+    endpoints: pool,
+    clock: systemClock,
   });
   const change = { kind: 'promote', memberId: 'm1' } as const;
   const reason = { rule: 'S13', sentence: 'it has caught up' } as const;

@@ -30,9 +30,14 @@ describe('what etcd is started with', () => {
   const flagsAt = async (step: Step) => {
     const { urls, tls } = await at(step);
     const args = etcdArguments({
-      ...{ name: 'a', dataDir: '/data', launch: null, etcdVersion: '3.6.14' },
-      ...{ listenPeerUrls: urls.peerListen, advertisePeerUrls: [urls.peerAdvertise] },
-      ...{ listenClientUrls: urls.clientListen, advertiseClientUrls: [urls.clientAdvertise] },
+      name: 'a',
+      dataDir: '/data',
+      launch: null,
+      etcdVersion: '3.6.14',
+      listenPeerUrls: urls.peerListen,
+      advertisePeerUrls: [urls.peerAdvertise],
+      listenClientUrls: urls.clientListen,
+      advertiseClientUrls: [urls.clientAdvertise],
       ...etcdTlsFlags(tls),
     });
     const of = (flag: string) =>

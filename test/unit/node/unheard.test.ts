@@ -78,7 +78,10 @@ test('a source of --peer-discovery that fails is a fact when that begins and whe
   };
   const gossip = { peers: () => [], peers$: () => NEVER, looks$: NEVER, discoveryProblems };
   const resources = {
-    ...{ unheard: new Map(), voters: [], scheduler: asyncScheduler, clock: { nowMs: () => 0 } },
+    unheard: new Map(),
+    voters: [],
+    scheduler: asyncScheduler,
+    clock: { nowMs: () => 0 },
     config: { requiredSize: 3 },
     gossip,
     gossip$: of(gossip),
@@ -103,8 +106,13 @@ test('that a source has answered is a fact at once', () => {
   const discoveryProblems = () => problems;
   const gossip = { peers: () => [], peers$: () => NEVER, looks$, discoveryProblems };
   const resources = {
-    ...{ unheard: new Map(), voters: [], scheduler: asyncScheduler, clock: { nowMs: () => 0 } },
-    ...{ config: { requiredSize: 3 }, gossip, gossip$: of(gossip) },
+    unheard: new Map(),
+    voters: [],
+    scheduler: asyncScheduler,
+    clock: { nowMs: () => 0 },
+    config: { requiredSize: 3 },
+    gossip,
+    gossip$: of(gossip),
   } as unknown as NodeResources;
   const events: NodeEvent[] = [];
   const watching = createObservers(resources)

@@ -36,7 +36,10 @@ export async function changingWorld({ size = 1, delayMs = 1_000, ...watcher }: O
   await run.pass(size === 1 ? 2_000 : 8_000);
   let count = 0;
   return {
-    ...{ run, state, stored, chosen },
+    run,
+    state,
+    stored,
+    chosen,
     /** Writes so many new keys, by default each into a segment. Returns the last revision. */
     async write(times = 1, eachMs = 1_200): Promise<number> {
       const client = clientOf(run.world, machineAt(run.world, 0));

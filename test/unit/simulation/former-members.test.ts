@@ -25,8 +25,13 @@ test('S2: who is to restore a lost cluster meets members of it that are back', a
   });
   const { peerAdvertise: peerUrl } = back.config.urls;
   machine.identity = {
-    ...{ nodeId: '00000000000a', name: 'n4', peerUrl: config.urls.peerAdvertise },
-    ...{ requiredSize: 3, memberId: null, clusterId: null, lineage: null },
+    nodeId: '00000000000a',
+    name: 'n4',
+    peerUrl: config.urls.peerAdvertise,
+    requiredSize: 3,
+    memberId: null,
+    clusterId: null,
+    lineage: null,
     formerMembers: [{ id: memberIdOf(back), peerUrl }],
     plan,
   };

@@ -31,7 +31,8 @@ test('S7: new machines found no cluster beside one that gossip alone does not re
   expect(dataOf(machines)).toEqual(['none', 'none', 'none']);
   const decisions = machines.map(({ life }) => life?.node.driver.snapshot.context.decision);
   expect(decisions[0]).toMatchObject({
-    ...{ kind: 'ask', rule: 'S7' },
+    kind: 'ask',
+    rule: 'S7',
     reason: expect.stringContaining('http://10.0.0.1:2379'),
     command: expect.stringContaining('Open the gossip port'),
   });

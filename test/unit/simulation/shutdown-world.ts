@@ -30,10 +30,16 @@ export async function shutdownWorld(
     ...[new StoreKept(get), new TrueState(get), new Shutdowns(get)],
   ];
   const run = emptyWorld(checkers, {
-    ...{ onExit: 'stop-etcd', healthCheckTimeoutMs: timeoutMs, ...draft },
+    onExit: 'stop-etcd',
+    healthCheckTimeoutMs: timeoutMs,
+    ...draft,
     snapshots: {
-      ...{ intervalMs: 60_000, restorePolicy: 'auto', verifyIntervalMs: null },
-      ...{ keepAllMs: 3_600_000, keepCount: null, ...snapshots },
+      intervalMs: 60_000,
+      restorePolicy: 'auto',
+      verifyIntervalMs: null,
+      keepAllMs: 3_600_000,
+      keepCount: null,
+      ...snapshots,
     },
   });
   const { world } = run;
@@ -68,7 +74,11 @@ export async function shutdownWorld(
   await pass(2_000);
 
   return {
-    ...{ world, store, old, pass, until },
+    world,
+    store,
+    old,
+    pass,
+    until,
     /** Sends SIGTERM to each machine while clients write. Returns a function to restart them. */
     async stop(machines: Machines, { apartMs = 0, isBusy = true } = {}): Promise<() => void> {
       for (const machine of isBusy ? machines : []) void keepWriting(machine);

@@ -72,7 +72,11 @@ interface Restoring
 export async function restoreScratch({ binaries, folder, ...request }: Restoring): Promise<string> {
   const dataDir = dataDirIn(folder);
   await snapshotTool(binaries).restore({
-    ...{ bumpRevision: null, ...request, ...lonely, dataDir, token: 'scratch' },
+    bumpRevision: null,
+    ...request,
+    ...lonely,
+    dataDir,
+    token: 'scratch',
     initialCluster: `${lonely.name}=${lonely.peerUrl}`,
   });
   return scratchDatabase(folder);

@@ -6,7 +6,12 @@ import type { Lease } from './replayed-leases.ts';
 
 /** The fields of an `InternalRaftRequest`, which is the content of a WAL entry. */
 const kinds = {
-  ...{ transaction: 6, compaction: 7, grantLease: 8, revokeLease: 9, alarm: 10, header: 100 },
+  transaction: 6,
+  compaction: 7,
+  grantLease: 8,
+  revokeLease: 9,
+  alarm: 10,
+  header: 100,
 } as const;
 
 /**

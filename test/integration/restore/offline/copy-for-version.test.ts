@@ -131,7 +131,9 @@ test('S2: data with a later write than the copy does not make way for it', async
   await copyFile(snapshot.file, join(dataDir, 'member', 'snap', 'db'));
   const { revision } = snapshot.hashKv;
   const planOf = (ofRevision: number) => ({
-    ...{ id: 'p1', coordinator: 'a', members: [] },
+    id: 'p1',
+    coordinator: 'a',
+    members: [],
     snapshot: { id: 's1', sha256: '', revision: 1, copy: { etcdVersion: '3.4.23', ofRevision } },
   });
   await refuseWrittenOn(planOf(revision), dataDir);

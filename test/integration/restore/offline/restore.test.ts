@@ -111,7 +111,7 @@ describe('a restore', () => {
     const wanted = request({ dataDir: join(folder, 'data') });
     await tool.restore(wanted);
     const told = await readRestored(wanted.dataDir);
-    const etcd = await startScratchEtcd({ ...{ binaries, folder, signal }, ...wanted });
+    const etcd = await startScratchEtcd({ binaries, folder, signal, ...wanted });
     expect(etcd.ids).toEqual(told);
     await etcd.stop();
   });
@@ -196,7 +196,7 @@ describe('a jump of the revision', () => {
     const folder = await makeScratchFolder(snapshot.dir);
     const wanted = request({ dataDir: join(folder, 'data'), bumpRevision: 1_000_000 });
     await tool.restore(wanted);
-    const etcd = await startScratchEtcd({ ...{ binaries, folder, signal }, ...wanted });
+    const etcd = await startScratchEtcd({ binaries, folder, signal, ...wanted });
     try {
       const { revision } = snapshot.hashKv;
       expect(etcd.revision).toBe(revision + 1_000_000);

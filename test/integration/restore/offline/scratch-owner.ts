@@ -10,7 +10,12 @@ const { signal } = new AbortController();
 const folder = await makeScratchFolder(parentDir);
 const dataDir = join(folder, 'data');
 await snapshotTool(binaries).restore({
-  ...{ file, dataDir, name: 'a', peerUrl: 'http://127.0.0.1:2380', token: 't', signal },
+  file,
+  dataDir,
+  name: 'a',
+  peerUrl: 'http://127.0.0.1:2380',
+  token: 't',
+  signal,
   initialCluster: 'a=http://127.0.0.1:2380',
   integrity: 'trailer',
   bumpRevision: null,

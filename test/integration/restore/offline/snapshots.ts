@@ -19,7 +19,12 @@ export const binaries: EtcdBinaries = (() => {
   const version = parseEtcdVersion(/^etcd Version: (\S+)/m.exec(stdout)?.[1] ?? '');
   if (version === null) throw new Error(`no version in ${stdout}`);
   return {
-    ...{ dir, etcd, etcdctl, version, source: null, warnings: [] },
+    dir,
+    etcd,
+    etcdctl,
+    version,
+    source: null,
+    warnings: [],
     etcdutl: existsSync(etcdutl) ? etcdutl : null,
     origin: 'bin-dir',
   };

@@ -86,7 +86,8 @@ test('two that store at the same time store the same', async () => {
 /** The store of these tests, with some of its calls replaced. */
 function storeWith(calls: Partial<ObjectStore>): ObjectStore {
   return {
-    ...{ place: 'troubled', list: (prefix, bounds) => etcd.objects.list(prefix, bounds) },
+    place: 'troubled',
+    list: (prefix, bounds) => etcd.objects.list(prefix, bounds),
     read: (key, bounds) => etcd.objects.read(key, bounds),
     create: (key, body, bounds) => etcd.objects.create(key, body, bounds),
     remove: (key, bounds) => etcd.objects.remove(key, bounds),

@@ -80,7 +80,14 @@ async function followed() {
   const writeUntil = (what: string, isSo: (found: Awaited<ReturnType<typeof write>>) => boolean) =>
     waitUntil(async () => isSo(await write()), { what, withinMs: 30_000, everyMs: 20 });
   return {
-    ...{ folder, stateDir, record, keeper, following, endpoint, write, writeUntil },
+    folder,
+    stateDir,
+    record,
+    keeper,
+    following,
+    endpoint,
+    write,
+    writeUntil,
     prove: () =>
       callE2d('snapshot', 'verify', '--restore', '--snapshot-backup-url', `file://${folder}`),
     endedNow: () => told?.ended,

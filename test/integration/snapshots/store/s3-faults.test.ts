@@ -246,7 +246,9 @@ test.each([
   onTestFinished(() => void portal.close());
   const { port } = portal.address() as AddressInfo;
   const store = await openS3Store(location, {
-    ...{ ...noSettings, accessKey: KEY, region: 'eu-central-1' },
+    ...noSettings,
+    accessKey: KEY,
+    region: 'eu-central-1',
     endpoint: `http://127.0.0.1:${port}`,
   });
   onTestFinished(() => store.objects.close());

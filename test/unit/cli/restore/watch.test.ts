@@ -51,8 +51,15 @@ function order(run: InspectedRun, kind: RestoreOrder['kind'] = 'goBack'): Inspec
 }
 
 const peerReport: InspectReport['peers'][number] = {
-  ...{ name: 'b', nodeId: 'id-b', liveness: 'alive', status: 'running', data: 'readable' },
-  ...{ peerUrl: 'http://b:2380', clientUrl: 'http://b:2379', clusterId: null, log: null },
+  name: 'b',
+  nodeId: 'id-b',
+  liveness: 'alive',
+  status: 'running',
+  data: 'readable',
+  peerUrl: 'http://b:2380',
+  clientUrl: 'http://b:2379',
+  clusterId: null,
+  log: null,
 };
 
 /** A disk that writes the identity whenever it is asked to. */
@@ -302,7 +309,8 @@ describe('other orders', () => {
     const back = {
       ...report,
       node: {
-        ...{ ...report.node, path: 'restart-existing' },
+        ...report.node,
+        path: 'restart-existing',
         state: 'active.running.(quorum.held standing.voting)',
       },
     };

@@ -37,8 +37,13 @@ const nodeFlags = {
 };
 const noKeys = { accessKey: null, spacesKey: null, roleSessionName: null };
 const nodeS3 = {
-  ...{ endpoint: 'https://s3.test', region: 'eu-west-3', isHostStyle: true, kmsKeyId: 'kms-1' },
-  ...{ caCertFile: '/srv/s3.crt', proxy: 'http://proxy.test', ...noKeys },
+  endpoint: 'https://s3.test',
+  region: 'eu-west-3',
+  isHostStyle: true,
+  kmsKeyId: 'kms-1',
+  caCertFile: '/srv/s3.crt',
+  proxy: 'http://proxy.test',
+  ...noKeys,
 };
 
 async function reportOf(flags: Strings, env: Strings = {}, caller: 'local' | 'remote' = 'local') {

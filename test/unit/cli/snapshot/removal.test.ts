@@ -39,7 +39,8 @@ test('a refusal to delete ends with the whole command that does it', async () =>
   const refused = await callE2d(...call);
   expect(refused).toMatchObject({ exit: 1, out: '' });
   expect(await callE2d(...printedCommand(refused.err))).toMatchObject({
-    ...{ exit: 0, out: `removed ${newest}\n` },
+    exit: 0,
+    out: `removed ${newest}\n`,
   });
 });
 

@@ -129,7 +129,9 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     const lines = (over: Partial<SnapshotReport>, quorum = degraded.quorum) => {
       const snapshots = degraded.snapshots && {
         ...degraded.snapshots,
-        ...{ state: 'idle' as const, ...old, ...over },
+        state: 'idle' as const,
+        ...old,
+        ...over,
       };
       return snapshotLines({ snapshots, quorum });
     };
@@ -148,11 +150,13 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     ]);
     expect(lines({ storedRevision: 4711 })[0]).toMatch(/5m ago, and changes up to 4711$/);
     const changes = {
-      ...{ revision: 4711, behindMs: 3_000, failures: 0, fault: null, ended: null },
-      ...{
-        reachableFrom: '2026-11-14T00:00:00Z',
-        monthly: { requests: 518_400, bytes: 5_000_000 },
-      },
+      revision: 4711,
+      behindMs: 3_000,
+      failures: 0,
+      fault: null,
+      ended: null,
+      reachableFrom: '2026-11-14T00:00:00Z',
+      monthly: { requests: 518_400, bytes: 5_000_000 },
     };
     expect(lines({ state: 'resting', changes }).slice(-2)).toEqual([
       '  earliest restore point of this lineage: 2026-11-14T00:00:00Z',

@@ -7,8 +7,14 @@ import { splitsIn } from '../../../../src/node/reports/compare-members.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 
 const view = (name: string, leader: string | null, clusterId: string | null = 'c1') => ({
-  ...{ name, leader, clusterId, clientUrl: null, members: null },
-  ...{ version: null, revision: null, hash: null },
+  name,
+  leader,
+  clusterId,
+  clientUrl: null,
+  members: null,
+  version: null,
+  revision: null,
+  hash: null,
 });
 
 test.each([

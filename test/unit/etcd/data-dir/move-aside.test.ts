@@ -153,7 +153,9 @@ describe('expiry of what was moved aside', () => {
   test('asks the real disk by itself', async () => {
     const policy = { ...defaultExpiryPolicy, minFreeShare: 0 };
     const removed = await expireMovedAside(dir, {
-      ...{ policy, now, ledger: join(dir, 'ledger') },
+      policy,
+      now,
+      ledger: join(dir, 'ledger'),
     });
     expect(removed.map(({ because }) => because)).toEqual(['age']);
   });

@@ -190,7 +190,10 @@ describe('a change of the member list', () => {
     const effects = createEffects({ ...resources, ...known } as never);
     const request = {
       change: { kind: 'remove', memberId: 'md', ground: { kind: 'ordered' } },
-      ...{ endpoints: [clientUrlOf('a')], clusterId: 'c1', requiredSize: 5, policy },
+      endpoints: [clientUrlOf('a')],
+      clusterId: 'c1',
+      requiredSize: 5,
+      policy,
       place: { peerUrl: peerUrlOf('a'), zone: 'x' },
       reason: { rule: 'S25', sentence: 'it is the next to leave' },
     } as const;

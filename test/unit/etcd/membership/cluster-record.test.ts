@@ -29,7 +29,8 @@ test.each([
   JSON.stringify({ lineage: 'l\u001b[2J', requiredSize: 3 }),
   JSON.stringify({ lineage: 'l'.repeat(257), requiredSize: 3 }),
   JSON.stringify({
-    ...{ lineage: 'l', requiredSize: 3 },
+    lineage: 'l',
+    requiredSize: 3,
     parent: { lineage: null, snapshotId: '\u009b31m', revision: 1 },
   }),
 ])('what is no record counts as none: %s', async (value) => {

@@ -32,8 +32,12 @@ async function fragmented(diskFreeBytes = 2 ** 37): Promise<Fragmented> {
   await answerOf(run, etcd.flood('10.0.9.9', url, 500_000_000));
   await answerOf(run, endpoint.compact(1));
   const deps = {
-    ...{ endpoint, endpoints: pool, clock: time, nodeName: 'ann@db1' },
-    ...{ peers: () => [], requiredSize: 3 },
+    endpoint,
+    endpoints: pool,
+    clock: time,
+    nodeName: 'ann@db1',
+    peers: () => [],
+    requiredSize: 3,
     disks: async () =>
       [0, 1, 2].map((at) => {
         const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = machineAt(run.world, at)

@@ -47,7 +47,9 @@ test('what was counted within the hour, and written back without its lease, does
 
 test('one disk that was lost again and again counts once', async () => {
   const lost = (id: string, peerUrl: string, modRevision: string) => ({
-    ...{ ...counted, key: `${removalsPrefix}${id}`, modRevision },
+    ...counted,
+    key: `${removalsPrefix}${id}`,
+    modRevision,
     value: JSON.stringify({ kind: 'sameAddress', peerUrl }),
   });
   const removals = [lost('a', 'http://a:2380', '12'), lost('b', 'http://a:2380', '9')];

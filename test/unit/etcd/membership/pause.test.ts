@@ -6,8 +6,11 @@ import { scriptedEndpoint } from '../scripted-endpoint.ts';
 
 const pause = { by: 'ann@db1', why: 'moving racks', at: '2026-12-20T09:00:00.000Z' };
 const pair = {
-  ...{ key: '/_e2d/pause', value: JSON.stringify(pause) },
-  ...{ createRevision: '7', modRevision: '7', leaseId: '70' },
+  key: '/_e2d/pause',
+  value: JSON.stringify(pause),
+  createRevision: '7',
+  modRevision: '7',
+  leaseId: '70',
 };
 const bounds = { timeoutMs: 1_000 };
 const paused = {

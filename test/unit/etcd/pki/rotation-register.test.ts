@@ -17,8 +17,11 @@ const [from, to] = [written(old.certificate), written(next.certificate)];
 const at = '2026-11-21T10:00:00.000Z';
 const change = { id: 'r', old: from, new: to };
 const rotation = {
-  ...{ ...change, phase: 'trust-both', warrant: warrantFor(change, old.key) },
-  ...{ beganAt: at, phaseBeganAt: at },
+  ...change,
+  phase: 'trust-both',
+  warrant: warrantFor(change, old.key),
+  beganAt: at,
+  phaseBeganAt: at,
 };
 
 function read(value: unknown) {
@@ -60,7 +63,12 @@ test('a rotation of a name that steers a terminal is none', async () => {
 test('a report of more files than a node has counts for nothing', async () => {
   const file = { role: 'peer', path: '/p', certificate: next.certificate };
   const report = {
-    ...{ node: 'a', rotation: null, trusted: [], etcd: null, problems: [], reportedAt: at },
+    node: 'a',
+    rotation: null,
+    trusted: [],
+    etcd: null,
+    problems: [],
+    reportedAt: at,
     certificates: [file, file, file],
   };
   const pair = { key: '/_e2d/pki/nodes/a1', createRevision: '1', modRevision: '7' };

@@ -119,7 +119,8 @@ describe('a running etcd', () => {
     expect(adoption).toMatchObject({ kind: 'conflict', pid });
     const served = await adoptEtcd({ ...options, clientUrl: 'http://127.0.0.1:22379' });
     expect(served).toMatchObject({
-      ...{ kind: 'conflict', pid },
+      kind: 'conflict',
+      pid,
       reason: expect.stringContaining('runs for http://127.0.0.1:2379, not http://127.0.0.1:22379'),
     });
   });

@@ -15,8 +15,13 @@ async function recorded(changes: Partial<EtcdPidFile>, hasRunHere = false): Prom
   if (identity === null) throw new Error('this process is not in the process table');
   await writePidFile(stateDir, {
     ...identity,
-    ...{ exe: '/etcd', name: 'a', dataDir: '/data', clientUrl: 'http://a:2379' },
-    ...{ version: '3.6.14', logOffset: 0, ...changes },
+    exe: '/etcd',
+    name: 'a',
+    dataDir: '/data',
+    clientUrl: 'http://a:2379',
+    version: '3.6.14',
+    logOffset: 0,
+    ...changes,
   });
   return hasLastEtcdEnded(stateDir, async () => hasRunHere);
 }

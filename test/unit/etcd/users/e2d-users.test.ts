@@ -13,7 +13,9 @@ const own = { user: 'e2d', node: 'db1' };
 
 function holding(entries: Readonly<Record<string, unknown>>) {
   const pairs = Object.entries(entries).map(([id, entry]) => ({
-    ...{ key: `/_e2d/users/${id}`, createRevision: '1', modRevision: '1' },
+    key: `/_e2d/users/${id}`,
+    createRevision: '1',
+    modRevision: '1',
     value: typeof entry === 'string' ? entry : JSON.stringify(entry),
   }));
   return scriptedEndpoint('http://a:1', {

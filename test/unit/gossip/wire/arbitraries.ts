@@ -56,8 +56,13 @@ const accusation = fc.record({
   from: anyName,
 });
 const alive = fc.record({
-  ...{ type: fc.constant('alive' as const), incarnation: uint32, node: name },
-  ...{ addr, port, meta, vsn },
+  type: fc.constant('alive' as const),
+  incarnation: uint32,
+  node: name,
+  addr,
+  port,
+  meta,
+  vsn,
 });
 const user = fc.record({ type: fc.constant('user' as const), body: bytes });
 
@@ -66,7 +71,12 @@ export const packetMessage: fc.Arbitrary<PacketMessage> = fc.oneof(
 );
 
 const node = fc.record({
-  ...{ name, addr, port, meta, incarnation: uint32, vsn },
+  name,
+  addr,
+  port,
+  meta,
+  incarnation: uint32,
+  vsn,
   state: fc.constantFrom('alive', 'suspect', 'dead', 'left'),
 });
 const pushPull: fc.Arbitrary<PushPull> = fc.record({

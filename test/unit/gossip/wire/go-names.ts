@@ -19,27 +19,43 @@ export function comparable(message: PacketMessage): unknown {
       return { type, SeqNo: message.seqNo, Node: message.node, ...sourceFields(message.source) };
     case 'indirectPing':
       return {
-        ...{ type, SeqNo: message.seqNo, Target: hex(message.target), Port: message.port },
-        ...{ Node: message.node, Nack: message.nack, ...sourceFields(message.source) },
+        type,
+        SeqNo: message.seqNo,
+        Target: hex(message.target),
+        Port: message.port,
+        Node: message.node,
+        Nack: message.nack,
+        ...sourceFields(message.source),
       };
     case 'suspect':
     case 'dead':
       return {
         type,
-        ...{ Incarnation: message.incarnation, Node: message.node, From: message.from },
+        Incarnation: message.incarnation,
+        Node: message.node,
+        From: message.from,
       };
     case 'alive':
       return {
-        ...{ type, Incarnation: message.incarnation, Node: message.node, Port: message.port },
-        ...{ Addr: hex(message.addr), Meta: hex(message.meta), Vsn: hex(message.vsn) },
+        type,
+        Incarnation: message.incarnation,
+        Node: message.node,
+        Port: message.port,
+        Addr: hex(message.addr),
+        Meta: hex(message.meta),
+        Vsn: hex(message.vsn),
       };
   }
 }
 
 export function comparableNode(node: PushPullNode): unknown {
   return {
-    ...{ Name: node.name, Addr: hex(node.addr), Port: node.port, Meta: hex(node.meta) },
-    ...{ Incarnation: node.incarnation, Vsn: hex(node.vsn) },
+    Name: node.name,
+    Addr: hex(node.addr),
+    Port: node.port,
+    Meta: hex(node.meta),
+    Incarnation: node.incarnation,
+    Vsn: hex(node.vsn),
     State: ['alive', 'suspect', 'dead', 'left'].indexOf(node.state),
   };
 }

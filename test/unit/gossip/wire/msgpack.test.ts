@@ -143,8 +143,13 @@ describe('writing', () => {
 
   test('numbers that do not fit are refused', () => {
     const alive: Alive = {
-      ...{ type: 'alive' as const, incarnation: 1, node: 'x', addr: Uint8Array.of(127, 0, 0, 1) },
-      ...{ port: 1, meta: null, vsn: new Uint8Array(6) },
+      type: 'alive' as const,
+      incarnation: 1,
+      node: 'x',
+      addr: Uint8Array.of(127, 0, 0, 1),
+      port: 1,
+      meta: null,
+      vsn: new Uint8Array(6),
     };
     expect(encodeMessage(alive)).toBeInstanceOf(Uint8Array);
     for (const bad of [

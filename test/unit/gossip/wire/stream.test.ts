@@ -9,8 +9,13 @@ import { fromHex, testKeyring, toHex } from './vectors.ts';
 const keyring = testKeyring(32);
 const ping = { type: 'ping', seqNo: 9, node: 'x' } as const;
 const node: PushPullNode = {
-  ...{ name: 'n', addr: Uint8Array.of(127, 0, 0, 1), port: 7946, meta: null, incarnation: 1 },
-  ...{ state: 'alive' as const, vsn: Uint8Array.of(1, 5, 2, 0, 0, 0) },
+  name: 'n',
+  addr: Uint8Array.of(127, 0, 0, 1),
+  port: 7946,
+  meta: null,
+  incarnation: 1,
+  state: 'alive' as const,
+  vsn: Uint8Array.of(1, 5, 2, 0, 0, 0),
 };
 const pushPull: PushPull = {
   type: 'pushPull',

@@ -21,8 +21,11 @@ function judged(
 }
 
 const command: ControlCommand = {
-  ...{ key: 'control/1/_command.json', backup: 's1', timestamp: '1' },
-  ...{ clusterSpec: null, lineage: null },
+  key: 'control/1/_command.json',
+  backup: 's1',
+  timestamp: '1',
+  clusterSpec: null,
+  lineage: null,
 };
 
 describe('a specification', () => {
@@ -82,7 +85,8 @@ describe('a specification', () => {
     ['that is damaged is none', 'unreadable', spec(), /damaged/],
   ])('%s', (_, file, agreed, problem) => {
     expect(judged({ spec: file }, { agreed })).toEqual({
-      ...{ step: null, problem: expect.stringMatching(problem) },
+      step: null,
+      problem: expect.stringMatching(problem),
     });
   });
 
@@ -115,7 +119,7 @@ test.each([
 });
 
 test('files of a lost cluster are those of the one that their command has restored', () => {
-  const files = { ...{ spec: spec(1), isMarkedCreated: true }, commands: [command], problems: [] };
+  const files = { spec: spec(1), isMarkedCreated: true, commands: [command], problems: [] };
   const reading = { files: { ...files, owner: 'elm' }, agreed: null, ordered: spec() };
   expect(judgeControl({ ...reading, restoredFrom: 's1' }, cluster).step).toEqual({ kind: 'claim' });
   expect(judgeControl({ ...reading, restoredFrom: 's2' }, cluster).step).toBeNull();
@@ -125,7 +129,9 @@ test('what lay there before this lineage is not carried out', () => {
   const files = { spec: spec(1), isMarkedCreated: true, commands: [command], problems: [] };
   const reading = { files, agreed: null, ordered: spec() };
   expect(judgeControl(reading, cluster).step).toEqual({
-    ...{ kind: 'begin', commands: [command], restoredFrom: null },
+    kind: 'begin',
+    commands: [command],
+    restoredFrom: null,
   });
 });
 

@@ -4,8 +4,13 @@ import type { StopReport } from '../../../../machines/shutdown-facts.ts';
 
 function report(memberId: string, changes: Partial<StopReport> = {}): StopReport {
   return {
-    ...{ memberId, memberIds: ['a', 'b', 'c'], appliedIndex: 20, logIndex: 22 },
-    ...{ acknowledgedRevision: 10, loggedRevision: 12, ...changes },
+    memberId,
+    memberIds: ['a', 'b', 'c'],
+    appliedIndex: 20,
+    logIndex: 22,
+    acknowledgedRevision: 10,
+    loggedRevision: 12,
+    ...changes,
   };
 }
 

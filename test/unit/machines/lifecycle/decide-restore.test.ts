@@ -24,7 +24,8 @@ const readable = { kind: 'readable', member: null } as const;
 const unreadable = { kind: 'unreadable', problem: 'no log' } as const;
 const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
 const givenUp = {
-  ...{ lineage: 'l2', requiredSize: 3 },
+  lineage: 'l2',
+  requiredSize: 3,
   parent: { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'l1' },
 };
 const parent = { lineage: 'l1', snapshotId: 's1', revision: 9 };
@@ -125,20 +126,26 @@ const boundBack: Identity = { ...known, plan: { stage: 'acknowledged', plan: pla
 
 /** Its restored data is in place, and its new cluster has not served yet. */
 const gone: Identity = {
-  ...{ ...known, memberId: null, clusterId: null, lineage: null },
+  ...known,
+  memberId: null,
+  clusterId: null,
+  lineage: null,
   plan: { stage: 'launched', plan: planBack },
 };
 const fiveBack = { ...planBack, members: [...planBack.members, ...planBack.members.slice(1)] };
 const goneOfFive: Identity = { ...gone, plan: { stage: 'launched', plan: fiveBack } };
 const serving = answers({
-  ...{ clusterId: 'c1', members: [member('a'), member('b'), member('c')] },
+  clusterId: 'c1',
+  members: [member('a'), member('b'), member('c')],
   record: { lineage: 'l1', requiredSize: 3 },
 });
 
 const rebuiltByOthers = answers({
-  ...{ clusterId: 'c3', members: [member('a'), member('b'), member('c')] },
+  clusterId: 'c3',
+  members: [member('a'), member('b'), member('c')],
   record: {
-    ...{ lineage: 'l3', requiredSize: 3 },
+    lineage: 'l3',
+    requiredSize: 3,
     parent: { lineage: 'l1', snapshotId: 'own', revision: 9, replaces: 'l1' },
   },
 });
@@ -556,7 +563,8 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'a store that is empty for another node: each has a folder of its own',
     {
       peers: [peer('b', { storeUrl: 'file:///store', storeIsEmpty: true }), peer('c')],
-      ...{ store: 'snapshot', storeUrl: 'file:///store' },
+      store: 'snapshot',
+      storeUrl: 'file:///store',
     },
     'ask S4',
   ],
@@ -564,7 +572,9 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'a store with other snapshots on another node, which may have read it at another moment',
     {
       peers: ['b', 'c'].map((name) => peer(name, { storeUrl: 'file:///s', storeContent: name })),
-      ...{ store: 'snapshot', storeUrl: 'file:///s', storeContent: 'b' },
+      store: 'snapshot',
+      storeUrl: 'file:///s',
+      storeContent: 'b',
     },
     'wait S1',
   ],
@@ -572,7 +582,10 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'the same for a while: each has a folder of its own',
     {
       peers: ['b', 'c'].map((name) => peer(name, { storeUrl: 'file:///s', storeContent: name })),
-      ...{ store: 'snapshot', storeUrl: 'file:///s', storeContent: 'b', storesDiffer: true },
+      store: 'snapshot',
+      storeUrl: 'file:///s',
+      storeContent: 'b',
+      storesDiffer: true,
     },
     'ask S4',
   ],
@@ -583,7 +596,9 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
         { ...proposer('b', snapshot), storeUrl: 'file:///s', storeContent: 'old' },
         peer('c', { storeUrl: 'file:///s', storeContent: 'new' }),
       ],
-      ...{ store: 'snapshot', storeUrl: 'file:///s', storeContent: 'new' },
+      store: 'snapshot',
+      storeUrl: 'file:///s',
+      storeContent: 'new',
     },
     'wait S1',
   ],
@@ -594,7 +609,9 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
         peer('b', { storeUrl: 'file:///s', storeContent: 'b' }),
         peer('c', { storeUrl: 'file:///s' }),
       ],
-      ...{ store: 'snapshot', storeUrl: 'file:///s', storeContent: 'b' },
+      store: 'snapshot',
+      storeUrl: 'file:///s',
+      storeContent: 'b',
     },
     'wait S1',
   ],
@@ -602,7 +619,9 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'the same snapshots everywhere',
     {
       peers: ['b', 'c'].map((name) => peer(name, { storeUrl: 'file:///s', storeContent: 'b' })),
-      ...{ store: 'snapshot', storeUrl: 'file:///s', storeContent: 'b' },
+      store: 'snapshot',
+      storeUrl: 'file:///s',
+      storeContent: 'b',
     },
     `${restores} S4`,
   ],
@@ -764,7 +783,9 @@ describe('the decision on a restore', () => {
     const voters = [member('a'), member('b'), member('c')];
     const origin = { requiredSize: 3, lineage: 'l1', raftIndex: 50, voters };
     const holder = peer('d', {
-      ...{ data: 'readable', lineage: 'l1', clusterId: 'c1' },
+      data: 'readable',
+      lineage: 'l1',
+      clusterId: 'c1',
       memberMarks: [markOf(`m${name}`, '')],
       log: { term: 2, index, isOlder: false },
     });
@@ -830,7 +851,9 @@ describe('the decision on a restore', () => {
     const voters = ['a', 'b', 'c'].map((name) => ({ ...member(name), machine: `i-${name}` }));
     const seeking = (own: Identity, peers: readonly Peer[], before = '') =>
       lifecycleFacts({
-        ...{ identity: own, machine: `i-${before}a`, store: 'snapshot' },
+        identity: own,
+        machine: `i-${before}a`,
+        store: 'snapshot',
         peers: peers.map((one) => ({ ...one, machine: `i-${before}${one.name}` })),
         origin: { requiredSize: 3, voters },
       });

@@ -552,7 +552,9 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   [
     'the same, and an operator approved the restore',
     {
-      ...{ peers: founders, store: 'snapshot', undiscovered },
+      peers: founders,
+      store: 'snapshot',
+      undiscovered,
       order: { kind: 'approve', snapshotId: null, lineage: null },
     },
     'act restore-from-snapshot S4',
@@ -823,13 +825,15 @@ describe('nodes of which some talk TLS, and some plain HTTP', () => {
     (store) => {
       const secure = lifecycleFacts({ identity: own, peers: [overTls('b'), peer('c')], store });
       expect(decide(secure)).toMatchObject({
-        ...{ kind: 'ask', rule: 'S7' },
+        kind: 'ask',
+        rule: 'S7',
         reason: 'c speaks plain HTTP, and this node HTTPS: they form no cluster together',
         command: `Restart c with ${options}, like this node.`,
       });
       const plain = lifecycleFacts({ peers: [overTls('b'), overTls('c')], store });
       expect(decide(plain)).toMatchObject({
-        ...{ kind: 'ask', rule: 'S7' },
+        kind: 'ask',
+        rule: 'S7',
         reason: 'b, c speak HTTPS, and this node plain HTTP: they form no cluster together',
         command: `Restart this node with ${options}, like b, c.`,
       });
@@ -884,7 +888,8 @@ test.each([
   const facts = { identity: identity('a', { peerUrl }), peers };
   const barred = lifecycleFacts({ ...facts, answer: { kind: 'silent', distrusted } });
   expect(decide(barred)).toMatchObject({
-    ...{ kind: 'ask', rule: 'S2' },
+    kind: 'ask',
+    rule: 'S2',
     reason: `b, c run etcd over HTTPS, and ${why}`,
     command: expect.stringContaining('--ca-cert'),
   });
@@ -917,7 +922,8 @@ test.each([
   const refused = peers.map(({ clientUrl }) => clientUrl);
   const facts = lifecycleFacts({ peers, answer: { kind: 'silent', refused } });
   expect(decide(facts)).toMatchObject({
-    ...{ kind: 'ask', rule: 'S2' },
+    kind: 'ask',
+    rule: 'S2',
     reason: "etcd of b, c answers its users only, and this node's e2d is none of them",
     command: expect.stringContaining(command),
   });

@@ -16,7 +16,10 @@ const known = identity('a', { ...ours, lineage: 'l1' });
 /** Another node of ours, whose disk is a former one too, or has all that there ever was. */
 function mate(name: string, isOlder: boolean): Peer {
   return peer(name, {
-    ...{ status: 'starting', data: 'readable', clusterId: 'c1', lineage: 'l1' },
+    status: 'starting',
+    data: 'readable',
+    clusterId: 'c1',
+    lineage: 'l1',
     log: { ...logEnd, isOlder },
   });
 }
@@ -40,8 +43,12 @@ describe('S2: data of before another life of its machine', () => {
       'is judged by its own cluster where that serves',
       {
         answer: {
-          ...{ kind: 'answers', clusterId: 'c1', via: 'http://b:2379', record: null },
-          ...{ members: [member('a'), member('b'), member('c')], answering: ['mb', 'mc'] },
+          kind: 'answers',
+          clusterId: 'c1',
+          via: 'http://b:2379',
+          record: null,
+          members: [member('a'), member('b'), member('c')],
+          answering: ['mb', 'mc'],
         },
       },
       'act S2',
@@ -79,8 +86,11 @@ describe('S2: data of before another life of its machine', () => {
 test('a machine that was last of another cluster joins, and says what may be missing', () => {
   const answer: ClusterAnswer = {
     kind: 'answers',
-    ...{ clusterId: 'c1', via: 'http://b:2379', record: null },
-    ...{ members: [member('b'), member('c')], answering: ['mb', 'mc'] },
+    clusterId: 'c1',
+    via: 'http://b:2379',
+    record: null,
+    members: [member('b'), member('c')],
+    answering: ['mb', 'mc'],
   };
   const joins = (clusterId: string) =>
     decide(lifecycleFacts({ answer, data: { kind: 'none', lost: { memberId: 'ma2', clusterId } } }))
@@ -136,8 +146,12 @@ describe('S15: a cluster that was restored from ours, without a seat for this no
     ['may be a copy where the data does not tell', ['b', 'c', 'd'], undefined, 'ask S15'],
   ])('%s', (_, names, members, expected) => {
     const answer: ClusterAnswer = {
-      ...{ kind: 'answers', clusterId: 'c2', via: 'http://b:2379', record },
-      ...{ members: names.map((name) => member(name)), answering: names.map((name) => `m${name}`) },
+      kind: 'answers',
+      clusterId: 'c2',
+      via: 'http://b:2379',
+      record,
+      members: names.map((name) => member(name)),
+      answering: names.map((name) => `m${name}`),
     };
     const data: OwnData = { kind: 'readable', member: ours, ...(members && { members }) };
     expect(decided({ answer, data })).toBe(expected);

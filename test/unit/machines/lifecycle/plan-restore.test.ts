@@ -405,7 +405,8 @@ class Pool {
     switch (step.kind) {
       case 'choose':
         node.choice = {
-          ...{ ...choice, id: `s-${name}` },
+          ...choice,
+          id: `s-${name}`,
           ...(this.#order?.kind === 'goBack' ? { replaces: 'l1' } : {}),
           ...(this.#order && name === 'c' ? { isOrdered: true } : {}),
         };

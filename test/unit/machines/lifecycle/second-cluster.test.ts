@@ -6,7 +6,9 @@ import { identity, peer } from '../../../support/builders.ts';
 const snapshot: PinnedSnapshot = { id: 's1', sha256: '1'.repeat(64), revision: 9, isByHand: true };
 const own = { nodeId: 'na', name: 'a', peerUrl: 'http://a:2380' };
 const plan = (replaces?: string): BootstrapPlan => ({
-  ...{ id: 'p1', coordinator: 'na', members: [own] },
+  id: 'p1',
+  coordinator: 'na',
+  members: [own],
   snapshot: { ...snapshot, ...(replaces === undefined ? {} : { replaces }) },
 });
 const serving = (changes: Partial<Peer> = {}) =>

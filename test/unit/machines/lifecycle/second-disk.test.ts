@@ -19,7 +19,9 @@ interface Disk {
 function held(name: string, { members, index, known = {} }: Disk) {
   const owner = { memberId: `m${name}`, clusterId: 'c1' };
   const data: OwnData = {
-    ...{ kind: 'readable', member: owner, members },
+    kind: 'readable',
+    member: owner,
+    members,
     logEnd: { term: 2, index },
   };
   return { data, identity: identity(name, { ...owner, lineage: 'l1', ...known }) };
@@ -29,7 +31,10 @@ function held(name: string, { members, index, known = {} }: Disk) {
 function seen(name: string, disk: Disk, changes: Partial<Peer> = {}): Peer {
   const { data, identity: own } = held(name, disk);
   return peer(name, {
-    ...{ data: 'readable', clusterId: 'c1', lineage: 'l1', peerUrl: own.peerUrl },
+    data: 'readable',
+    clusterId: 'c1',
+    lineage: 'l1',
+    peerUrl: own.peerUrl,
     log: { term: 2, index: disk.index, isOlder: false },
     memberMarks: memberMarksOf({ data, identity: own }),
     ...changes,

@@ -15,7 +15,10 @@ function sight(version: string, changes: Parameters<typeof status>[1] = {}) {
       ma: status('a', { version, leaderId: 'ma', raftIndex: 90_000, raftAppliedIndex: 90_000 }),
       mb: status('b', { version, leaderId: 'ma', raftIndex: 90_000, raftAppliedIndex: 90_000 }),
       mc: status('c', {
-        ...{ version, leaderId: 'ma', raftIndex: 90_000, raftAppliedIndex: 90_000 },
+        version,
+        leaderId: 'ma',
+        raftIndex: 90_000,
+        raftAppliedIndex: 90_000,
         ...changes,
       }),
     },

@@ -40,7 +40,8 @@ test('the files are read where that was asked for, by the node that tends the cl
 test('a change in the files becomes an order, and they are read again after it', () => {
   const run = leader().send(read({ spec: { ...spec, memberCount: 5 } }));
   expect(run.input('followControl')).toMatchObject({
-    ...{ lineage: 'l1', step: { kind: 'order', wanted: { memberCount: 5 } } },
+    lineage: 'l1',
+    step: { kind: 'order', wanted: { memberCount: 5 } },
   });
   run.done('followControl', null);
   expect(run.running).toContain('observeControl');
@@ -57,8 +58,11 @@ test('what cannot be done is told, and tried again', () => {
 
 test('a restore is carried out once its command is off the store, if it still fits', () => {
   const command = {
-    ...{ key: 'control/1/_command.json', backup: 's1', timestamp: '1' },
-    ...{ clusterSpec: null, lineage: 'l1' },
+    key: 'control/1/_command.json',
+    backup: 's1',
+    timestamp: '1',
+    clusterSpec: null,
+    lineage: 'l1',
   };
   const run = leader().send(read({ commands: [command] }));
   expect(run.state).toContain('controlStore.following');
@@ -74,7 +78,11 @@ test('a restore is carried out once its command is off the store, if it still fi
 describe('a cluster that lost all data', () => {
   const manual = { ...heeding, restorePolicy: 'manual' } as const;
   const command = (lineage: string | null = null) => ({
-    ...{ key: 'control/2/_command.json', backup: 's1', timestamp: '2', clusterSpec: null, lineage },
+    key: 'control/2/_command.json',
+    backup: 's1',
+    timestamp: '2',
+    clusterSpec: null,
+    lineage,
   });
   const lost = (lineage: string | null = null) =>
     new ChartRun(manual)

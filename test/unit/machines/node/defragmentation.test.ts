@@ -8,8 +8,11 @@ import { type ChartRun, observed, probed, settledVoter } from '../../../support/
 const members = [member('a'), member('b'), member('c')];
 const free = { dbSizeBytes: 900_000_000, dbSizeInUseBytes: 100_000_000 };
 const database: MemberDatabase = {
-  ...{ memberId: 'mb', name: 'b', expectedMs: 3_000 },
-  ...{ sizeBytes: free.dbSizeBytes, inUseBytes: free.dbSizeInUseBytes },
+  memberId: 'mb',
+  name: 'b',
+  expectedMs: 3_000,
+  sizeBytes: free.dbSizeBytes,
+  inUseBytes: free.dbSizeInUseBytes,
 };
 
 interface Given {

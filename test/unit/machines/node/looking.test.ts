@@ -266,7 +266,8 @@ describe('a restored copy of the cluster that answers while ours runs', () => {
 
 test('S4: stores that differ are compared for a while: one that is written to differs at times', () => {
   const reads = (content: string): NodeEvent => ({
-    ...{ type: 'store.read', atMs: 0 },
+    type: 'store.read',
+    atMs: 0,
     reading: { fact: 'snapshot', sentence: '', content },
   });
   const seeing = (name: string) => peer(name, { storeUrl: 's3://b', storeContent: 'old' });
@@ -285,7 +286,8 @@ describe('members that are missed before a restore', () => {
   const missing = (...names: string[]): NodeEvent => missingOn({}, ...names);
   const missingOn = (machines: Record<string, string>, ...names: string[]): NodeEvent => {
     const voters = names.map((name) => ({
-      ...{ name, peerUrls: [`http://${name}:2380`] },
+      name,
+      peerUrls: [`http://${name}:2380`],
       ...(machines[name] && { machine: machines[name] }),
     }));
     const origin = { requiredSize: 3, voters };

@@ -7,7 +7,9 @@ import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 
 const listed = 'http://old:2380';
 const moved = identity('a', {
-  ...{ memberId: 'ma', clusterId: 'c1', lineage: 'l1' },
+  memberId: 'ma',
+  clusterId: 'c1',
+  lineage: 'l1',
   movedFrom: listed,
 });
 const data = { kind: 'readable', member: { memberId: 'ma', clusterId: 'c1' } } as const;
@@ -48,7 +50,10 @@ describe('data of a member whose address has changed', () => {
     const run = asking();
     expect(run.running).not.toContain('launchEtcd');
     expect(run.input('changeMembership', 'registerAddress').change).toEqual({
-      ...{ kind: 'move', memberId: 'ma', peerUrl: 'http://a:2380', isUnheard: true },
+      kind: 'move',
+      memberId: 'ma',
+      peerUrl: 'http://a:2380',
+      isUnheard: true,
     });
     const members = [member('a'), member('b'), member('c')];
     run.done(

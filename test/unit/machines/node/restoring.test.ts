@@ -264,7 +264,8 @@ describe('the coordinator of a restore', () => {
 
   test('S1: lets go, and chooses anew, when one that has to begin anew finds the store changed', () => {
     const reads = (content: string): NodeEvent => ({
-      ...{ type: 'store.read', atMs: 0 },
+      type: 'store.read',
+      atMs: 0,
       reading: { fact: 'snapshot', sentence: '', content },
     });
     const seeing = (name: string, storeContent: string) =>
@@ -694,7 +695,9 @@ describe('a running cluster that goes back', () => {
   test('S4: shuts out an etcd that was being launched on what is to make way', () => {
     const plan = planIn(staged(pin(confirmed(vouching()))));
     const bound = identity('b', {
-      ...{ memberId: 'mb', clusterId: 'c1', lineage: 'l1' },
+      memberId: 'mb',
+      clusterId: 'c1',
+      lineage: 'l1',
       plan: { stage: 'acknowledged', plan },
     });
     const run = new ChartRun(settings('b'))

@@ -52,7 +52,8 @@ describe('S22: an old machine comes back whose member lives on another one', () 
     const [a, b] = [seen(one), seen(two)];
     for (const run of [one.send(met(b)), two.done('launchEtcd', { pid: 7 }).send(met(a))]) {
       expect(run.input('stopEtcd', 'endReplacedEtcd')).toMatchObject({
-        ...{ graceMs: 0, reason: { rule: 'S22' } },
+        graceMs: 0,
+        reason: { rule: 'S22' },
       });
       run.done('stopEtcd', null, 'endReplacedEtcd');
       expect(run.state).toContain('active.deciding.awaitingOperator');

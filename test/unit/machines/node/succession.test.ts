@@ -26,7 +26,10 @@ const heir = peer('b', heirs);
 const mate = peer('c', { status: 'running', data: 'readable', clusterId: 'c1', lineage: 'l1' });
 const parent = { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'l1' };
 const rebuilt: ClusterAnswer = {
-  ...{ kind: 'answers', clusterId: 'c2', members: [member('b')], answering: ['mb'] },
+  kind: 'answers',
+  clusterId: 'c2',
+  members: [member('b')],
+  answering: ['mb'],
   record: { lineage: 'l2', requiredSize: 3, parent },
 };
 
@@ -313,7 +316,8 @@ describe('S15: a second cluster of our origin', () => {
     run.done('stopEtcd', null, 'endReplacedEtcd');
     expect(run.state).toContain('active.deciding.awaitingOperator');
     expect(run.context.decision).toMatchObject({
-      ...{ kind: 'ask', rule: 'S15' },
+      kind: 'ask',
+      rule: 'S15',
       command: expect.stringContaining('stop e2d and etcd on b, and use'),
     });
   });

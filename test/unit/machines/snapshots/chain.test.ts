@@ -52,7 +52,10 @@ test.each([
 
 test('names say all that joining needs, and sort by revision', () => {
   const name = {
-    ...{ first: 101, last: 1_000_000_000_150, before: '0'.repeat(16), after: 'f'.repeat(16) },
+    first: 101,
+    last: 1_000_000_000_150,
+    before: '0'.repeat(16),
+    after: 'f'.repeat(16),
     seenMs: Date.UTC(2026, 11, 22, 11, 36, 5),
   };
   const text = nameOfSegment(name);

@@ -34,7 +34,9 @@ function take({ lineage, revision, from, replaces, hour = 0 }: Taken) {
     from === undefined
       ? null
       : {
-          ...{ lineage: parentLineage, snapshotId: 'some', revision: parentRevision },
+          lineage: parentLineage,
+          snapshotId: 'some',
+          revision: parentRevision,
           ...(replaces === undefined ? {} : { replaces }),
         };
   return buildEntry({ lineage, revision, parent, takenAtMs: NOW_MS + hour * HOUR_MS });

@@ -64,7 +64,8 @@ test('what shows it outlives retention, so that the warning ends', () => {
 
 test('a damaged snapshot is not the one to go back to, and the one before it stays', () => {
   const damaged = buildEntry({
-    ...{ takenAtMs: NOW_MS - 90 * 60_000, revision: 950 },
+    takenAtMs: NOW_MS - 90 * 60_000,
+    revision: 950,
     proof: buildProof('failed'),
   });
   const entries = [abandoned, damaged, first, latest];

@@ -26,8 +26,12 @@ async function nodeWith(client?: LeafOptions) {
   };
   const caCertFile = await file('ca.crt', authority.certificate);
   const tls: NodeConfig['tls'] = {
-    ...{ caCertFile, peerCaCertFile: caCertFile, clientCertAuth: true, migration: null },
-    ...{ server: await pair('server'), peer: await pair('peer') },
+    caCertFile,
+    peerCaCertFile: caCertFile,
+    clientCertAuth: true,
+    migration: null,
+    server: await pair('server'),
+    peer: await pair('peer'),
     client: await pair('client', client),
   };
   const caKeyFile = await file('ca.key', authority.key);

@@ -15,8 +15,10 @@ import { settledVoter } from '../../../support/chart-run.ts';
 const authority = new CertificateAuthority('ours');
 const [client, peer] = ['https://127.0.0.1:2379', 'https://127.0.0.1:2380'];
 const urls = {
-  ...{ clientListen: [client], clientAdvertise: client },
-  ...{ peerListen: [peer], peerAdvertise: peer },
+  clientListen: [client],
+  clientAdvertise: client,
+  peerListen: [peer],
+  peerAdvertise: peer,
 };
 
 async function filesOfNode(): Promise<TlsFiles> {
@@ -32,8 +34,13 @@ async function filesOfNode(): Promise<TlsFiles> {
   const caCertFile = join(folder, 'ca.crt');
   await writeFile(caCertFile, authority.certificate);
   return {
-    ...{ caCertFile, peerCaCertFile: caCertFile, clientCertAuth: true, migration: null },
-    ...{ server: await pair('server'), peer: await pair('peer'), client: await pair('client') },
+    caCertFile,
+    peerCaCertFile: caCertFile,
+    clientCertAuth: true,
+    migration: null,
+    server: await pair('server'),
+    peer: await pair('peer'),
+    client: await pair('client'),
   };
 }
 
@@ -42,7 +49,10 @@ async function nodeWith(tls: TlsFiles) {
   const demand$ = new BehaviorSubject<RotationDemand>(null);
   const asked = { members: 0 };
   const manager = new FileCertificateManager({
-    ...{ tls, caKeyFile: null, user: null, clock: systemClock },
+    tls,
+    caKeyFile: null,
+    user: null,
+    clock: systemClock,
     watch: { looks$: of(undefined), warnings: () => [] },
     follower: { demand$, run: async () => undefined as never, follow: async () => {} },
     cluster: () => {

@@ -5,8 +5,14 @@ import { type ChartRun, settledVoter } from '../../../support/chart-run.ts';
 
 const clock = { nowMs: () => 0, wallTime: () => new Date(0) };
 const inputs = {
-  ...{ processId: 1, stateSinceMs: 0, quorumSinceMs: 0, faultAgeMs: 90_000 },
-  ...{ warnings: [], certificates: [], search: null, room: null },
+  processId: 1,
+  stateSinceMs: 0,
+  quorumSinceMs: 0,
+  faultAgeMs: 90_000,
+  warnings: [],
+  certificates: [],
+  search: null,
+  room: null,
   clock,
 };
 const refusal = {

@@ -33,7 +33,9 @@ const told = (revisions: readonly number[], more: Partial<WatchAnswer> = {}): Wa
 const leasedBy = (leaseId: string): WatchedEvent => ({
   revision: 12,
   event: {
-    ...{ kind: 'put', key: leasedKey, value: leasedKey },
+    kind: 'put',
+    key: leasedKey,
+    value: leasedKey,
     createRevision: 12,
     version: 1,
     leaseId,

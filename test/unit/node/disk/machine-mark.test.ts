@@ -59,7 +59,8 @@ test('S1: a member whose data dir has a new name is found', async () => {
   await mkdir(join(dataDir, 'member'), { recursive: true });
   expect(await dataDirBefore(renamed, peerUrl)).toEqual({ dataDir, peerUrl, rememberedIn });
   expect(await dataDirBefore(renamed, other), 'its address has changed, too').toMatchObject({
-    ...{ dataDir, peerUrl },
+    dataDir,
+    peerUrl,
   });
   const onLoopback = 'http://127.0.0.2:2380';
   expect(await dataDirBefore(renamed, onLoopback), 'a trial beside it').toBeNull();

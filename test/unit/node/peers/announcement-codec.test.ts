@@ -169,7 +169,11 @@ describe('an announcement', () => {
   )('tells a restore of %i nodes with long DNS names: %s', (requiredSize, name) => {
     const host = `etcd-node-03.${'long-'.repeat(7)}zone.example.org`.padEnd(60, 'x');
     const told: Partial<Announcement> = {
-      ...{ name, requiredSize, status: 'restoring', data: 'lost', unreachable: [] },
+      name,
+      requiredSize,
+      status: 'restoring',
+      data: 'lost',
+      unreachable: [],
       plan: proposing(requiredSize),
       peerUrl: `https://${host}:2380`,
       clientUrl: `https://${host}:2379`,

@@ -43,7 +43,9 @@ test('a source of discovery has yet to answer until its first look has ended', a
   const parts = {
     methods: [{ name: 'static', argument: '10.0.0.2' }],
     access: { doToken: null, own: '10.0.0.1:7980', env: {} },
-    ...{ port: 7980, ownAddresses: () => [], clock: systemClock },
+    port: 7980,
+    ownAddresses: () => [],
+    clock: systemClock,
     log: { info: () => undefined, warn: () => undefined },
   } as const;
   gossip.discover(parts, 3);

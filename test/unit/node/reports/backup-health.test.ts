@@ -38,7 +38,12 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
   }
   const shown = () => snapshotReport(run.snapshot, clock, { backupHealth: report() });
   return {
-    ...{ run, log, at, report, shown, readOften },
+    run,
+    log,
+    at,
+    report,
+    shown,
+    readOften,
     follows: (more: object) => {
       const changes = { snapshotId: 's1', revision: 900, waits: false, ...more };
       run.send({ type: 'changes.followed', atMs: nowMs, changes });

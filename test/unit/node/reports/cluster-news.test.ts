@@ -34,7 +34,8 @@ test('one etcd that hangs is no loss of quorum while the other nodes have it', (
   expect([...tell(run), ...tell(run.send(silence))]).toEqual([]);
   expect(tell(run.send(silence))).toEqual([
     {
-      ...{ level: 'warn', news: 'etcd.silent' },
+      level: 'warn',
+      news: 'etcd.silent',
       sentence: 'etcd on a does not answer; the cluster has quorum, as b and c say',
     },
   ]);
@@ -80,7 +81,10 @@ test('a quorum that only a person brings back is an error of its own, once, with
   run.send({ type: 'gossip.changed', atMs: 0, peers: [peer('b', { data: 'lost' }), peer('c')] });
   expect([...tell(run), ...tell(run), ...tell(run)]).toEqual([
     {
-      ...{ level: 'error', news: 'quorum.lost', rule: 'S10', whatHelps: 'e2d recover' },
+      level: 'error',
+      news: 'quorum.lost',
+      rule: 'S10',
+      whatHelps: 'e2d recover',
       sentence: expect.stringMatching(/b and c came back without data, so that nothing brings it/),
     },
   ]);
@@ -191,7 +195,8 @@ describe('a database that is full', () => {
     const counting = [full, probed(), full, silence].flatMap((probe) => tell(run.send(probe)));
     expect(counting.filter(({ news }) => news.startsWith('database'))).toEqual([]);
     expect([...tell(run.send(probed())), ...tell(run.send(probed()))]).toContainEqual({
-      ...{ level: 'warn', news: 'database.back' },
+      level: 'warn',
+      news: 'database.back',
       sentence: 'etcd takes writes again, after 50s with a full database',
     });
     expect(tell(run.send(probed()))).toEqual([]);
@@ -215,7 +220,9 @@ describe('a database that is full', () => {
     tell(run);
     expect(tell(run.done('freeSpace', { kind: 'made', keptRevisions: 1_000 }))).toEqual([
       {
-        ...{ level: 'warn', news: 'database.freed', rule: 'S14' },
+        level: 'warn',
+        news: 'database.freed',
+        rule: 'S14',
         sentence:
           'room was made in the database: its history was forgotten but for the latest 1000 revisions, and a watcher that lags further behind has to list anew',
       },
@@ -229,7 +236,8 @@ describe('a database that is full', () => {
     const room = { sizeBytes: 17e6, inUseBytes: 17e6, quotaBytes: 20e6 };
     expect(tell(run.done('freeSpace', { kind: 'made', keptRevisions: 0, room }))).toMatchObject([
       {
-        ...{ level: 'error', news: 'database.freed' },
+        level: 'error',
+        news: 'database.freed',
         sentence: expect.stringMatching(
           /; but 16\.2 MiB of live data .* of 19\.1 MiB.*: delete keys/,
         ),

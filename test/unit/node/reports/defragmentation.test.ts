@@ -6,8 +6,11 @@ import { type ChartRun, observed, settledVoter } from '../../../support/chart-ru
 const members = [member('a'), member('b'), member('c')];
 const free = { dbSizeBytes: 900 * 2 ** 20, dbSizeInUseBytes: 100 * 2 ** 20 };
 const database = {
-  ...{ memberId: 'mb', name: 'b', expectedMs: 3_000 },
-  ...{ sizeBytes: free.dbSizeBytes, inUseBytes: free.dbSizeInUseBytes },
+  memberId: 'mb',
+  name: 'b',
+  expectedMs: 3_000,
+  sizeBytes: free.dbSizeBytes,
+  inUseBytes: free.dbSizeInUseBytes,
 };
 
 function weighing(): ChartRun {
@@ -35,7 +38,8 @@ describe('a defragmentation', () => {
     run.done('weighDefragmentation', [database]);
     expect(tell(run, 'defragment')).toMatchObject([
       {
-        ...{ level: 'info', news: 'database.fragmented' },
+        level: 'info',
+        news: 'database.fragmented',
         sentence: expect.stringMatching(/^800\.0 MiB of the database of b are free, .* up to 3s$/),
       },
     ]);
@@ -52,7 +56,8 @@ describe('a defragmentation', () => {
     const [run, tell] = [weighing(), teller()];
     run.done('weighDefragmentation', [{ ...database, expectedMs: 90_000 }]);
     const warning = {
-      ...{ level: 'warn', news: 'database.fragmented' },
+      level: 'warn',
+      news: 'database.fragmented',
       sentence: expect.stringMatching(/about 1m30s, longer than .*: run "e2d defrag" when/),
     };
     expect([...tell(run), ...tell(run)]).toMatchObject([warning]);

@@ -36,8 +36,14 @@ test.each<[string, Partial<StatusReport>, string]>([
 
 test('members that differ are told by name', () => {
   const view: MemberView = {
-    ...{ name: 'a', clientUrl: 'http://a:2379', clusterId: 'c1', leader: 'a', members: 'a, b, c' },
-    ...{ version: '3.6.14', revision: 9, hash: 5 },
+    name: 'a',
+    clientUrl: 'http://a:2379',
+    clusterId: 'c1',
+    leader: 'a',
+    members: 'a, b, c',
+    version: '3.6.14',
+    revision: 9,
+    hash: 5,
   };
   const b = { ...view, name: 'b' };
   expect(differencesOf([view, b])).toEqual([]);

@@ -105,7 +105,10 @@ describe('the report', () => {
       { id: 'observePeers', src: 'observePeers', kind: 'observer', sinceMs: 0, reason: null },
       { id: 'observeLoop', src: 'observeLoop', kind: 'observer', sinceMs: 0, reason: null },
       {
-        ...{ id: 'expireMovedAside', src: 'expireMovedAside', kind: 'effect', sinceMs: 0 },
+        id: 'expireMovedAside',
+        src: 'expireMovedAside',
+        kind: 'effect',
+        sinceMs: 0,
         reason: { rule: 'S3', sentence: 'data that was moved aside must not fill up the disk' },
       },
       { id: 'surveyHost', src: 'surveyHost', kind: 'observer', sinceMs: 0, reason: null },

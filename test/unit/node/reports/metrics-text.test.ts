@@ -103,8 +103,13 @@ describe('the metrics', () => {
 
   test('of changes as they are stored', () => {
     const changes = {
-      ...{ revision: 905, behindMs: 4_000, failures: 0, fault: null, ended: null },
-      ...{ reachableFrom: '2026-01-01T00:00:00Z', monthly: { requests: 7, bytes: 9 } },
+      revision: 905,
+      behindMs: 4_000,
+      failures: 0,
+      fault: null,
+      ended: null,
+      reachableFrom: '2026-01-01T00:00:00Z',
+      monthly: { requests: 7, bytes: 9 },
     };
     expect(withSnapshots({ changes })).toMatchObject({
       e2d_changes_stored_revision: 905,

@@ -6,8 +6,14 @@ import { member, peer, settings, status, statuses } from '../../../support/build
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const inputs = {
-  ...{ processId: 1, stateSinceMs: 0, quorumSinceMs: 0, faultAgeMs: 0 },
-  ...{ warnings: [], certificates: [], search: null, room: null },
+  processId: 1,
+  stateSinceMs: 0,
+  quorumSinceMs: 0,
+  faultAgeMs: 0,
+  warnings: [],
+  certificates: [],
+  search: null,
+  room: null,
   clock: { nowMs: () => 0, wallTime: () => new Date(0) },
 };
 const serving = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
@@ -100,7 +106,8 @@ describe('what comes next', () => {
     const leaving = [{ id: 'mc', name: 'c' }];
     const nextBeside = (...others: readonly Peer[]) => {
       const { snapshot } = voter({
-        ...{ members: [member('a'), member('b')], peers: [peer('b', serving), ...others] },
+        members: [member('a'), member('b')],
+        peers: [peer('b', serving), ...others],
         known: { leaving },
       });
       return statusReport(snapshot, inputs).next;
@@ -227,7 +234,8 @@ describe('what comes next', () => {
     const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
     const run = settledVoter(settings('a', { snapshots }))
       .send({
-        ...{ type: 'gossip.changed', atMs: 0 },
+        type: 'gossip.changed',
+        atMs: 0,
         peers: ['b', 'c'].map((name) => peer(name, serving)),
       })
       .send(

@@ -104,8 +104,14 @@ describe('an operator is warned', () => {
   test('once of a proof that failed, which the node sees in the store, too', () => {
     const run = withProof({ outcome: 'failed', sentence: 'a hash differs.' });
     const { warnings } = statusReport(run.snapshot, {
-      ...{ processId: 1, stateSinceMs: 0, quorumSinceMs: 0, faultAgeMs: 0 },
-      ...{ warnings: warningsOf(run), certificates: [], search: null, room: null },
+      processId: 1,
+      stateSinceMs: 0,
+      quorumSinceMs: 0,
+      faultAgeMs: 0,
+      warnings: warningsOf(run),
+      certificates: [],
+      search: null,
+      room: null,
       clock: clock(5_000),
     });
     expect(warnings).toEqual(warningsOf(run));
@@ -144,8 +150,11 @@ describe('an operator is warned', () => {
 
 test('changes are told with how far the store is behind, and warned of while it lacks them', () => {
   const snapshots = {
-    ...{ intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null },
-    ...{ backupDelayMs: 5_000, fullIntervalMs: day },
+    intervalMs: 60_000,
+    verifyIntervalMs: null,
+    presumeLostAfterMs: null,
+    backupDelayMs: 5_000,
+    fullIntervalMs: day,
   };
   const run = settledVoter(settings('a', { snapshots })).elapse('snapshotPause');
   run.done('takeSnapshot', taken).done('thinStore', { ...pruned, reachableFrom: provenAt });

@@ -4,8 +4,14 @@ import { member, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const inputs = {
-  ...{ processId: 1, stateSinceMs: 0, quorumSinceMs: 0, faultAgeMs: 90_000 },
-  ...{ warnings: [], certificates: [], search: null, room: null },
+  processId: 1,
+  stateSinceMs: 0,
+  quorumSinceMs: 0,
+  faultAgeMs: 90_000,
+  warnings: [],
+  certificates: [],
+  search: null,
+  room: null,
   clock: { nowMs: () => 60_000, wallTime: () => new Date(0) },
 };
 const fault = { code: 'no-leader', message: 'no leader' } as const;

@@ -195,7 +195,9 @@ describe('a node that waits says by which rule', () => {
       ];
       for (const [run, trouble] of cases) {
         expect(waitingFor(run.send(serving).snapshot)).toEqual({
-          ...{ rule: null, sentence: `${trouble}; ${word}`, command: null },
+          rule: null,
+          sentence: `${trouble}; ${word}`,
+          command: null,
         });
       }
     });

@@ -11,8 +11,14 @@ import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
 import { buildEntry } from '../../snapshots/catalogue/build-entries.ts';
 
 const binaries: EtcdBinaries = {
-  ...{ dir: '/nowhere', etcd: '/nowhere/etcd', etcdctl: '/nowhere/etcdctl', etcdutl: null },
-  ...{ version: '3.6.14', source: null, warnings: [], origin: 'bin-dir' },
+  dir: '/nowhere',
+  etcd: '/nowhere/etcd',
+  etcdctl: '/nowhere/etcdctl',
+  etcdutl: null,
+  version: '3.6.14',
+  source: null,
+  warnings: [],
+  origin: 'bin-dir',
 };
 
 async function proofOf(contentBytes: number, etcdVersion = binaries.version) {
@@ -28,7 +34,11 @@ async function proofOf(contentBytes: number, etcdVersion = binaries.version) {
   const content = { sizeBytes: contentBytes, sha256: 'b'.repeat(64) };
   const { signal } = new AbortController();
   const proof = proveEntry(buildEntry({ content, etcdVersion }), {
-    ...{ snapshots, workDir, clock: systemClock, binaries, signal },
+    snapshots,
+    workDir,
+    clock: systemClock,
+    binaries,
+    signal,
   });
   return { proof, workDir };
 }

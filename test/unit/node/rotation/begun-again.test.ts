@@ -20,8 +20,11 @@ const trusted = {
   c: [old.fingerprint, fresh.fingerprint],
 };
 const members: readonly Member[] = Object.keys(trusted).map((name) => ({
-  ...{ id: name, name, learner: false },
-  ...{ peerUrls: ['https://127.0.0.1:2380'], clientUrls: ['https://127.0.0.1:2379'] },
+  id: name,
+  name,
+  learner: false,
+  peerUrls: ['https://127.0.0.1:2380'],
+  clientUrls: ['https://127.0.0.1:2379'],
 }));
 
 test('a change that is begun again amid drop-old goes on to there, and cannot be called off', async () => {

@@ -113,7 +113,10 @@ export class Keys {
     if (operation.kind === 'put') {
       const createRevision = this.#pairs.get(key)?.createRevision ?? revision;
       this.#pairs.set(key, {
-        ...{ key, value: String(operation.value), createRevision, modRevision: revision },
+        key,
+        value: String(operation.value),
+        createRevision,
+        modRevision: revision,
       });
       return [];
     }

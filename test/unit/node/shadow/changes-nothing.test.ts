@@ -54,12 +54,30 @@ function obligingEtcd(asked: Set<string>): EtcdEndpoint {
 /** An input that has whatever any effect may want. */
 const { policy } = settings();
 const anyInput = {
-  ...{ identity: identity(), record: { lineage: 'l1', requiredSize: 3 }, restored: null },
-  ...{ endpoints: ['http://a:2379'], clusterId: 'c1', requiredSize: 3, policy },
-  ...{ memberId: 'mc', memberIds: ['mc'], absentIds: [], peerUrl: 'http://c:2380', name: 'a' },
+  identity: identity(),
+  record: { lineage: 'l1', requiredSize: 3 },
+  restored: null,
+  endpoints: ['http://a:2379'],
+  clusterId: 'c1',
+  requiredSize: 3,
+  policy,
+  memberId: 'mc',
+  memberIds: ['mc'],
+  absentIds: [],
+  peerUrl: 'http://c:2380',
+  name: 'a',
   change: { kind: 'remove', memberId: 'mc', ground: { kind: 'gone', heldMs: 600_000 } },
-  ...{ premise: 'data', launch: {}, ids: [], roles: ['peer'], machines: [], lineages: [] },
-  ...{ lineage: 'l1', plan: { id: 'p1', members: [] }, settings: {}, graceMs: 0, passedBy: [] },
+  premise: 'data',
+  launch: {},
+  ids: [],
+  roles: ['peer'],
+  machines: [],
+  lineages: [],
+  lineage: 'l1',
+  plan: { id: 'p1', members: [] },
+  settings: {},
+  graceMs: 0,
+  passedBy: [],
   reason: { rule: 'S11', sentence: 'it is missing' },
 };
 
@@ -69,7 +87,9 @@ test.each([
   { kind: 'gone' },
   { kind: 'silent' },
   {
-    ...{ kind: 'answers', version: '3.6.14', isFull: true },
+    kind: 'answers',
+    version: '3.6.14',
+    isFull: true,
     owner: { memberId: 'ma', clusterId: 'c1' },
   },
 ] satisfies Neighbour[])('no effect changes anything beside an etcd that $kind', async (now) => {
@@ -80,11 +100,18 @@ test.each([
   const config = { dataDir, stateDir, urls, name: 'a', requiredSize: 1, host: 'a' } as never;
   const before = files();
   const resources = {
-    ...{ config, own: etcd, endpoints: { at: () => etcd }, scheduler: asyncScheduler },
+    config,
+    own: etcd,
+    endpoints: { at: () => etcd },
+    scheduler: asyncScheduler,
     host: new ShadowHost(config, of(now)),
     // A minute of waiting passes at once.
     clock: { ...systemClock, setTimeout: (run: () => void) => setTimeout(run, 1) },
-    ...{ gossip: null, meetPeers: async () => null, etcd: null, unheard: new Map(), voters: [] },
+    gossip: null,
+    meetPeers: async () => null,
+    etcd: null,
+    unheard: new Map(),
+    voters: [],
     belonging: { clusterId: 'c1', lineage: null },
   } as unknown as ShadowResources;
   const effects = createShadowEffects(resources, () => undefined);

@@ -8,7 +8,9 @@ import { ShadowHost } from '../../../../src/node/shadow/shadow-host.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 const answers: Neighbour = {
-  ...{ kind: 'answers', version: '3.6.14', isFull: false },
+  kind: 'answers',
+  version: '3.6.14',
+  isFull: false,
   owner: { memberId: 'ma', clusterId: 'c1' },
 };
 

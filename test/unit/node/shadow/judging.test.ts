@@ -70,7 +70,9 @@ describe('the chart', () => {
     return nextStep(firstStep(settings()).snapshot, event).snapshot;
   };
   const answering = (clusterId: string): Neighbour => ({
-    ...{ kind: 'answers', version: '3.6.14', isFull: false },
+    kind: 'answers',
+    version: '3.6.14',
+    isFull: false,
     owner: { memberId: 'ma', clusterId },
   });
 

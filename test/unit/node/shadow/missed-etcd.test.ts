@@ -5,8 +5,14 @@ import { identity } from '../../../support/builders.ts';
 import { ChartRun, prepared, settledVoter } from '../../../support/chart-run.ts';
 
 const inputs = {
-  ...{ processId: 1, stateSinceMs: 0, quorumSinceMs: 0, faultAgeMs: 0 },
-  ...{ warnings: [], certificates: [], search: null, room: null },
+  processId: 1,
+  stateSinceMs: 0,
+  quorumSinceMs: 0,
+  faultAgeMs: 0,
+  warnings: [],
+  certificates: [],
+  search: null,
+  room: null,
   clock: { nowMs: () => 0, wallTime: () => new Date(0) },
 };
 const settled = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });

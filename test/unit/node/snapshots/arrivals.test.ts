@@ -9,7 +9,8 @@ function told(looks: readonly (readonly [atMinute: number, revision: number, new
   return looks.map(([atMinute, revision, newest]) => {
     const look: Look = {
       newest: newest === 0 ? null : { id: `s${newest}`, revision: newest },
-      ...{ revision, nowMs: atMinute * minute },
+      revision,
+      nowMs: atMinute * minute,
     };
     return arrivals.missedFor(look);
   });

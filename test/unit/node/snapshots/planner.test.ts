@@ -345,7 +345,8 @@ test('what a restored cluster left behind in its former lineage stays there', ()
   const entry = buildEntry({ revision: 100 });
   const heir = (revision: number, more = {}) =>
     buildEntry({
-      ...{ lineage: 'elm', revision: 1_000_000_200 },
+      lineage: 'elm',
+      revision: 1_000_000_200,
       parent: { lineage: 'oak', snapshotId: entry.id, revision, ...more },
     });
   expect(leftAt(entry, { entries: [entry], restored: null })).toBe(null);

@@ -40,8 +40,13 @@ test('a cluster that is behind its stored changes was rolled back', async () => 
   const told: string[] = [];
   const take = async (revision: number, abandonedId: string | null = null) => {
     const { ordinal } = await takeInto(snapshots as OpenSnapshots, {
-      ...{ lineage: 'oak', requiredSize: 3, trigger: 'interval', withHashKv: false },
-      ...{ endpoint: etcdAt(revision), clock: systemClock, abandonedId },
+      lineage: 'oak',
+      requiredSize: 3,
+      trigger: 'interval',
+      withHashKv: false,
+      endpoint: etcdAt(revision),
+      clock: systemClock,
+      abandonedId,
       seen: { entries: [before], unknown: [] },
       signal: new AbortController().signal,
       onProblem: (sentence) => told.push(sentence),

@@ -7,8 +7,14 @@ function entry(revision: number, proven: boolean, lineage = 'oak'): SnapshotEntr
   const takenAtMs = NOW_MS - HOUR_MS + revision;
   const record = buildRecord({ takenAtMs, revision, lineage });
   const proof = {
-    ...{ version: 1 as const, provenAt: record.takenAt, sentence: '', etcdVersion: '3.6.14' },
-    ...{ keys: null, revision: null, rtoMs: null, outcome: 'proven' as const },
+    version: 1 as const,
+    provenAt: record.takenAt,
+    sentence: '',
+    etcdVersion: '3.6.14',
+    keys: null,
+    revision: null,
+    rtoMs: null,
+    outcome: 'proven' as const,
   };
   const { id, takenAt, stored } = record;
   const common = { id, takenAt, storedBytes: stored.sizeBytes };
@@ -18,7 +24,10 @@ function entry(revision: number, proven: boolean, lineage = 'oak'): SnapshotEntr
 const [newest, plain, proven] = [entry(30, false), entry(20, false), entry(10, true)];
 const [oldest, ofFir] = [entry(5, true), entry(40, false, 'fir')];
 const single: SnapshotEntry = {
-  ...{ kind: 'single', id: 'etcd.snapshot', takenAt: oldest.takenAt, storedBytes: 9 },
+  kind: 'single',
+  id: 'etcd.snapshot',
+  takenAt: oldest.takenAt,
+  storedBytes: 9,
 };
 const entries = [ofFir, newest, plain, proven, oldest, single];
 
