@@ -2,7 +2,7 @@
 
 import type { ClusterOrders, EtcdSettings } from './cluster-orders.ts';
 import type { Ancestor, LineageParent } from './lineage-facts.ts';
-import type { FailedSettings } from './settings/fallback.ts';
+import type { FailedSettings } from './rolling-restart/fallback.ts';
 import type { VersionCopy } from './version-copy.ts';
 
 /** An etcd member or cluster id: lower-case hexadecimal without leading zeros, as etcd logs it. */

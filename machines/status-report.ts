@@ -1,9 +1,9 @@
+import type { SnapshotProof } from './backup/snapshot-facts.ts';
 import type { DataCheck, OwnData } from './disk-facts.ts';
 import type { ClusterId, MemberId, Peer, Salvage, Successor } from './facts.ts';
 import type { Pause } from './pause-facts.ts';
 import type { Remedy } from './remedy.ts';
 import type { RuleId } from './rules.ts';
-import type { SnapshotProof } from './snapshots/snapshot-facts.ts';
 
 /**
  * A node's account of itself, as `e2d status --json` prints it: what it sees, what it does and why.

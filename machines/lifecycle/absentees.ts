@@ -1,7 +1,7 @@
+import { ownerOfData } from '../backup/snapshot-id.ts';
 import type { KnownVoter, LogReach } from '../disk-facts.ts';
 import type { Member, MemberId, Peer } from '../facts.ts';
 import { isBeside, memberAt } from '../quorum.ts';
-import { ownerOfData } from '../snapshots/snapshot-id.ts';
 import type { Answering, LifecycleFacts } from './lifecycle-facts.ts';
 import { isSameMember, type Readable } from './older-copy.ts';
 

@@ -1,7 +1,7 @@
 import type { PlannedMember } from '../facts.ts';
 import { isEverybodys, quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
-import type { CleanShutdown, ShutdownRecord, StopReport, Takeover } from '../shutdown-facts.ts';
+import type { CleanShutdown, ShutdownRecord, StopReport, Takeover } from '../shutdown/facts.ts';
 import type { CitedFacts, Decision } from './decision.ts';
 import { cite, foundingPeers, type LifecycleFacts } from './lifecycle-facts.ts';
 

@@ -1,9 +1,9 @@
+import type { SnapshotOrigin } from '../backup/snapshot-facts.ts';
+import { isOwnData } from '../backup/snapshot-id.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer } from '../facts.ts';
 import { isEverybodys } from '../quorum.ts';
 import { abandonBackup, advise, runCommand, takeAction } from '../remedy.ts';
-import type { SnapshotOrigin } from '../snapshots/snapshot-facts.ts';
-import { isOwnData } from '../snapshots/snapshot-id.ts';
 import {
   ancestorsOf,
   areRivalHeirs,

@@ -1,3 +1,4 @@
+import type { SnapshotOrigin, StoreFact } from '../backup/snapshot-facts.ts';
 import type { LostMember, OwnData } from '../disk-facts.ts';
 import type {
   BootstrapPlan,
@@ -11,8 +12,7 @@ import type {
 } from '../facts.ts';
 import { mayBeMember } from '../member-marks.ts';
 import { isSameScheme } from '../schemes.ts';
-import type { ShutdownCheck } from '../shutdown-facts.ts';
-import type { SnapshotOrigin, StoreFact } from '../snapshots/snapshot-facts.ts';
+import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { CitedFacts } from './decision.ts';
 
 /** Everything the lifecycle decision may look at. */

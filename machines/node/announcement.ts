@@ -1,17 +1,17 @@
+import { snapshotsAreOurs } from '../backup/taking-snapshots.ts';
+import { liveDataFills } from '../defrag/quota.ts';
 import type { MemberId, NodeStatus, Peer, PlanVote } from '../facts.ts';
 import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
 import { logOf } from '../lifecycle/older-copy.ts';
 import { proposalOf } from '../lifecycle/plan.ts';
 import { diskOf, memberMarksOf, type SecondDisk, secondDisk } from '../lifecycle/second-disk.ts';
+import { crashLoopCount, recentCrashes } from '../member/crashes.ts';
+import { ownStatus, quorumIsHeld } from '../member/status.ts';
 import { checkOf, isBeingChecked, reportOfCheck } from '../recovery/survivor.ts';
-import { snapshotsAreOurs } from './backup-guards.ts';
-import { cannotGoBack } from './claims.ts';
+import { cannotGoBack } from '../restore-requests/claims.ts';
+import { toldSettings } from '../rolling-restart/progress.ts';
 import type { NodeContext } from './context.ts';
-import { crashLoopCount, recentCrashes } from './crashes.ts';
-import { ownStatus, quorumIsHeld } from './readings.ts';
-import { toldSettings } from './settings-readings.ts';
-import { liveDataFills } from './space-readings.ts';
 
 /** A node's account of itself in gossip metadata: all that the others know of it as a peer. */
 export type Announcement = Omit<Peer, 'liveness'>;

@@ -1,5 +1,5 @@
+import { changesAreWanted, whyToReplace } from '../backup/change-log.ts';
 import { isListedAt, runsWithQuorum } from '../quorum.ts';
-import { changesAreWanted, whyToReplace } from './change-readings.ts';
 import type { NodeContext } from './context.ts';
 import type { NodeEffects } from './effects.ts';
 import { because, clusterToJoin, otherEndpoints } from './requests.ts';

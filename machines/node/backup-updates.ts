@@ -1,13 +1,13 @@
-import type { Fault } from '../facts.ts';
+import { chainIsRipe, recentReplacements, whyToReplace } from '../backup/change-log.ts';
+import type { BackupFacts } from '../backup/context.ts';
 import type {
   ProofStatus,
   PruneResult,
   SnapshotProof,
   TakenSnapshot,
-} from '../snapshots/snapshot-facts.ts';
-import type { BackupFacts } from './backup-facts.ts';
-import { storeIsFull } from './backup-guards.ts';
-import { chainIsRipe, recentReplacements, whyToReplace } from './change-readings.ts';
+} from '../backup/snapshot-facts.ts';
+import { storeIsFull } from '../backup/taking-snapshots.ts';
+import type { Fault } from '../facts.ts';
 import type { NodeContext, Update } from './context.ts';
 
 /** Returns an update that changes only the given facts about snapshots. */

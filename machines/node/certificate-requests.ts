@@ -1,17 +1,17 @@
-import type { RotationWork } from '../certificate-facts.ts';
-import { nextSettings } from '../settings/next-settings.ts';
-import { minorOf } from '../versions/fit.ts';
-import type { NodeContext } from './context.ts';
-import type { NodeEffects } from './effects.ts';
-import { etcdTrustsOthers } from './readings.ts';
-import { because, changeRequest } from './requests.ts';
+import type { RotationWork } from '../certificates/facts.ts';
+import { etcdTrustsOthers } from '../member/status.ts';
+import { nextSettings } from '../rolling-restart/next-settings.ts';
 import {
   minorOrdered,
   orderedMark,
   settingsAreDue,
   versionOrdered,
   versionToFetch,
-} from './settings-readings.ts';
+} from '../rolling-restart/progress.ts';
+import { minorOf } from '../versions/fit.ts';
+import type { NodeContext } from './context.ts';
+import type { NodeEffects } from './effects.ts';
+import { because, changeRequest } from './requests.ts';
 
 /** The inputs of the effects on certificates, made by total functions of the context. */
 type Input<Name extends keyof NodeEffects> = NodeEffects[Name]['input'];

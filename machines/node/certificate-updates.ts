@@ -1,7 +1,7 @@
-import type { CertificateReading } from '../certificate-facts.ts';
+import type { CertificateReading } from '../certificates/facts.ts';
+import { orderedMark } from '../rolling-restart/progress.ts';
 import type { CertificateFacts, CertificateFault, NodeContext, Update } from './context.ts';
 import type { TurnOutcome } from './effects.ts';
-import { orderedMark } from './settings-readings.ts';
 
 /** Returns an update that changes only the given facts about certificates. */
 function known({ certificates }: NodeContext, news: Partial<CertificateFacts>): Update {

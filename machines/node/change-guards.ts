@@ -1,5 +1,5 @@
-import { snapshotsAreOurs } from './backup-guards.ts';
-import { changesAreWanted, endOfChain } from './change-readings.ts';
+import { changesAreWanted, endOfChain } from '../backup/change-log.ts';
+import { snapshotsAreOurs } from '../backup/taking-snapshots.ts';
 import type { NodeContext } from './context.ts';
 
 /** The guards of the changes since a full snapshot. */

@@ -1,6 +1,6 @@
+import type { ChangeFacts } from '../backup/context.ts';
+import type { FollowedChanges, StoredChanges } from '../backup/snapshot-facts.ts';
 import type { Fault } from '../facts.ts';
-import type { FollowedChanges, StoredChanges } from '../snapshots/snapshot-facts.ts';
-import type { ChangeFacts } from './backup-facts.ts';
 import type { NodeContext, Update } from './context.ts';
 
 /** Returns an update that changes only the given facts about changes. */

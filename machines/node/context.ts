@@ -1,5 +1,9 @@
-import type { CertificateReading } from '../certificate-facts.ts';
+import { type BackupFacts, type ChangeFacts, noBackup } from '../backup/context.ts';
+import type { SnapshotOrigin, StoreFact } from '../backup/snapshot-facts.ts';
+import type { CertificateReading } from '../certificates/facts.ts';
 import type { ControlVerdict } from '../control-store/next-step.ts';
+import type { MemberDatabase } from '../defrag/defragmentation.ts';
+import type { DefragmentationOutcome, SpaceOutcome } from '../defrag/outcomes.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { EtcdExitReason } from '../exit-facts.ts';
 import type {
@@ -15,21 +19,17 @@ import type {
   RestoreOrder,
   Unheard,
 } from '../facts.ts';
-import type { ClientEndpoint, KubernetesService } from '../kubernetes-facts.ts';
+import type { ClientEndpoint, KubernetesService } from '../k8s-endpoints/facts.ts';
 import type { Decision, LifecyclePath } from '../lifecycle/decision.ts';
 import type { PlanStep } from '../lifecycle/plan.ts';
+import type { Crashes } from '../member/crashes.ts';
 import type { MembershipPolicy } from '../membership/evidence.ts';
 import type { Suspicion } from '../membership/suspicions.ts';
 import type { CloudPlace, OwnProbe } from '../probe-facts.ts';
-import type { MemberDatabase } from '../room/defragmentation.ts';
-import type { DefragmentationOutcome, SpaceOutcome } from '../room/outcomes.ts';
-import type { Fallback } from '../settings/fallback.ts';
-import { unmarked } from '../settings/next-settings.ts';
-import type { ShutdownCheck } from '../shutdown-facts.ts';
-import type { SnapshotOrigin, StoreFact } from '../snapshots/snapshot-facts.ts';
+import type { Fallback } from '../rolling-restart/fallback.ts';
+import { unmarked } from '../rolling-restart/next-settings.ts';
+import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { TlsListing } from '../tls-migration/listing.ts';
-import { type BackupFacts, type ChangeFacts, noBackup } from './backup-facts.ts';
-import type { Crashes } from './crashes.ts';
 import type { ChangeOutcome, TurnOutcome } from './effects.ts';
 
 /**

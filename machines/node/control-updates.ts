@@ -1,13 +1,13 @@
+import type { StoreReading } from '../backup/snapshot-facts.ts';
+import { approvalIn } from '../control-store/approval.ts';
 import type { ControlReading } from '../control-store/control-files.ts';
 import { judgeControl, nothingToDo } from '../control-store/next-step.ts';
 import type { Fault } from '../facts.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
-import type { StoreReading } from '../snapshots/snapshot-facts.ts';
-import { approvalIn } from './commanded-approval.ts';
+import { ownStatus } from '../member/status.ts';
+import { takeOrder } from '../paths/restore-from-snapshot/results.ts';
+import { refuseOrder } from '../restore-requests/refuse-request.ts';
 import type { NodeContext, Update } from './context.ts';
-import { ownStatus } from './readings.ts';
-import { refuseOrder } from './restore-order.ts';
-import { takeOrder } from './restore-updates.ts';
 
 export function takeControl(context: NodeContext, reading: ControlReading): Update {
   const control = judgeControl(reading, {

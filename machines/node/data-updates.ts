@@ -1,10 +1,10 @@
+import type { StoreReading } from '../backup/snapshot-facts.ts';
 import type { HostSurvey, OwnData } from '../disk-facts.ts';
 import { withoutNeedlessRestore } from '../lifecycle/going-back.ts';
+import { firstLaunchNeverServed } from '../member/status.ts';
 import type { CloudPlace } from '../probe-facts.ts';
-import type { StoreReading } from '../snapshots/snapshot-facts.ts';
 import { anyData, type NodeContext, type Update } from './context.ts';
 import { beforeLaunch } from './identities.ts';
-import { firstLaunchNeverServed } from './readings.ts';
 
 /** Takes in one look at this node's disks. */
 export function takeSurvey(context: NodeContext, survey: HostSurvey): Update {

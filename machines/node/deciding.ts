@@ -1,9 +1,9 @@
 import type { LifecyclePath } from '../lifecycle/decision.ts';
+import { machinesMissed, ownLineages, seekerOf, storeIsNeeded } from '../member/status.ts';
+import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
+import { silenceRequest } from '../shutdown/decisions.ts';
 import type { NodeContext } from './context.ts';
-import { machinesMissed, ownLineages, seekerOf, storeIsNeeded } from './readings.ts';
 import { because, standByRequest, successorRequest } from './requests.ts';
-import { faultOf, nodeSetup, onObserverBroken } from './setup.ts';
-import { silenceRequest } from './shutdown-requests.ts';
 
 const stateOfPath = {
   'restart-existing': 'restartingExisting',

@@ -1,9 +1,9 @@
-import { hasGained } from '../room/defragmentation.ts';
-import { isTemporary } from '../room/outcomes.ts';
-import { snapshotIsDue } from './backup-guards.ts';
-import { replacementPauseMs } from './change-readings.ts';
+import { replacementPauseMs } from '../backup/change-log.ts';
+import { snapshotIsDue } from '../backup/taking-snapshots.ts';
+import { hasGained } from '../defrag/defragmentation.ts';
+import { isTemporary } from '../defrag/outcomes.ts';
+import { isCrash } from '../member/crashes.ts';
 import type { NodeContext } from './context.ts';
-import { isCrash } from './crashes.ts';
 
 /**
  * The shortest time in which a cluster can be rebuilt from another one: quorum is missed first, and

@@ -1,6 +1,15 @@
-import type { RotationWork } from '../certificate-facts.ts';
+import type {
+  ProofStatus,
+  PruneResult,
+  SnapshotProof,
+  StoredChanges,
+  TakenSnapshot,
+} from '../backup/snapshot-facts.ts';
+import type { RotationWork } from '../certificates/facts.ts';
 import type { EtcdSettings } from '../cluster-orders.ts';
 import type { ControlEffects } from '../control-store/next-step.ts';
+import type { MemberDatabase } from '../defrag/defragmentation.ts';
+import type { DefragmentationOutcome, SpaceOutcome } from '../defrag/outcomes.ts';
 import type { KnownVoter } from '../disk-facts.ts';
 import type {
   BootstrapPlan,
@@ -15,22 +24,13 @@ import type {
   PinnedSnapshot,
   RestoreOrder,
 } from '../facts.ts';
-import type { ClientEndpoint, KubernetesService } from '../kubernetes-facts.ts';
+import type { ClientEndpoint, KubernetesService } from '../k8s-endpoints/facts.ts';
 import type { Decision } from '../lifecycle/decision.ts';
 import type { MembershipChange, MembershipPolicy } from '../membership/evidence.ts';
 import type { Place } from '../membership/zones.ts';
 import type { LaunchStep } from '../preflight/versions.ts';
-import type { MemberDatabase } from '../room/defragmentation.ts';
-import type { DefragmentationOutcome, SpaceOutcome } from '../room/outcomes.ts';
 import type { Refusal, RuleId } from '../rules.ts';
-import type { ShutdownEffects, TakeoverRequest } from '../shutdown-facts.ts';
-import type {
-  ProofStatus,
-  PruneResult,
-  SnapshotProof,
-  StoredChanges,
-  TakenSnapshot,
-} from '../snapshots/snapshot-facts.ts';
+import type { ShutdownEffects, TakeoverRequest } from '../shutdown/facts.ts';
 import type { TlsListing } from '../tls-migration/listing.ts';
 import type { Prepared } from './prepared.ts';
 

@@ -1,4 +1,5 @@
-import type { CertificateReading } from '../certificate-facts.ts';
+import type { FollowedChanges, StoreReading } from '../backup/snapshot-facts.ts';
+import type { CertificateReading } from '../certificates/facts.ts';
 import type { ControlReading } from '../control-store/control-files.ts';
 import type { HostSurvey } from '../disk-facts.ts';
 import type { EtcdExitReason } from '../exit-facts.ts';
@@ -13,8 +14,7 @@ import type {
 } from '../facts.ts';
 import type { GossipKeyReading } from '../gossip-key-facts.ts';
 import type { OwnProbe } from '../probe-facts.ts';
-import type { ShutdownCheck } from '../shutdown-facts.ts';
-import type { FollowedChanges, StoreReading } from '../snapshots/snapshot-facts.ts';
+import type { ShutdownCheck } from '../shutdown/facts.ts';
 
 /** Everything that a node's chart can learn, as facts in the past tense. `atMs` is monotonic. */
 export type NodeEvent =

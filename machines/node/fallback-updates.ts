@@ -1,5 +1,5 @@
+import { refusesSettings } from '../rolling-restart/progress.ts';
 import type { NodeContext, Update } from './context.ts';
-import { refusesSettings } from './settings-readings.ts';
 
 /** Records that the requested settings failed, so that the next launch uses the previous ones. */
 export function refuseSettings({ startedWith, fallback }: NodeContext, reason: string): Update {

@@ -7,14 +7,6 @@ import { isRebuiltFrom } from '../lifecycle/decide-restore.ts';
 import type { LifecyclePath } from '../lifecycle/decision.ts';
 import { successorIn } from '../lifecycle/rejoin-rebuilt.ts';
 import { rivalsOf } from '../lifecycle/succession.ts';
-import { spareInFreeZone } from '../membership/zones.ts';
-import { isBeside, isListedAt } from '../quorum.ts';
-import { isListedOtherwise } from '../tls-migration/listing.ts';
-import { secondDiskSeen } from './announcement.ts';
-import type { NodeContext } from './context.ts';
-import { takeSurvey } from './data-updates.ts';
-import { rebuildMs } from './delays.ts';
-import type { ChangeOutcome } from './effects.ts';
 import {
   clientEndpoints,
   clusterBeside,
@@ -30,13 +22,21 @@ import {
   quorumIsHeld,
   storeIsNeeded,
   tendsCluster,
-} from './readings.ts';
+} from '../member/status.ts';
+import { spareInFreeZone } from '../membership/zones.ts';
+import { isBeside, isListedAt } from '../quorum.ts';
+import { isListedOtherwise } from '../tls-migration/listing.ts';
+import { secondDiskSeen } from './announcement.ts';
+import type { NodeContext } from './context.ts';
+import { takeSurvey } from './data-updates.ts';
+import { rebuildMs } from './delays.ts';
+import type { ChangeOutcome } from './effects.ts';
 
 /**
  * The guards of the chart, by the names that it gives them; each reads as a sentence after "if".
  * Those of restores, snapshots and certificates are in files of their own.
  */
-export { etcdServes, isSettled, isVoter, quorumIsHeld } from './readings.ts';
+export { etcdServes, isSettled, isVoter, quorumIsHeld } from '../member/status.ts';
 
 // What was decided.
 

@@ -2,9 +2,9 @@ import { ordersIn } from '../cluster-orders.ts';
 import type { BootstrapPlan, ClusterRecord, Identity } from '../facts.ts';
 import { ancestorsOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import { isBoundToGoBack } from '../lifecycle/going-back.ts';
-import { settingsAnew } from '../settings/next-settings.ts';
+import { ownStatus } from '../member/status.ts';
+import { settingsAnew } from '../rolling-restart/next-settings.ts';
 import type { NodeContext } from './context.ts';
-import { ownStatus } from './readings.ts';
 
 /** The identity of this node as it is to be on disk. */
 

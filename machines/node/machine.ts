@@ -1,6 +1,6 @@
 import { spawnChild } from 'xstate';
-import { initialContext } from './context.ts';
-import { deciding } from './deciding.ts';
+import { running } from '../member/machine.ts';
+import { yielding } from '../member/succession-region.ts';
 import {
   bootstrappingNew,
   joining,
@@ -8,15 +8,15 @@ import {
   registeringAddress,
   replacingSelf,
   restartingExisting,
-} from './paths.ts';
+} from '../paths/admission.ts';
+import { restoringFromSnapshot } from '../paths/restore-from-snapshot/machine.ts';
+import { takingBack } from '../paths/undo-restore/machine.ts';
+import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
+import { shutdownClaimRequest } from '../shutdown/decisions.ts';
+import { stopping } from '../shutdown/machine.ts';
+import { initialContext } from './context.ts';
+import { deciding } from './deciding.ts';
 import { because, gossipKeysRequest } from './requests.ts';
-import { restoringFromSnapshot } from './restoring.ts';
-import { running } from './running.ts';
-import { faultOf, nodeSetup, onObserverBroken } from './setup.ts';
-import { shutdownClaimRequest } from './shutdown-requests.ts';
-import { stopping } from './stopping.ts';
-import { yielding } from './succession.ts';
-import { takingBack } from './taking-back.ts';
 
 /** The life of one node: facts come in as events, and go out as states and effects with reasons. */
 export const nodeMachine = nodeSetup.createMachine({

@@ -1,8 +1,8 @@
+import type { StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, Unheard } from '../facts.ts';
-import type { FailedSettings } from '../settings/fallback.ts';
-import type { ShutdownCheck } from '../shutdown-facts.ts';
-import type { StoreFact } from '../snapshots/snapshot-facts.ts';
+import type { FailedSettings } from '../rolling-restart/fallback.ts';
+import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { TlsListing } from '../tls-migration/listing.ts';
 
 /** The facts that are read from the machine before anything is decided. */

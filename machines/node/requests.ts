@@ -9,6 +9,13 @@ import { rivalIn, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
 import { heardAnswer } from '../lifecycle/strangers.ts';
 import { rivalsOf } from '../lifecycle/succession.ts';
 import type { LineageParent } from '../lineage-facts.ts';
+import {
+  clusterBeside,
+  ownDueRemoval,
+  ownListing,
+  ownPeerUrls,
+  ownStatus,
+} from '../member/status.ts';
 import type { MembershipChange, RemovalGround } from '../membership/evidence.ts';
 import { memberAt, memberName } from '../quorum.ts';
 import type { RuleId } from '../rules.ts';
@@ -16,7 +23,6 @@ import type { NodeContext } from './context.ts';
 import type { NodeEffects, Reason } from './effects.ts';
 import type { NodeEvent } from './events.ts';
 import { beforeLaunch, identityAfterStep, settledIdentity } from './identities.ts';
-import { clusterBeside, ownDueRemoval, ownListing, ownPeerUrls, ownStatus } from './readings.ts';
 
 /** The inputs of effects: what is asked for, and why. Total functions of the context. */
 type Input<Name extends keyof NodeEffects> = NodeEffects[Name]['input'];

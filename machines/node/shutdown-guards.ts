@@ -1,7 +1,7 @@
 import { takeoverOf } from '../lifecycle/clean-shutdown.ts';
+import { peersWithoutClaim } from '../shutdown/decisions.ts';
 import type { NodeContext } from './context.ts';
 import type { Prepared } from './prepared.ts';
-import { peersWithoutClaim } from './shutdown-requests.ts';
 
 /**
  * S29: a member reports its stop only if its etcd served until now, and if every other node of the

@@ -1,4 +1,4 @@
-import { nextSettings } from '../settings/next-settings.ts';
+import { nextSettings } from '../rolling-restart/next-settings.ts';
 import type { NodeContext } from './context.ts';
 import type { NodeEffects } from './effects.ts';
 import { because } from './requests.ts';

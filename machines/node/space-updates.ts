@@ -1,6 +1,6 @@
+import type { MemberDatabase } from '../defrag/defragmentation.ts';
+import type { DefragmentationOutcome, SpaceOutcome } from '../defrag/outcomes.ts';
 import type { Fault } from '../facts.ts';
-import type { MemberDatabase } from '../room/defragmentation.ts';
-import type { DefragmentationOutcome, SpaceOutcome } from '../room/outcomes.ts';
 import type { NodeContext, Update } from './context.ts';
 
 export function takeSpace({ vainSpaceAttempts }: NodeContext, space: SpaceOutcome): Update {

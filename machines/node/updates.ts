@@ -14,9 +14,12 @@ import { believed } from '../lifecycle/going-back.ts';
 import { type LifecycleFacts, lostMemberOf } from '../lifecycle/lifecycle-facts.ts';
 import { initialClusterOf, planStep } from '../lifecycle/plan.ts';
 import { belongingOf, isStranger } from '../lifecycle/strangers.ts';
+import { forgetEtcd, takeLaterOrders } from '../member/observations.ts';
+import { clientEndpoints, foreignCluster } from '../member/status.ts';
 import type { OwnProbe } from '../probe-facts.ts';
 import { memberAt } from '../quorum.ts';
-import { unmarked } from '../settings/next-settings.ts';
+import { unmarked } from '../rolling-restart/next-settings.ts';
+import { settingsOfLaunch } from '../rolling-restart/progress.ts';
 import { forgetOrderFault, forgetTrust } from './certificate-updates.ts';
 import { anyData, type NodeContext, type Update } from './context.ts';
 import { takePlace } from './data-updates.ts';
@@ -25,9 +28,6 @@ import { noteFallbackServed, takeFallbackFailure } from './fallback-updates.ts';
 import { isMisplaced } from './guards.ts';
 import { ofLineage } from './identities.ts';
 import type { Prepared } from './prepared.ts';
-import { clientEndpoints, foreignCluster } from './readings.ts';
-import { settingsOfLaunch } from './settings-readings.ts';
-import { forgetEtcd, takeLaterOrders } from './sight-updates.ts';
 
 export function takePrepared({ answer }: NodeContext, prepared: Prepared): Update {
   const { occupied = null, outdatedFlags = null, tlsListing = null } = prepared;

@@ -1,9 +1,9 @@
+import type { MemberDatabase } from '../defrag/defragmentation.ts';
+import { checkDefragmentationSpace, type NodeDisk } from '../defrag/disk-space.ts';
 import type { ClusterEvidence } from '../membership/evidence.ts';
 import { refuseDefragmentation } from '../membership/refuse-hazard.ts';
 import { refusePaused } from '../membership/refuse-paused.ts';
 import { refuseSecondAway } from '../membership/refuse-restart.ts';
-import type { MemberDatabase } from '../room/defragmentation.ts';
-import { checkDefragmentationSpace, type NodeDisk } from '../room/disk-space.ts';
 import type { Refusal } from '../rules.ts';
 import { blocker, blockersIn, type Finding } from './finding.ts';
 import { checkQuorumMargin } from './quorum-margin.ts';

@@ -1,3 +1,4 @@
+import type { StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, PeerLog } from '../facts.ts';
 import { inSeries } from '../in-series.ts';
@@ -12,7 +13,6 @@ import {
   runCommand,
   takeAction,
 } from '../remedy.ts';
-import type { StoreFact } from '../snapshots/snapshot-facts.ts';
 import { rankSources, type Survivor } from './rank-sources.ts';
 import {
   checkOf,

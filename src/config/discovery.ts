@@ -1,4 +1,4 @@
-import type { KubernetesService } from '../../machines/kubernetes-facts.ts';
+import type { KubernetesService } from '../../machines/k8s-endpoints/facts.ts';
 import type { Kind } from './kinds.ts';
 
 const pairs = /^[^=,\s]+(=[^,]*)?(,[^=,\s]+(=[^,]*)?)*$/;

@@ -1,4 +1,4 @@
-import type { KubernetesService } from '../../machines/kubernetes-facts.ts';
+import type { KubernetesService } from '../../machines/k8s-endpoints/facts.ts';
 import type { StoreSettings } from '../snapshots/store/store-settings.ts';
 import type { DiscoveryMethod } from './discovery.ts';
 /**

@@ -1,5 +1,5 @@
 import type { AnyEventObject } from 'xstate';
-import type { Step } from '../../machines/node/step.ts';
+import type { Step } from '../../machines/runtime/step.ts';
 import { statePath } from '../../machines/state-path.ts';
 import { contextHash } from './context-hash.ts';
 import type { Entry, Repeat } from './entry.ts';

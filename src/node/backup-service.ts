@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { TakenSnapshot } from '../../machines/snapshots/snapshot-facts.ts';
+import type { TakenSnapshot } from '../../machines/backup/snapshot-facts.ts';
 import type { LongAnswer } from '../control/line-exchange.ts';
 import { admit } from '../control/remote-server.ts';
 import type { RemoteCaller } from '../control/roles.ts';

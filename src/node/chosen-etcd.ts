@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { EtcdLaunch } from '../../machines/facts.ts';
-import { withFullStop } from '../../machines/settings/fallback.ts';
+import { withFullStop } from '../../machines/rolling-restart/fallback.ts';
 import {
   type ClusterVersions,
   type Misfit,

@@ -1,6 +1,6 @@
-import { quorumWitnesses } from '../../machines/node/readings.ts';
-import type { NodeSnapshot } from '../../machines/node/step.ts';
+import { quorumWitnesses } from '../../machines/member/status.ts';
 import { votersOf } from '../../machines/quorum.ts';
+import type { NodeSnapshot } from '../../machines/runtime/step.ts';
 import { isSecure } from '../../machines/schemes.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';

@@ -13,7 +13,7 @@ import {
   nextStep,
   type Step,
   type StepEffect,
-} from '../../machines/node/step.ts';
+} from '../../machines/runtime/step.ts';
 import type { Clock } from '../clock/clock.ts';
 
 /**

@@ -1,7 +1,7 @@
+import type { NodeDisk } from '../../machines/defrag/disk-space.ts';
 import type { ChangeOutcome, NodeEffects, TurnOutcome } from '../../machines/node/effects.ts';
-import type { NodeDisk } from '../../machines/room/disk-space.ts';
+import { versionsOrdered } from '../../machines/rolling-restart/next-settings.ts';
 import type { Refusal } from '../../machines/rules.ts';
-import { versionsOrdered } from '../../machines/settings/next-settings.ts';
 import { endOf } from '../clock/end-of.ts';
 import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';

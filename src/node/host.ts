@@ -1,5 +1,15 @@
 import type { Observable } from 'rxjs';
-import type { CertificateReading, RotationWork } from '../../machines/certificate-facts.ts';
+import type {
+  FollowedChanges,
+  ProofStatus,
+  PruneResult,
+  SnapshotProof,
+  StoredChanges,
+  StoreReading,
+  TakenSnapshot,
+} from '../../machines/backup/snapshot-facts.ts';
+import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
+import type { CertificateReading, RotationWork } from '../../machines/certificates/facts.ts';
 import type { DataCheck, DataOwner, HostSurvey, LogReach } from '../../machines/disk-facts.ts';
 import type { EtcdExitReason } from '../../machines/exit-facts.ts';
 import type {
@@ -15,17 +25,7 @@ import type { TrustReport } from '../../machines/membership/refuse-restart.ts';
 import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { Finding } from '../../machines/preflight/finding.ts';
 import type { LaunchStep } from '../../machines/preflight/versions.ts';
-import type { FailedSettings } from '../../machines/settings/fallback.ts';
-import type {
-  FollowedChanges,
-  ProofStatus,
-  PruneResult,
-  SnapshotProof,
-  StoredChanges,
-  StoreReading,
-  TakenSnapshot,
-} from '../../machines/snapshots/snapshot-facts.ts';
-import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
+import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { ClusterVersions, Misfit } from '../../machines/versions/fit.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';

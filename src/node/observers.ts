@@ -16,13 +16,13 @@ import {
   switchMap,
   throwError,
 } from 'rxjs';
+import { roundFreeBytes } from '../../machines/defrag/disk-space.ts';
 import type { ClusterAnswer, Peer } from '../../machines/facts.ts';
 import type { Seeker } from '../../machines/lifecycle/choose-cluster.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { NodeObservers } from '../../machines/node/observers.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
-import { roundFreeBytes } from '../../machines/room/disk-space.ts';
 import { firstToList, probeMembers$ } from '../etcd/probes/probe-members.ts';
 import { probeOwn$ } from '../etcd/probes/probe-own.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';

@@ -4,7 +4,7 @@ import type { DataCheck, DataOwner, HostSurvey, LogReach } from '../../machines/
 import type { BootstrapPlan, ClusterRecord, EtcdLaunch, Identity } from '../../machines/facts.ts';
 import { hasDeparted } from '../../machines/lifecycle/going-back.ts';
 import type { Finding } from '../../machines/preflight/finding.ts';
-import { versionsOrdered } from '../../machines/settings/next-settings.ts';
+import { versionsOrdered } from '../../machines/rolling-restart/next-settings.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { ClusterVersions, Misfit } from '../../machines/versions/fit.ts';
 import type { Clock } from '../clock/clock.ts';

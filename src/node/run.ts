@@ -1,7 +1,7 @@
 import { asyncScheduler } from 'rxjs';
+import type { LogPosition } from '../../machines/backup/snapshot-order.ts';
 import type { Identity, RestoreOrder } from '../../machines/facts.ts';
-import { refuseOrder } from '../../machines/node/restore-order.ts';
-import type { LogPosition } from '../../machines/snapshots/snapshot-order.ts';
+import { refuseOrder } from '../../machines/restore-requests/refuse-request.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { storeReportOf } from '../config/store-report.ts';

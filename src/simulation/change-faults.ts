@@ -1,4 +1,4 @@
-import { nameOfSegment, parseSegmentName } from '../../machines/snapshots/chain.ts';
+import { nameOfSegment, parseSegmentName } from '../../machines/backup/chain.ts';
 import type { DrawnFault } from './drawn-fault.ts';
 import { type Inject, nothing } from './injection.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';

@@ -1,6 +1,6 @@
 import type { AnyStateNode } from 'xstate';
 import { type NodeMachine, nodeMachine } from '../../machines/node/machine.ts';
-import type { Checkpoint } from '../../machines/node/step.ts';
+import type { Checkpoint } from '../../machines/runtime/step.ts';
 
 /** The number of times that each part of the chart was reached, by the name of the part. */
 export type Counts = Map<string, number>;

@@ -1,5 +1,5 @@
 import type { BootstrapPlan, RestoreOrder } from '../../machines/facts.ts';
-import type { ClientEndpoint } from '../../machines/kubernetes-facts.ts';
+import type { ClientEndpoint } from '../../machines/k8s-endpoints/facts.ts';
 import type { RevisionRange } from '../../machines/recovery/rank-sources.ts';
 import type { Keyspace } from './etcd/keyspace.ts';
 

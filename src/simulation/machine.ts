@@ -1,8 +1,8 @@
+import type { Issuer, RotationPhase } from '../../machines/certificates/progress.ts';
 import type { LogReach } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { ClusterId, Identity } from '../../machines/facts.ts';
-import type { Issuer, RotationPhase } from '../../machines/rotation/progress.ts';
-import type { FailedSettings } from '../../machines/settings/fallback.ts';
+import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { SeenSnapshot } from '../node/disk/machine-mark.ts';

@@ -1,5 +1,5 @@
 import type { AnyEventObject } from 'xstate';
-import { type Checkpoint, snapshotOf, transition } from '../../machines/node/step.ts';
+import { type Checkpoint, snapshotOf, transition } from '../../machines/runtime/step.ts';
 import { Coverage, countMarks, markedChart } from './coverage.ts';
 
 /** Ways for etcd to end that no seed brings about. */

@@ -1,4 +1,4 @@
-import { isUnderWay } from '../../machines/rotation/progress.ts';
+import { isUnderWay } from '../../machines/certificates/progress.ts';
 import type { Violation } from './checkers/checker.ts';
 import { describeNode } from './checkers/liveness.ts';
 import { expectedMachines, isHealthyAndReported, servingClusters } from './health.ts';

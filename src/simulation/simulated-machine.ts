@@ -1,7 +1,7 @@
 import type { LogReach } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { Identity } from '../../machines/facts.ts';
-import type { FailedSettings } from '../../machines/settings/fallback.ts';
+import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import { refuseStep } from '../../machines/tls-migration/refuse-step.ts';
 import type { NodeConfig } from '../config/node-config.ts';

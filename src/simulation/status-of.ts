@@ -1,4 +1,4 @@
-import type { NodeSnapshot } from '../../machines/node/step.ts';
+import type { NodeSnapshot } from '../../machines/runtime/step.ts';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { statusReport } from '../node/reports/status.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';

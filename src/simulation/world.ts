@@ -1,6 +1,6 @@
+import type { Issuer, RotationPhase } from '../../machines/certificates/progress.ts';
 import type { ClusterId, Member, MemberId } from '../../machines/facts.ts';
 import { quorumOf } from '../../machines/quorum.ts';
-import type { Issuer, RotationPhase } from '../../machines/rotation/progress.ts';
 import type { NodeConfig, SnapshotConfig } from '../config/node-config.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 import type { DriverEntry } from '../node/driver.ts';

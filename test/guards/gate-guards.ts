@@ -33,7 +33,7 @@ export const gateGuards: readonly Guard[] = [
     rule: 'S24',
     guard: 'who answers is looked at also while etcd gives no list of its members',
     prevents: 'Dead members that are shown as healthy for as long as quorum is lost.',
-    file: 'machines/node/sight-updates.ts',
+    file: 'machines/member/observations.ts',
     find: 'members: known, statuses, progress: null',
     without: 'members: known, statuses: observation?.statuses ?? {}, progress: null',
     caughtBy: {
@@ -46,7 +46,7 @@ export const gateGuards: readonly Guard[] = [
     rule: 'S24',
     guard: 'what was seen of the cluster is forgotten where nobody watches it',
     prevents: 'Decisions and answers on a look that is hours old.',
-    file: 'machines/node/running.ts',
+    file: 'machines/member/machine.ts',
     find: "exit: ['loseSight'],",
     without: '',
     caughtBy: {

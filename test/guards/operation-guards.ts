@@ -10,7 +10,7 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S26',
     guard: 'the end of a history is not restored past a newer snapshot without a record',
     prevents: 'Older data is returned as the latest, without a warning.',
-    file: 'machines/snapshots/planner/latest.ts',
+    file: 'machines/backup/planner/latest.ts',
     find: '[...unread, ...withoutRecord(first, all)]',
     without: 'unread',
     caughtBy: {
@@ -49,7 +49,7 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S27',
     guard: 'etcd falls back if it does not serve with a new binary or new settings',
     prevents: 'A failed change leaves the member down.',
-    file: 'machines/node/fallback-guards.ts',
+    file: 'machines/member/fallback.ts',
     find: 'return othersServe && isChange(context) && runsRequested(context);',
     without: 'return false;',
     caughtBy: { file: 'test/unit/machines/node/fallback.test.ts', test: 'if it never serves' },

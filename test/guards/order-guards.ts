@@ -30,7 +30,7 @@ export const orderGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'a cluster that serves on without the coordinator lets go of its order to go back',
     prevents: 'Hours of writes that are left behind once a coordinator comes back.',
-    file: 'machines/node/sight-updates.ts',
+    file: 'machines/member/observations.ts',
     find: '...letGoOfPlan(context, atMs),',
     without: '',
     caughtBy: inOrders('is let go of once the cluster serves on without it'),
@@ -40,7 +40,7 @@ export const orderGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'an order to go back ends once a node says that it cannot follow',
     prevents: 'Writes that are left behind when somebody makes room on that node, hours later.',
-    file: 'machines/node/restore-guards.ts',
+    file: 'machines/paths/restore-from-snapshot/next-step.ts',
     find: 'proposalStands(context) && unableToGoBack(context).length > 0',
     without: 'false',
     caughtBy: {
@@ -210,7 +210,7 @@ export const orderGuards: readonly Guard[] = [
     rule: 'S15',
     guard: 'an order gives up no writes of a node that the operator was not shown',
     prevents: 'Writes that came between the look at a lost cluster and the word to rebuild it.',
-    file: 'machines/node/restore-order.ts',
+    file: 'machines/restore-requests/refuse-request.ts',
     find: 'return refuseUnseenWrites(context, order);',
     without: 'return null;',
     caughtBy: {

@@ -4,7 +4,7 @@ const decide = 'machines/lifecycle/decide.ts';
 const decideRestore = 'machines/lifecycle/decide-restore.ts';
 const goingBack = 'machines/lifecycle/going-back.ts';
 const plan = 'machines/lifecycle/plan.ts';
-const restoring = 'machines/node/restoring.ts';
+const restoring = 'machines/paths/restore-from-snapshot/machine.ts';
 
 const inDecide = (test: string) => ({
   file: 'test/unit/machines/lifecycle/decide-restore.test.ts',
@@ -19,7 +19,7 @@ const inBackup = (test: string) => ({ file: 'test/unit/machines/node/backup.test
 
 const inDoubt = (test: string) => ({ file: 'test/unit/node/snapshots/doubt.test.ts', test });
 const inCatalogue = (name: string, test: string) => ({
-  file: `test/unit/machines/snapshots/${name}.test.ts`,
+  file: `test/unit/machines/backup/${name}.test.ts`,
   test,
 });
 
@@ -30,7 +30,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'a copy for another version of etcd replaces no cluster that has written on since',
     prevents: 'Writes are lost that clients were told of after all keys had been copied.',
-    file: 'machines/node/restore-requests.ts',
+    file: 'machines/paths/restore-from-snapshot/effect-inputs.ts',
     find: '...(endsAt === undefined ? {} : { endsAt }),',
     without: '',
     caughtBy: inChart('only where nothing was written since'),
@@ -40,7 +40,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'no client is let in while a node may still put a copy in the place of the cluster',
     prevents: 'Writes are lost that clients were told of after all keys had been copied.',
-    file: 'machines/node/space-guards.ts',
+    file: 'machines/defrag/decisions.ts',
     find: "return !isGone && !isStranger && (isBound || peer.status === 'restoring');",
     without: 'return false;',
     caughtBy: {
@@ -163,7 +163,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'a snapshot that cannot be read and may be newer holds a restore back',
     prevents: 'An older state, because a key was disabled for a while.',
-    file: 'machines/snapshots/past.ts',
+    file: 'machines/backup/past.ts',
     find: 'return isOwn && (isLater || revision > than.record.revision);',
     without: 'return false;',
     caughtBy: inCatalogue('candidates', 'is in doubt when it may be newer by its revision'),
@@ -173,7 +173,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S6',
     guard: 'the newest snapshot is that of the latest history, at whatever revision',
     prevents: 'The return of what a cluster had abandoned when it was rolled back.',
-    file: 'machines/snapshots/snapshot-order.ts',
+    file: 'machines/backup/snapshot-order.ts',
     find: 'b.ordinal - a.ordinal ||',
     without: '',
     caughtBy: inCatalogue(
@@ -186,7 +186,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S6',
     guard: 'no snapshot counts as later than a newer one',
     prevents: 'Snapshots that go because one clock was ahead more than once.',
-    file: 'machines/snapshots/retention.ts',
+    file: 'machines/backup/retention.ts',
     find: 'earliestMs = Math.min(earliestMs, timeMs);',
     without: 'earliestMs = timeMs;',
     caughtBy: inCatalogue('retention', 'on a node that takes every other one, ahead'),
@@ -196,7 +196,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S6',
     guard: 'no step between two snapshots counts for more than a day',
     prevents: 'A retention that takes nearly all because two clocks were years off.',
-    file: 'machines/snapshots/retention.ts',
+    file: 'machines/backup/retention.ts',
     find: 'Math.min(Math.max(0, earliestMs - timeMs), DAY_MS)',
     without: 'Math.max(0, earliestMs - timeMs)',
     caughtBy: inCatalogue('retention', 'and another one, off by another time, cost a day at most'),
@@ -246,7 +246,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S14',
     guard: 'a node that is bound to go back changes no membership',
     prevents: 'A plan that comes true for members which are not the cluster’s any more.',
-    file: 'machines/node/readings.ts',
+    file: 'machines/member/status.ts',
     find: 'context.identity.plan !== null || !tendsCluster(context)',
     without: '!tendsCluster(context)',
     caughtBy: inChart('S14: a node that is bound to go back removes nobody'),
@@ -296,7 +296,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'the running cluster itself holds the order to go back',
     prevents: 'A cluster that goes back because somebody gossiped so.',
-    file: 'machines/node/restore-guards.ts',
+    file: 'machines/paths/restore-from-snapshot/next-step.ts',
     find: 'return isNew && goesBack(context);',
     without: 'return false;',
     caughtBy: inChart('holds the order itself before anything is staged'),
@@ -326,7 +326,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S4',
     guard: 'a node acknowledges only what it has made ready',
     prevents: 'A committed restore that a node cannot carry out.',
-    file: 'machines/node/restore-guards.ts',
+    file: 'machines/paths/restore-from-snapshot/next-step.ts',
     find: "planStep?.kind === 'acknowledge' && planStep.plan.id === stagedPlan",
     without: "planStep?.kind === 'acknowledge'",
     caughtBy: inChart('stages the very snapshot of the plan before it acknowledges'),
@@ -336,7 +336,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S4',
     guard: 'the coordinator commits only what it has made ready itself',
     prevents: 'A restore that the others carry out, and the one who proposed it cannot.',
-    file: 'machines/node/restore-guards.ts',
+    file: 'machines/paths/restore-from-snapshot/next-step.ts',
     find: "const isDue = proposalStands(context) || planStep?.kind === 'launch';",
     without: "const isDue = planStep?.kind === 'launch';",
     caughtBy: inChart('S4: does not commit what it has not staged itself'),
@@ -346,7 +346,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S4',
     guard: 'what was launched and not installed is gone on with',
     prevents: 'Old data that starts again under the name of the new lineage.',
-    file: 'machines/node/restore-transitions.ts',
+    file: 'machines/paths/restore-from-snapshot/failures.ts',
     find: "    'resumeLaunch',\n",
     without: '',
     caughtBy: inChart('S4: whose etcd could not be stopped does not settle on its old data'),
@@ -376,7 +376,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S5',
     guard: 'nothing that was known of the old lineage’s snapshots counts for the new one',
     prevents: 'A restored cluster that takes no snapshot for a long time.',
-    file: 'machines/node/restore-updates.ts',
+    file: 'machines/paths/restore-from-snapshot/results.ts',
     find: '    backup: noBackup,\n',
     without: '',
     caughtBy: inChart('stops etcd once all is ready and pinned'),
@@ -386,7 +386,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S6',
     guard: 'only who tends the cluster takes snapshots',
     prevents: 'As many snapshots as there are members.',
-    file: 'machines/node/backup-guards.ts',
+    file: 'machines/backup/taking-snapshots.ts',
     find: 'isSettled(context) && tendsCluster(context, able)',
     without: 'isSettled(context) && able !== null',
     caughtBy: inBackup('are taken by the leader alone'),
@@ -419,7 +419,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S15',
     guard: 'a cluster with quorum is not rebuilt',
     prevents: 'Two clusters, one of them with quorum.',
-    file: 'machines/node/restore-order.ts',
+    file: 'machines/restore-requests/refuse-request.ts',
     find: '  if (quorumIsHeld(context)) {',
     without: '  if (false) {',
     caughtBy: inChart('is refused while the cluster has quorum, as seen from here'),
@@ -429,7 +429,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S19',
     guard: 'a removal goes on without its snapshot',
     prevents: 'A cluster that cannot heal because its store is down.',
-    file: 'machines/node/membership.ts',
+    file: 'machines/membership/machine.ts',
     find: "after: { securingDeadline: { target: 'secured', meta: { rule: 'S19' } } },",
     without: '',
     caughtBy: inBackup('a member is removed when the snapshot takes too long'),

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { MemberStatus } from '../../machines/facts.ts';
+import { keptMemberOf } from '../../machines/member/status.ts';
 import type { NodeContext } from '../../machines/node/context.ts';
 import type { Reason } from '../../machines/node/effects.ts';
-import { keptMemberOf } from '../../machines/node/readings.ts';
 import { type RecordedRun, readStory } from './read-story.ts';
 import { type StoryName, stories } from './stories.ts';
 

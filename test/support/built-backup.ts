@@ -1,6 +1,6 @@
-import type { SeenSpan } from '../../machines/snapshots/chain.ts';
-import type { CoverageRecord } from '../../machines/snapshots/coverage-records.ts';
-import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
+import type { SeenSpan } from '../../machines/backup/chain.ts';
+import type { CoverageRecord } from '../../machines/backup/coverage-records.ts';
+import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { BackupReader } from '../../src/node/snapshots/backup-reader.ts';
 import { Catalogue } from '../../src/snapshots/catalogue/read-catalogue.ts';
 import { RunningHash } from '../../src/snapshots/chain/running-hash.ts';

@@ -6,14 +6,14 @@ import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { NodeObservers } from '../../machines/node/observers.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
+import type { OwnProbe } from '../../machines/probe-facts.ts';
 import {
   firstStep,
   type NodeSnapshot,
   nextStep,
   type Step,
   type StepEffect,
-} from '../../machines/node/step.ts';
-import type { OwnProbe } from '../../machines/probe-facts.ts';
+} from '../../machines/runtime/step.ts';
 import { statePath } from '../../machines/state-path.ts';
 import { hostSurvey, identity, settings, status } from './builders.ts';
 

@@ -7,7 +7,7 @@ import {
   type NodeSnapshot,
   nextStep,
   type Step,
-} from '../../machines/node/step.ts';
+} from '../../machines/runtime/step.ts';
 import type { Clock } from '../../src/clock/clock.ts';
 import { Inspection } from '../../src/node/reports/inspect.ts';
 import type { StepBounds } from '../../src/node/reports/inspect-steps.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
+import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { snapshotRecordSchema } from '../../src/snapshots/catalogue/snapshot-record.ts';
 import type { TestCluster } from './cluster.ts';
 import { type S3Server, startS3Server } from './s3-server/s3-server.ts';

@@ -1,6 +1,6 @@
 import type { Peer } from '../../machines/facts.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import type { CleanShutdown, ShutdownCheck } from '../../machines/shutdown-facts.ts';
+import type { CleanShutdown, ShutdownCheck } from '../../machines/shutdown/facts.ts';
 import { identity, peer, settings } from './builders.ts';
 import { ChartRun, prepared, settledVoter } from './chart-run.ts';
 

@@ -1,6 +1,6 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
+import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { TestCluster } from './cluster.ts';
 import { clientPairs, fill, type Pair } from './keyspace.ts';
 import { type FileShelf, fileShelf } from './shelf.ts';

@@ -1,8 +1,8 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { StoredRevision } from '../../machines/snapshots/chain.ts';
-import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
+import type { StoredRevision } from '../../machines/backup/chain.ts';
+import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { RunningHash } from '../../src/snapshots/chain/running-hash.ts';
 import { SegmentWriter } from '../../src/snapshots/chain/segment-writer.ts';
 import { storeSegment } from '../../src/snapshots/chain/store-segment.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { SnapshotRecord } from '../../machines/snapshots/snapshot-record.ts';
+import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { TestCluster } from './cluster.ts';
 import { expectEqualData } from './cluster-assertions.ts';
 import { clientPairs, fill, ownKeys, type Pair, putKey, watchFrom } from './keyspace.ts';

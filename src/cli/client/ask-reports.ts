@@ -1,7 +1,7 @@
+import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import type { RestoreOrder } from '../../../machines/facts.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import type { RestoreDisk } from '../../../machines/preflight/restore.ts';
-import type { LogPosition } from '../../../machines/snapshots/snapshot-order.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { controlSocketOf } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';

@@ -1,13 +1,13 @@
-import { isComfortable } from '../../../machines/node/space-readings.ts';
-import { blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
-import { memberName } from '../../../machines/quorum.ts';
 import {
   type Defragmented,
   hasMuchFree,
   type MemberDatabase,
-} from '../../../machines/room/defragmentation.ts';
-import type { NodeDisk } from '../../../machines/room/disk-space.ts';
-import type { DefragmentationOutcome } from '../../../machines/room/outcomes.ts';
+} from '../../../machines/defrag/defragmentation.ts';
+import type { NodeDisk } from '../../../machines/defrag/disk-space.ts';
+import type { DefragmentationOutcome } from '../../../machines/defrag/outcomes.ts';
+import { isComfortable } from '../../../machines/defrag/quota.ts';
+import { blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
+import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';

@@ -6,7 +6,7 @@ import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import { seatsOf } from '../../../machines/membership/size.ts';
-import { settingsOrdered } from '../../../machines/settings/next-settings.ts';
+import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Invocation } from '../command.ts';

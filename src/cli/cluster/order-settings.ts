@@ -1,6 +1,6 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { settingsOrdered } from '../../../machines/settings/next-settings.ts';
+import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { harmless } from '../../errors/shown.ts';
 import {

@@ -3,7 +3,11 @@ import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { leaderStatus, memberName, votersOf } from '../../../machines/quorum.ts';
-import { markOf, nextSettings, settingsOrdered } from '../../../machines/settings/next-settings.ts';
+import {
+  markOf,
+  nextSettings,
+  settingsOrdered,
+} from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';

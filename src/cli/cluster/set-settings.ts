@@ -1,6 +1,6 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
-import { inOrder, settingsOrdered } from '../../../machines/settings/next-settings.ts';
-import { refuseQuota, refuseSettings } from '../../../machines/settings/refuse-settings.ts';
+import { inOrder, settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
+import { refuseQuota, refuseSettings } from '../../../machines/rolling-restart/refuse-settings.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { defaultFlags } from '../../etcd/flags/default-flags.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';

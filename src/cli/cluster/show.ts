@@ -2,7 +2,7 @@ import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { seatsOf } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { settingsOrdered } from '../../../machines/settings/next-settings.ts';
+import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
 import { harmless } from '../../errors/shown.ts';
 import { type OrderedMembers, readOrders } from '../../etcd/membership/member-orders.ts';

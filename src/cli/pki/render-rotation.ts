@@ -1,4 +1,4 @@
-import { isUnderWay, type RotationPhase } from '../../../machines/rotation/progress.ts';
+import { isUnderWay, type RotationPhase } from '../../../machines/certificates/progress.ts';
 import { harmless } from '../../errors/shown.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import type { RotationState } from '../../node/rotation/carry-out-rotation.ts';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { oldMayGo } from '../../../machines/rotation/next-move.ts';
-import { isUnderWay } from '../../../machines/rotation/progress.ts';
+import { oldMayGo } from '../../../machines/certificates/next-move.ts';
+import { isUnderWay } from '../../../machines/certificates/progress.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';

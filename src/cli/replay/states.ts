@@ -1,5 +1,5 @@
 import { largest } from '../../../machines/largest.ts';
-import { reasonOf } from '../../../machines/node/reason-of.ts';
+import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { effectWords } from '../../journal/replay/divergence.ts';
 import { eventName } from '../../journal/replay/event-words.ts';
 import { changeOf } from '../../journal/replay/state-paths.ts';

@@ -1,5 +1,5 @@
-import { reasonOf } from '../../../machines/node/reason-of.ts';
 import { rules } from '../../../machines/rules.ts';
+import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
 import { effectWords } from '../../journal/replay/divergence.ts';
 import { eventSentence } from '../../journal/replay/event-words.ts';

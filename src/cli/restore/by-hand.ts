@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
-import { nameOfMoment } from '../../../machines/snapshots/snapshot-id.ts';
+import { nameOfMoment } from '../../../machines/backup/snapshot-id.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';

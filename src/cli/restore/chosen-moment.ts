@@ -1,7 +1,7 @@
+import { newestIn } from '../../../machines/backup/planner/runs.ts';
+import type { RestorePlan, RestoreRequest } from '../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { largest } from '../../../machines/largest.ts';
-import { newestIn } from '../../../machines/snapshots/planner/runs.ts';
-import type { RestorePlan, RestoreRequest } from '../../../machines/snapshots/planner/types.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { nameOfPlan, requestNamed } from '../../node/snapshots/follow-plan.ts';
 import type { Invocation } from '../command.ts';

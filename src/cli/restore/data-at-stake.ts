@@ -1,6 +1,6 @@
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { isBeside } from '../../../machines/quorum.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 
 /**

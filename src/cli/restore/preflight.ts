@@ -1,3 +1,5 @@
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { RestoreOrder } from '../../../machines/facts.ts';
 import { blocker } from '../../../machines/preflight/finding.ts';
 import {
@@ -5,8 +7,6 @@ import {
   type RestoreDisk,
   type RestoreSource,
 } from '../../../machines/preflight/restore.ts';
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { restoreBytes } from '../../node/restore/disk-room.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';

@@ -1,11 +1,11 @@
+import { outcomeTold } from '../../../machines/backup/defects.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import { isBehind, type LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { largest } from '../../../machines/largest.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { salvageOf } from '../../../machines/recovery/survivor.ts';
-import { outcomeTold } from '../../../machines/snapshots/defects.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
-import { isBehind, type LogPosition } from '../../../machines/snapshots/snapshot-order.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';

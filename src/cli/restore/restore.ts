@@ -1,9 +1,9 @@
+import { currentLineage } from '../../../machines/backup/lineages.ts';
+import { revisionReached } from '../../../machines/backup/past.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import type { RestoreOrder } from '../../../machines/facts.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
-import { currentLineage } from '../../../machines/snapshots/lineages.ts';
-import { revisionReached } from '../../../machines/snapshots/past.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import type { LogPosition } from '../../../machines/snapshots/snapshot-order.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { requirePlan } from '../../node/snapshots/follow-plan.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { mayPassAfterStart } from '../../../machines/node/restore-order.ts';
+import { mayPassAfterStart } from '../../../machines/restore-requests/refuse-request.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 

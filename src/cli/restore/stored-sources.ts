@@ -1,13 +1,9 @@
+import { candidatesFor } from '../../../machines/backup/candidates.ts';
+import { revisionReached } from '../../../machines/backup/past.ts';
+import type { Refusal, RestorePlan, RestorePoint } from '../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
-import { candidatesFor } from '../../../machines/snapshots/candidates.ts';
-import { revisionReached } from '../../../machines/snapshots/past.ts';
-import type {
-  Refusal,
-  RestorePlan,
-  RestorePoint,
-} from '../../../machines/snapshots/planner/types.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';

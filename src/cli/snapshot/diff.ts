@@ -1,6 +1,6 @@
-import type { StoredEvent } from '../../../machines/snapshots/chain.ts';
-import type { Moment } from '../../../machines/snapshots/moment.ts';
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
+import type { StoredEvent } from '../../../machines/backup/chain.ts';
+import type { Moment } from '../../../machines/backup/moment.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { harmless } from '../../errors/shown.ts';
 import { changesSince } from '../../node/snapshots/changes-since.ts';

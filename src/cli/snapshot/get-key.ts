@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { History } from '../../../machines/snapshots/lived.ts';
-import type { Moment } from '../../../machines/snapshots/moment.ts';
-import type { Gap } from '../../../machines/snapshots/planner/changes.ts';
-import { revisions } from '../../../machines/snapshots/planner/refusals.ts';
+import type { History } from '../../../machines/backup/lived.ts';
+import type { Moment } from '../../../machines/backup/moment.ts';
+import type { Gap } from '../../../machines/backup/planner/changes.ts';
+import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';

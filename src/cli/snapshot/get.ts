@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { parseMomentName } from '../../../machines/backup/snapshot-id.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';

@@ -1,8 +1,8 @@
-import type { StoredRevision } from '../../../machines/snapshots/chain.ts';
-import { placeOf } from '../../../machines/snapshots/lived.ts';
-import type { Moment } from '../../../machines/snapshots/moment.ts';
-import { refusal } from '../../../machines/snapshots/planner/refusals.ts';
-import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import type { StoredRevision } from '../../../machines/backup/chain.ts';
+import { placeOf } from '../../../machines/backup/lived.ts';
+import type { Moment } from '../../../machines/backup/moment.ts';
+import { refusal } from '../../../machines/backup/planner/refusals.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { harmless } from '../../errors/shown.ts';
 import { changesSince } from '../../node/snapshots/changes-since.ts';
 import { errorOf } from '../../node/snapshots/follow-plan.ts';

@@ -1,4 +1,4 @@
-import type { Moment } from '../../../machines/snapshots/moment.ts';
+import type { Moment } from '../../../machines/backup/moment.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { Invocation } from '../command.ts';

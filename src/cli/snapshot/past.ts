@@ -1,8 +1,8 @@
-import type { History } from '../../../machines/snapshots/lived.ts';
-import type { Moment } from '../../../machines/snapshots/moment.ts';
-import { historiesOf } from '../../../machines/snapshots/planner/plan-restore.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import type { History } from '../../../machines/backup/lived.ts';
+import type { Moment } from '../../../machines/backup/moment.ts';
+import { historiesOf } from '../../../machines/backup/planner/plan-restore.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { anyEtcd, BackupReader, type Seeker } from '../../node/snapshots/backup-reader.ts';

@@ -1,7 +1,7 @@
-import { livedBy } from '../../../machines/snapshots/lived.ts';
-import { rangesOf } from '../../../machines/snapshots/planner/ranges.ts';
-import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
-import { histories, isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import { livedBy } from '../../../machines/backup/lived.ts';
+import { rangesOf } from '../../../machines/backup/planner/ranges.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import { histories, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { harmlessLines } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';

@@ -1,4 +1,4 @@
-import type { SeenSpan } from '../../../machines/snapshots/chain.ts';
+import type { SeenSpan } from '../../../machines/backup/chain.ts';
 
 /** A moment as the node saw it: a range where it was away and caught up. */
 export function spanInWords({ fromMs, toMs }: SeenSpan): string {

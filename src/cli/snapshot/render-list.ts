@@ -1,6 +1,6 @@
-import { outcomeTold } from '../../../machines/snapshots/defects.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import type { ProofRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { outcomeTold } from '../../../machines/backup/defects.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import type { ProofRecord } from '../../../machines/backup/snapshot-record.ts';
 import { harmlessLines } from '../../errors/shown.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';

@@ -1,6 +1,6 @@
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { largest } from '../../../machines/largest.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import type { ProofRecord, SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import { proofTold } from '../../node/snapshots/proof-status.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { pastOf } from '../../../machines/snapshots/past.ts';
-import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import { pastOf } from '../../../machines/backup/past.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';

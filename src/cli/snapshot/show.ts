@@ -1,8 +1,8 @@
-import type { Candidates } from '../../../machines/snapshots/candidates.ts';
-import type { Refusal, RestorePlan } from '../../../machines/snapshots/planner/types.ts';
-import { hasKeyFor } from '../../../machines/snapshots/planner/view.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
+import type { Candidates } from '../../../machines/backup/candidates.ts';
+import type { Refusal, RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { hasKeyFor } from '../../../machines/backup/planner/view.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { findEtcd } from '../../etcd/binaries/find.ts';

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';

@@ -1,4 +1,4 @@
-import type { StoredEvent } from '../../../machines/snapshots/chain.ts';
+import type { StoredEvent } from '../../../machines/backup/chain.ts';
 import { CompactedFault, EtcdFault } from './etcd-fault.ts';
 import { MessageReader } from './message-reader.ts';
 

@@ -1,17 +1,17 @@
+import {
+  type Defragmented,
+  databasesOf,
+  isWorthAStall,
+  type MemberDatabase,
+} from '../../../machines/defrag/defragmentation.ts';
+import { checkDefragmentationSpace, type NodeDisk } from '../../../machines/defrag/disk-space.ts';
+import type { DefragmentationOutcome, Obstacle } from '../../../machines/defrag/outcomes.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import {
   checkDefragmentation,
   refuseDefragmentationNow,
 } from '../../../machines/preflight/defragmentation.ts';
 import { type Finding, findingText } from '../../../machines/preflight/finding.ts';
-import {
-  type Defragmented,
-  databasesOf,
-  isWorthAStall,
-  type MemberDatabase,
-} from '../../../machines/room/defragmentation.ts';
-import { checkDefragmentationSpace, type NodeDisk } from '../../../machines/room/disk-space.ts';
-import type { DefragmentationOutcome, Obstacle } from '../../../machines/room/outcomes.ts';
 import { startLooking } from '../../clock/keep-looking.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';

@@ -1,8 +1,8 @@
+import type { Obstacle, SpaceOutcome } from '../../../machines/defrag/outcomes.ts';
+import { isComfortable } from '../../../machines/defrag/quota.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import { refuseDefragmentation } from '../../../machines/membership/refuse-hazard.ts';
 import { refuseRestart } from '../../../machines/membership/refuse-restart.ts';
-import { isComfortable } from '../../../machines/node/space-readings.ts';
-import type { Obstacle, SpaceOutcome } from '../../../machines/room/outcomes.ts';
 import type { Refusal } from '../../../machines/rules.ts';
 import type { RoomReport } from '../../../machines/status-report.ts';
 import { pause } from '../../clock/pause.ts';

@@ -1,9 +1,9 @@
+import { refuseWithoutDiskSpace } from '../../../machines/defrag/disk-space.ts';
+import type { Obstacle } from '../../../machines/defrag/outcomes.ts';
 import type { MemberId, MembersObservation } from '../../../machines/facts.ts';
 import type { ClusterEvidence } from '../../../machines/membership/evidence.ts';
 import { chooseNextLeader } from '../../../machines/membership/switchover.ts';
 import { leaderStatus, votersOf } from '../../../machines/quorum.ts';
-import { refuseWithoutDiskSpace } from '../../../machines/room/disk-space.ts';
-import type { Obstacle } from '../../../machines/room/outcomes.ts';
 import type { Refusal } from '../../../machines/rules.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import { observe } from './change-membership.ts';

@@ -1,4 +1,4 @@
-import type { PrefixUse } from '../../../machines/room/outcomes.ts';
+import type { PrefixUse } from '../../../machines/defrag/outcomes.ts';
 import type { Timers } from '../../clock/clock.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { keyPages } from '../client/key-pages.ts';

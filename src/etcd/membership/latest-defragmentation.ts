@@ -1,9 +1,9 @@
-import type { MemberId } from '../../../machines/facts.ts';
 import {
   type Defragmented,
   type LatestDefragmentation,
   measuredPace,
-} from '../../../machines/room/defragmentation.ts';
+} from '../../../machines/defrag/defragmentation.ts';
+import type { MemberId } from '../../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { defragmentationPrefix } from './keys.ts';
 

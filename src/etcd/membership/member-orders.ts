@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { EtcdSettings, LeavingMember } from '../../../machines/cluster-orders.ts';
 import type { ClusterRecord } from '../../../machines/facts.ts';
 import { seatsOf } from '../../../machines/membership/size.ts';
-import { nextSettings } from '../../../machines/settings/next-settings.ts';
+import { nextSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue, Revision } from '../client/endpoint.ts';

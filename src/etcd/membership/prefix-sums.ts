@@ -1,4 +1,4 @@
-import type { PrefixUse } from '../../../machines/room/outcomes.ts';
+import type { PrefixUse } from '../../../machines/defrag/outcomes.ts';
 
 /** `/registry/events/default/` is the third prefix of what is below: no key is looked at deeper. */
 const deepest = 4;

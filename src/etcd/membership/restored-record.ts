@@ -1,6 +1,6 @@
 import type { ClusterRecord, PinnedSnapshot } from '../../../machines/facts.ts';
 import { ancestorsBefore } from '../../../machines/lifecycle/ancestry.ts';
-import { settingsAnew } from '../../../machines/settings/next-settings.ts';
+import { settingsAnew } from '../../../machines/rolling-restart/next-settings.ts';
 import type { CallOptions, Condition, EtcdEndpoint, Operation } from '../client/endpoint.ts';
 import { EtcdFault } from '../client/etcd-fault.ts';
 import { parseClusterRecord, withFormer } from './cluster-record.ts';

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
-import { rotationPhases } from '../../../machines/rotation/progress.ts';
+import { rotationPhases } from '../../../machines/certificates/progress.ts';
 import { namePattern } from '../../errors/shown.ts';
 import { isWarranted } from './warrant.ts';
 

@@ -1,5 +1,5 @@
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
-import type { Step, StepEffect } from '../../../machines/node/step.ts';
+import type { Step, StepEffect } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 
 /** The state, decision and effects of a node at one moment, to compare two configurations. */

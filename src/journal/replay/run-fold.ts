@@ -7,7 +7,7 @@ import {
   nextStep,
   type Step,
   snapshotOf,
-} from '../../../machines/node/step.ts';
+} from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { contextHash } from '../context-hash.ts';

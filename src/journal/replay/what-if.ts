@@ -5,7 +5,7 @@ import {
   nextStep,
   type Step,
   snapshotOf,
-} from '../../../machines/node/step.ts';
+} from '../../../machines/runtime/step.ts';
 import type { Entry, Header } from '../entry.ts';
 import { areAlike, type Outcome, outcomeOf } from './outcome.ts';
 import { RemovalCap } from './removal-cap.ts';

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { combineLatest, distinctUntilChanged, filter, from, type Observable } from 'rxjs';
-import type { CertificateReading, RotationWork } from '../../../machines/certificate-facts.ts';
+import type { CertificateReading, RotationWork } from '../../../machines/certificates/facts.ts';
+import type { RotationDemand } from '../../../machines/certificates/progress.ts';
 import type { Member } from '../../../machines/facts.ts';
 import type { TrustReport } from '../../../machines/membership/refuse-restart.ts';
 import { quorumOf } from '../../../machines/quorum.ts';
-import type { RotationDemand } from '../../../machines/rotation/progress.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { deadline } from '../../clock/deadline.ts';
 import type { EtcdUrls, TlsFiles } from '../../config/node-config.ts';

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import type { ChainPoint, StoredEvent } from '../../../machines/snapshots/chain.ts';
+import type { ChainPoint, StoredEvent } from '../../../machines/backup/chain.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';

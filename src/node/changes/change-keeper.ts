@@ -1,5 +1,5 @@
 import { Observable } from 'rxjs';
-import type { FollowedChanges, StoredChanges } from '../../../machines/snapshots/snapshot-facts.ts';
+import type { FollowedChanges, StoredChanges } from '../../../machines/backup/snapshot-facts.ts';
 import type { ChangesReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';

@@ -1,4 +1,4 @@
-import type { FollowedChanges } from '../../../machines/snapshots/snapshot-facts.ts';
+import type { FollowedChanges } from '../../../machines/backup/snapshot-facts.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { textOf } from '../../errors/e2d-error.ts';

@@ -1,4 +1,4 @@
-import type { SeenSpan } from '../../../machines/snapshots/chain.ts';
+import type { SeenSpan } from '../../../machines/backup/chain.ts';
 
 /** The result of a linearizable read: no later revision was committed before `atMs`. */
 export interface RevisionRead {

@@ -1,12 +1,12 @@
-import { defectOf } from '../../../machines/snapshots/defects.ts';
-import { newestToContinue, type Past } from '../../../machines/snapshots/past.ts';
+import { defectOf } from '../../../machines/backup/defects.ts';
+import { newestToContinue, type Past } from '../../../machines/backup/past.ts';
 import {
   type E2dEntry,
   histories,
   isBehind,
   latestHistory,
-} from '../../../machines/snapshots/snapshot-order.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+} from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';

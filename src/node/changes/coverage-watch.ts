@@ -1,5 +1,5 @@
-import type { ChainPoint } from '../../../machines/snapshots/chain.ts';
-import type { CoverageRecord } from '../../../machines/snapshots/coverage-records.ts';
+import type { ChainPoint } from '../../../machines/backup/chain.ts';
+import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { keepLooking } from '../../clock/keep-looking.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';

@@ -1,4 +1,4 @@
-import type { StoredEvent, StoredLease } from '../../../machines/snapshots/chain.ts';
+import type { StoredEvent, StoredLease } from '../../../machines/backup/chain.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { inParallel } from '../../snapshots/catalogue/in-parallel.ts';
 

@@ -1,6 +1,6 @@
-import type { ChainPoint } from '../../../machines/snapshots/chain.ts';
-import { histories } from '../../../machines/snapshots/snapshot-order.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { ChainPoint } from '../../../machines/backup/chain.ts';
+import { histories } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import { listChainFolders } from '../../snapshots/chain/chain-folders.ts';
 import { type ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';

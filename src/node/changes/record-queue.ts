@@ -1,4 +1,4 @@
-import type { CoverageRecord } from '../../../machines/snapshots/coverage-records.ts';
+import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChainStart } from '../../snapshots/chain/running-hash.ts';
 import { coverageRecordKey } from '../../snapshots/chain/stored-chain.ts';

@@ -1,6 +1,6 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { neededFreeBytes } from '../../../machines/room/disk-space.ts';
+import { neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import { freeBytesIn } from '../../preflight/free-space.ts';
 import { pointBefore } from '../../snapshots/chain/read-chain.ts';
 import type { ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';

@@ -1,6 +1,6 @@
-import { defectOf } from '../../../machines/snapshots/defects.ts';
-import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { defectOf } from '../../../machines/backup/defects.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';

@@ -1,6 +1,6 @@
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
 import type { NodeEffects } from '../../../machines/node/effects.ts';
-import { settingsOrdered } from '../../../machines/settings/next-settings.ts';
+import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
 import { writeAgreed } from '../../etcd/membership/agreed-spec.ts';
 import { orderSettings, orderSize, readOrders } from '../../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';

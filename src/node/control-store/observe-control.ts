@@ -4,7 +4,7 @@ import type { ControlReading } from '../../../machines/control-store/control-fil
 import { seatsOf } from '../../../machines/membership/size.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { NodeObservers } from '../../../machines/node/observers.ts';
-import { settingsOrdered } from '../../../machines/settings/next-settings.ts';
+import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
 import { readAgreed } from '../../etcd/membership/agreed-spec.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import { abortable$, repeatProbe$ } from '../../etcd/probes/repeat-probe.ts';

@@ -4,7 +4,7 @@ import { type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { checkResize } from '../../../machines/preflight/membership.ts';
 import { checkQuorumMargin } from '../../../machines/preflight/quorum-margin.ts';
 import { checkHazards, launchSteps } from '../../../machines/preflight/versions.ts';
-import { settingsOrdered } from '../../../machines/settings/next-settings.ts';
+import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';

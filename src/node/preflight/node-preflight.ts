@@ -1,6 +1,6 @@
 import { blocker, blockersIn, type Finding, warning } from '../../../machines/preflight/finding.ts';
 import type { LaunchStep } from '../../../machines/preflight/versions.ts';
-import { withFullStop } from '../../../machines/settings/fallback.ts';
+import { withFullStop } from '../../../machines/rolling-restart/fallback.ts';
 import { minorOf } from '../../../machines/versions/fit.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';

@@ -1,7 +1,7 @@
-import { changesAreWanted } from '../../../machines/node/change-readings.ts';
+import { changesAreWanted } from '../../../machines/backup/change-log.ts';
+import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
-import { ownStatus, quorumIsHeld } from '../../../machines/node/readings.ts';
-import type { NodeSnapshot } from '../../../machines/node/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import type { BackupHealthReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { RestorePoint, StoreWatch } from '../snapshots/store-watch.ts';

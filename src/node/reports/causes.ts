@@ -1,9 +1,9 @@
 import { inSeries } from '../../../machines/in-series.ts';
+import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/member/crashes.ts';
+import { ownStatus } from '../../../machines/member/status.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
-import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/node/crashes.ts';
-import { ownStatus } from '../../../machines/node/readings.ts';
-import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import { isSecure } from '../../../machines/schemes.ts';
 import type {
   CrashReport,

@@ -1,3 +1,10 @@
+import {
+  isOwnData,
+  parseMomentName,
+  parseSnapshotId,
+  timeOfName,
+  utcSeconds,
+} from '../../../machines/backup/snapshot-id.ts';
 import type {
   Member,
   MemberId,
@@ -6,19 +13,12 @@ import type {
   RestoreOrder,
 } from '../../../machines/facts.ts';
 import { inSeries } from '../../../machines/in-series.ts';
+import { ownStatus } from '../../../machines/member/status.ts';
 import { leftByOrder } from '../../../machines/membership/size.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import type { NodeEffects } from '../../../machines/node/effects.ts';
-import { ownStatus } from '../../../machines/node/readings.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { RuleId } from '../../../machines/rules.ts';
-import {
-  isOwnData,
-  parseMomentName,
-  parseSnapshotId,
-  timeOfName,
-  utcSeconds,
-} from '../../../machines/snapshots/snapshot-id.ts';
 import { formatDuration } from '../../config/durations.ts';
 import type { DriverEntry } from '../driver.ts';
 import { failedProof } from '../snapshots/proof-status.ts';

@@ -1,15 +1,11 @@
+import type { PrefixUse, SpaceOutcome } from '../../../machines/defrag/outcomes.ts';
+import { isComfortable, scarceRoom, writesAreRefused } from '../../../machines/defrag/quota.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { mebibytes } from '../../../machines/mebibytes.ts';
+import { ownStatus } from '../../../machines/member/status.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
-import { ownStatus } from '../../../machines/node/readings.ts';
-import {
-  isComfortable,
-  scarceRoom,
-  writesAreRefused,
-} from '../../../machines/node/space-readings.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { type Advice, advise, takeAction } from '../../../machines/remedy.ts';
-import type { PrefixUse, SpaceOutcome } from '../../../machines/room/outcomes.ts';
 import type { RoomReport } from '../../../machines/status-report.ts';
 import { shortened } from '../../errors/shown.ts';
 import type { DriverEntry } from '../driver.ts';

@@ -1,8 +1,8 @@
+import { databaseUse, isFragmented } from '../../../machines/defrag/defragmentation.ts';
+import type { DefragmentationOutcome } from '../../../machines/defrag/outcomes.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { mebibytes } from '../../../machines/mebibytes.ts';
 import type { DefragmentationFacts, NodeContext } from '../../../machines/node/context.ts';
-import { databaseUse, isFragmented } from '../../../machines/room/defragmentation.ts';
-import type { DefragmentationOutcome } from '../../../machines/room/outcomes.ts';
 import { formatDuration } from '../../config/durations.ts';
 import type { DriverEntry } from '../driver.ts';
 import { skippedDefragmentations } from './disk-space.ts';

@@ -1,9 +1,9 @@
+import { databaseUse, isFragmented } from '../../../machines/defrag/defragmentation.ts';
+import { freeBytesOf, neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import { mebibytes } from '../../../machines/mebibytes.ts';
+import { ownStatus, tendsCluster } from '../../../machines/member/status.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
-import { ownStatus, tendsCluster } from '../../../machines/node/readings.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { databaseUse, isFragmented } from '../../../machines/room/defragmentation.ts';
-import { freeBytesOf, neededFreeBytes } from '../../../machines/room/disk-space.ts';
 import type { DiskSpaceReport } from '../../../machines/status-report.ts';
 
 /** While etcd is down, the size of its live data is unknown, and only the minimum is needed. */

@@ -1,6 +1,6 @@
 import type { InspectedDecision, InspectedStep } from '../../../machines/inspect-report.ts';
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
-import { ownReasonOf } from '../../../machines/node/reason-of.ts';
+import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { DriverEntry } from '../driver.ts';
 import { summaryOf } from './inspect-summary.ts';

@@ -7,8 +7,8 @@ import type {
 import { observerSentences } from '../../../machines/node/actor-sentences.ts';
 import type { Reason } from '../../../machines/node/effects.ts';
 import { nodeMachine } from '../../../machines/node/machine.ts';
-import { ownReasonOf } from '../../../machines/node/reason-of.ts';
-import type { NodeSnapshot } from '../../../machines/node/step.ts';
+import { ownReasonOf } from '../../../machines/runtime/reason.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { type Chart, withDescendants } from '../../visualize/chart.ts';

@@ -1,11 +1,11 @@
+import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { takeoverOf } from '../../../machines/lifecycle/clean-shutdown.ts';
+import { pauseSeen } from '../../../machines/member/status.ts';
 import { seatsOf, wasSentAway } from '../../../machines/membership/size.ts';
 import { isBesideReported } from '../../../machines/membership/untended.ts';
-import { pauseSeen } from '../../../machines/node/readings.ts';
-import { restartsUnderWay } from '../../../machines/node/settings-readings.ts';
-import { writesAreRefused } from '../../../machines/node/space-readings.ts';
-import type { NodeSnapshot } from '../../../machines/node/step.ts';
+import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import type { PendingTimer } from '../driver.ts';

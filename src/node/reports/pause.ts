@@ -1,6 +1,6 @@
+import { pauseSeen } from '../../../machines/member/status.ts';
 import { byWhom, howLong } from '../../../machines/membership/refuse-paused.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
-import { pauseSeen } from '../../../machines/node/readings.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { DriverEntry } from '../driver.ts';
 import type { News } from './news.ts';

@@ -1,5 +1,5 @@
 import type { Member, MemberId } from '../../../machines/facts.ts';
-import { ownStatus } from '../../../machines/node/readings.ts';
+import { ownStatus } from '../../../machines/member/status.ts';
 import type { DriverEntry } from '../driver.ts';
 import type { News } from './news.ts';
 

@@ -1,5 +1,5 @@
-import { faultOf } from '../../../machines/node/setup.ts';
-import { peersWithoutClaim } from '../../../machines/node/shutdown-requests.ts';
+import { faultOf } from '../../../machines/runtime/chart-setup.ts';
+import { peersWithoutClaim } from '../../../machines/shutdown/decisions.ts';
 import type { DriverEntry } from '../driver.ts';
 import type { News } from './news.ts';
 

@@ -1,8 +1,8 @@
-import type { BackupFacts } from '../../../machines/node/backup-facts.ts';
-import { changesSuffice, endOfChain, olderMates } from '../../../machines/node/change-readings.ts';
+import { changesSuffice, endOfChain, olderMates } from '../../../machines/backup/change-log.ts';
+import type { BackupFacts } from '../../../machines/backup/context.ts';
+import { timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
-import type { NodeSnapshot } from '../../../machines/node/step.ts';
-import { timeOfName, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import type {
   BackupHealthReport,
   ProofReport,

@@ -1,18 +1,18 @@
+import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { PeerLog } from '../../../machines/facts.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { lackingIn } from '../../../machines/lifecycle/older-copy.ts';
+import { etcdTrustsOthers, ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
 import { untendedMembers } from '../../../machines/membership/untended.ts';
 import { logFor, needsOperator } from '../../../machines/node/announcement.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import { identityOfPlan } from '../../../machines/node/identities.ts';
-import { etcdTrustsOthers, ownStatus, quorumIsHeld } from '../../../machines/node/readings.ts';
-import { recoversFromOwnData } from '../../../machines/node/restore-order.ts';
-import { restartsUnderWay, versionToCopyFor } from '../../../machines/node/settings-readings.ts';
-import { writesAreRefused } from '../../../machines/node/space-readings.ts';
-import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { healthyVoters, leaderStatus, quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import { successorKnown } from '../../../machines/recovery/successor.ts';
 import { checkOf } from '../../../machines/recovery/survivor.ts';
+import { recoversFromOwnData } from '../../../machines/restore-requests/refuse-request.ts';
+import { restartsUnderWay, versionToCopyFor } from '../../../machines/rolling-restart/progress.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type {
   CertificateReport,

@@ -1,5 +1,5 @@
+import { ownMember, ownPeerUrls } from '../../../machines/member/status.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
-import { ownMember, ownPeerUrls } from '../../../machines/node/readings.ts';
 import { isListedOtherwise } from '../../../machines/tls-migration/listing.ts';
 import { progressOf, progressSentence } from '../../../machines/tls-migration/progress.ts';
 

@@ -1,8 +1,6 @@
+import { liveDataFills, writesAreRefused } from '../../../machines/defrag/quota.ts';
 import { isBoundToGoBack, stepBack } from '../../../machines/lifecycle/going-back.ts';
-import { claimantOf } from '../../../machines/node/claims.ts';
 import { clusterIsForeign } from '../../../machines/node/guards.ts';
-import { liveDataFills, writesAreRefused } from '../../../machines/node/space-readings.ts';
-import type { NodeSnapshot } from '../../../machines/node/step.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import {
   type Advice,
@@ -11,6 +9,8 @@ import {
   runCommand,
   takeAction,
 } from '../../../machines/remedy.ts';
+import { claimantOf } from '../../../machines/restore-requests/claims.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
 import { fullOfLiveData } from './database-news.ts';
 import { withoutQuorum } from './lost-quorum.ts';

@@ -1,6 +1,6 @@
 import type { Peer } from '../../../machines/facts.ts';
+import { quorumWitnesses } from '../../../machines/member/status.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
-import { quorumWitnesses } from '../../../machines/node/readings.ts';
 import { isBeside, quorumOf, votersOf } from '../../../machines/quorum.ts';
 
 /**

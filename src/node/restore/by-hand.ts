@@ -1,11 +1,11 @@
 import { stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import type { SeenSpan } from '../../../machines/backup/chain.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { OwnData } from '../../../machines/disk-facts.ts';
 import type { Identity, PinnedSnapshot } from '../../../machines/facts.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
-import type { SeenSpan } from '../../../machines/snapshots/chain.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { e2dVersion } from '../../config/e2d-version.ts';
 import type { NodeConfig } from '../../config/node-config.ts';

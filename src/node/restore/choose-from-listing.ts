@@ -1,12 +1,12 @@
-import type { RestoreOrder } from '../../../machines/facts.ts';
-import { historyOf } from '../../../machines/snapshots/lived.ts';
-import { jumpsBeyond, leftBehindBy, revisionsOf } from '../../../machines/snapshots/past.ts';
-import { candidatesOf } from '../../../machines/snapshots/planner/latest.ts';
+import { historyOf } from '../../../machines/backup/lived.ts';
+import { jumpsBeyond, leftBehindBy, revisionsOf } from '../../../machines/backup/past.ts';
+import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
 import type {
   RestorePlan,
   RestorePoint,
   RestoreRequest,
-} from '../../../machines/snapshots/planner/types.ts';
+} from '../../../machines/backup/planner/types.ts';
+import type { RestoreOrder } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';

@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { jumpsBeyond } from '../../../machines/backup/past.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { ownDataId } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan, RestoreOrder } from '../../../machines/facts.ts';
-import { jumpsBeyond } from '../../../machines/snapshots/past.ts';
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
-import { ownDataId } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { SpaceDemand } from '../../../machines/preflight/disk-space.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import { probeDiskSpace } from '../../preflight/disk-space.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { nameOfPlan } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import type { LiveHash, SeenSpan, StoredRevision } from '../../../machines/snapshots/chain.ts';
-import type { Leg, RestorePlan } from '../../../machines/snapshots/planner/types.ts';
+import type { LiveHash, SeenSpan, StoredRevision } from '../../../machines/backup/chain.ts';
+import type { Leg, RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';

@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import type { SeenSpan } from '../../../machines/backup/chain.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { PinnedSnapshot } from '../../../machines/facts.ts';
-import type { SeenSpan } from '../../../machines/snapshots/chain.ts';
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { SnapshotKey } from '../../snapshots/formats/snapshot-key.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
+import { jumpsBeyond, revisionsOf } from '../../../machines/backup/past.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { BootstrapPlan, PinnedSnapshot, PlannedMember } from '../../../machines/facts.ts';
-import { jumpsBeyond, revisionsOf } from '../../../machines/snapshots/past.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 
 /** A future member, as an operator names it. */
 export type NamedMember = Pick<PlannedMember, 'name' | 'peerUrl'>;

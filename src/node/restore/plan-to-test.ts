@@ -1,8 +1,8 @@
-import { historyOf } from '../../../machines/snapshots/lived.ts';
-import { snapshotAlone } from '../../../machines/snapshots/planner/latest.ts';
-import { newestIn } from '../../../machines/snapshots/planner/runs.ts';
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
-import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import { historyOf } from '../../../machines/backup/lived.ts';
+import { snapshotAlone } from '../../../machines/backup/planner/latest.ts';
+import { newestIn } from '../../../machines/backup/planner/runs.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { anyEtcd, type BackupReader } from '../snapshots/backup-reader.ts';
 import { errorOf } from '../snapshots/follow-plan.ts';
 

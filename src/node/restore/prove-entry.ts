@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LiveHash } from '../../../machines/snapshots/chain.ts';
-import { defectOf, isOfNewerEtcd } from '../../../machines/snapshots/defects.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
-import type { ProofRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { LiveHash } from '../../../machines/backup/chain.ts';
+import { defectOf, isOfNewerEtcd } from '../../../machines/backup/defects.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import type { ProofRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';

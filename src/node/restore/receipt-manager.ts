@@ -1,6 +1,6 @@
+import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
+import { isOwnData, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan, ClusterRecord, MemberStatus } from '../../../machines/facts.ts';
-import type { TakenSnapshot } from '../../../machines/snapshots/snapshot-facts.ts';
-import { isOwnData, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { type RestoreReceipt, readReceipt, receiptPath, writeReceipt } from './receipt.ts';

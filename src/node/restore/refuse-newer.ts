@@ -1,5 +1,5 @@
-import { versionObstacle } from '../../../machines/snapshots/defects.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import { versionObstacle } from '../../../machines/backup/defects.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 

@@ -1,4 +1,4 @@
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
 import { nameOfPlan } from '../snapshots/follow-plan.ts';

@@ -1,9 +1,9 @@
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { revisionJump } from '../../../machines/backup/past.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
 import { initialClusterOf } from '../../../machines/lifecycle/plan.ts';
-import { revisionJump } from '../../../machines/snapshots/past.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';

@@ -1,4 +1,4 @@
-import type { RotationWork } from '../../../machines/certificate-facts.ts';
+import type { RotationWork } from '../../../machines/certificates/facts.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import { trustOf } from './read-progress.ts';

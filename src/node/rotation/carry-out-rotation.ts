@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import type { Member } from '../../../machines/facts.ts';
-import { nextMove, type RotationMove } from '../../../machines/rotation/next-move.ts';
+import { nextMove, type RotationMove } from '../../../machines/certificates/next-move.ts';
 import {
   isBeyondReturn,
   isUnderWay,
   type RotationPhase,
-} from '../../../machines/rotation/progress.ts';
+} from '../../../machines/certificates/progress.ts';
+import type { Member } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';

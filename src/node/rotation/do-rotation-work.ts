@@ -1,4 +1,4 @@
-import type { RotationWork } from '../../../machines/certificate-facts.ts';
+import type { RotationWork } from '../../../machines/certificates/facts.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import type { NewFile } from '../../pki/certificate-files.ts';

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { BehaviorSubject, type Observable } from 'rxjs';
-import type { RotationWork } from '../../../machines/certificate-facts.ts';
-import type { MemberId } from '../../../machines/facts.ts';
+import type { RotationWork } from '../../../machines/certificates/facts.ts';
 import {
   isBroughtBack,
   isRidOfOther,
   type RotationDemand,
   rotationDemand,
   rotationWork,
-} from '../../../machines/rotation/progress.ts';
+} from '../../../machines/certificates/progress.ts';
+import type { MemberId } from '../../../machines/facts.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { keepLooking } from '../../clock/keep-looking.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';

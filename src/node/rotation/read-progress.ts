@@ -1,4 +1,4 @@
-import type { Issuer, RotationProgress, Trust } from '../../../machines/rotation/progress.ts';
+import type { Issuer, RotationProgress, Trust } from '../../../machines/certificates/progress.ts';
 import type { Rotation, RotationReport } from '../../etcd/pki/rotation.ts';
 import { leadsTo } from '../../pki/examine.ts';
 

@@ -1,10 +1,10 @@
-import type { Member, MemberId } from '../../../machines/facts.ts';
 import {
   type ReportedPart,
   reportedStep,
   type ToReissue,
-} from '../../../machines/rotation/next-move.ts';
-import type { RotationProgress, RotationStep } from '../../../machines/rotation/progress.ts';
+} from '../../../machines/certificates/next-move.ts';
+import type { RotationProgress, RotationStep } from '../../../machines/certificates/progress.ts';
+import type { Member, MemberId } from '../../../machines/facts.ts';
 import type { Rotation, RotationReport } from '../../etcd/pki/rotation.ts';
 import type { RotationRegister } from '../../etcd/pki/rotation-register.ts';
 import { examine, type Purpose } from '../../pki/examine.ts';

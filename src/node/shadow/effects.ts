@@ -1,6 +1,6 @@
+import { isWorthAStall } from '../../../machines/defrag/defragmentation.ts';
 import { effectSentences } from '../../../machines/node/actor-sentences.ts';
 import type { ChangeOutcome, NodeEffects } from '../../../machines/node/effects.ts';
-import { isWorthAStall } from '../../../machines/room/defragmentation.ts';
 import { endOf } from '../../clock/end-of.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import { weighDatabases } from '../../etcd/membership/defragment.ts';

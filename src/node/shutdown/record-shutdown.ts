@@ -1,6 +1,6 @@
 import { shutdownRecordOf } from '../../../machines/lifecycle/clean-shutdown.ts';
 import type { NodeEffects } from '../../../machines/node/effects.ts';
-import type { StopReport } from '../../../machines/shutdown-facts.ts';
+import type { StopReport } from '../../../machines/shutdown/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { requireQuorumOf } from '../../etcd/client/quorum-of.ts';
 import { ShutdownLog } from '../../snapshots/shutdown/shutdown-log.ts';

@@ -1,5 +1,5 @@
-import type { StopReport } from '../../../machines/shutdown-facts.ts';
-import { type E2dEntry, histories } from '../../../machines/snapshots/snapshot-order.ts';
+import { type E2dEntry, histories } from '../../../machines/backup/snapshot-order.ts';
+import type { StopReport } from '../../../machines/shutdown/facts.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
 import { anyEtcd, BackupReader } from '../snapshots/backup-reader.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';

@@ -1,7 +1,7 @@
+import type { StoreReading } from '../../../machines/backup/snapshot-facts.ts';
 import { isClaimOf } from '../../../machines/lifecycle/clean-shutdown.ts';
 import type { NodeEffects } from '../../../machines/node/effects.ts';
-import type { CleanShutdown } from '../../../machines/shutdown-facts.ts';
-import type { StoreReading } from '../../../machines/snapshots/snapshot-facts.ts';
+import type { CleanShutdown } from '../../../machines/shutdown/facts.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { ShutdownLog } from '../../snapshots/shutdown/shutdown-log.ts';

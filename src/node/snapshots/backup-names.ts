@@ -1,4 +1,4 @@
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 type Backup = Exclude<SnapshotEntry, { kind: 'single' }>;

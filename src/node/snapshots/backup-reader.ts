@@ -1,5 +1,5 @@
-import type { SeenSpan, StoredRevision } from '../../../machines/snapshots/chain.ts';
-import { planRestore } from '../../../machines/snapshots/planner/plan-restore.ts';
+import type { SeenSpan, StoredRevision } from '../../../machines/backup/chain.ts';
+import { planRestore } from '../../../machines/backup/planner/plan-restore.ts';
 import type {
   Leg,
   Refusal,
@@ -8,10 +8,10 @@ import type {
   RestoreRequest,
   StoreContents,
   Unread,
-} from '../../../machines/snapshots/planner/types.ts';
-import { parseSnapshotId } from '../../../machines/snapshots/snapshot-id.ts';
-import { type E2dEntry, isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+} from '../../../machines/backup/planner/types.ts';
+import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
+import { type E2dEntry, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import { BrokenChain } from '../../snapshots/chain/broken-chain.ts';
 import { listChainFolders } from '../../snapshots/chain/chain-folders.ts';

@@ -1,7 +1,7 @@
-import { parseSegmentName, type SegmentName } from '../../../machines/snapshots/chain.ts';
-import { parseCoverageRecordName } from '../../../machines/snapshots/coverage-records.ts';
-import { parseSnapshotId } from '../../../machines/snapshots/snapshot-id.ts';
-import { type E2dEntry, latestHistory } from '../../../machines/snapshots/snapshot-order.ts';
+import { parseSegmentName, type SegmentName } from '../../../machines/backup/chain.ts';
+import { parseCoverageRecordName } from '../../../machines/backup/coverage-records.ts';
+import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
+import { type E2dEntry, latestHistory } from '../../../machines/backup/snapshot-order.ts';
 import { listLatestChains } from '../../snapshots/chain/chain-folders.ts';
 import { lineageFolder } from '../../snapshots/chain/stored-chain.ts';
 import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';

@@ -1,15 +1,15 @@
-import type { StoredRevision } from '../../../machines/snapshots/chain.ts';
-import type { History } from '../../../machines/snapshots/lived.ts';
-import { isBefore, type Moment } from '../../../machines/snapshots/moment.ts';
-import { changesAfter, type Gap } from '../../../machines/snapshots/planner/changes.ts';
-import { newestIn } from '../../../machines/snapshots/planner/runs.ts';
+import type { StoredRevision } from '../../../machines/backup/chain.ts';
+import type { History } from '../../../machines/backup/lived.ts';
+import { isBefore, type Moment } from '../../../machines/backup/moment.ts';
+import { changesAfter, type Gap } from '../../../machines/backup/planner/changes.ts';
+import { newestIn } from '../../../machines/backup/planner/runs.ts';
 import {
   fewestLogs,
   hasKeyFor,
   lowestId,
   windowSizes,
-} from '../../../machines/snapshots/planner/view.ts';
-import { takenAtMs } from '../../../machines/snapshots/snapshot-order.ts';
+} from '../../../machines/backup/planner/view.ts';
+import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { noKeyFits } from '../../snapshots/formats/format-errors.ts';
 import type { BackupReader, Seeker } from './backup-reader.ts';
 

@@ -1,4 +1,4 @@
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { dataKey } from '../../snapshots/catalogue/layout.ts';
 import { type UnpackedSnapshot, unpackSnapshot } from '../../snapshots/formats/unpack-snapshot.ts';

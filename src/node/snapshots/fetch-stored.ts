@@ -1,4 +1,4 @@
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { corrupt } from '../../snapshots/formats/format-errors.ts';
 import { PassingBytes } from '../../snapshots/formats/passing-bytes.ts';
 import { PrivateFile } from '../../snapshots/formats/private-file.ts';

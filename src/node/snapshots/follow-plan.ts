@@ -3,9 +3,9 @@ import type {
   RestorePlan,
   RestorePoint,
   RestoreRequest,
-} from '../../../machines/snapshots/planner/types.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { nameOfMoment, parseMomentName } from '../../../machines/snapshots/snapshot-id.ts';
+} from '../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { nameOfMoment, parseMomentName } from '../../../machines/backup/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../../snapshots/catalogue/find.ts';
 import { BrokenChain, DamagedSegment } from '../../snapshots/chain/broken-chain.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { readKeysAt } from '../../etcd/data-dir/database-keys.ts';
 import type { Bounds } from '../../snapshots/store/object-store.ts';
 import { contentBytesOf, requireSpaceForFile } from '../restore/disk-room.ts';

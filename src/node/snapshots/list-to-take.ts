@@ -1,4 +1,4 @@
-import { histories } from '../../../machines/snapshots/snapshot-order.ts';
+import { histories } from '../../../machines/backup/snapshot-order.ts';
 import type { Catalogue, Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import type { Bounds } from '../../snapshots/store/object-store.ts';
 

@@ -1,10 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import type { Observable } from 'rxjs';
-import type { BootstrapPlan } from '../../../machines/facts.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
-import { electorateOf } from '../../../machines/quorum.ts';
-import { newestIfCurrent, pastOf, revisionsOf } from '../../../machines/snapshots/past.ts';
+import { newestIfCurrent, pastOf, revisionsOf } from '../../../machines/backup/past.ts';
 import type {
   FollowedChanges,
   ProofStatus,
@@ -13,9 +10,12 @@ import type {
   StoredChanges,
   StoreReading,
   TakenSnapshot,
-} from '../../../machines/snapshots/snapshot-facts.ts';
-import { type E2dEntry, histories } from '../../../machines/snapshots/snapshot-order.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+} from '../../../machines/backup/snapshot-facts.ts';
+import { type E2dEntry, histories } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { BootstrapPlan } from '../../../machines/facts.ts';
+import type { NodeContext } from '../../../machines/node/context.ts';
+import { electorateOf } from '../../../machines/quorum.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { deadline } from '../../clock/deadline.ts';

@@ -1,7 +1,7 @@
-import { outcomeTold } from '../../../machines/snapshots/defects.ts';
-import type { ProofStatus, SnapshotProof } from '../../../machines/snapshots/snapshot-facts.ts';
-import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
-import type { ProofRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { outcomeTold } from '../../../machines/backup/defects.ts';
+import type { ProofStatus, SnapshotProof } from '../../../machines/backup/snapshot-facts.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import type { ProofRecord } from '../../../machines/backup/snapshot-record.ts';
 
 /**
  * Returns the latest proof of a lineage, by its snapshots, the newest first. The latest proof is

@@ -1,11 +1,11 @@
+import type { Candidates, PassedOver } from '../../../machines/backup/candidates.ts';
+import { revisionJump } from '../../../machines/backup/past.ts';
+import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
+import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
+import type { StoreReading } from '../../../machines/backup/snapshot-facts.ts';
+import { isOwnData } from '../../../machines/backup/snapshot-id.ts';
 import { digestOf } from '../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import type { Candidates, PassedOver } from '../../../machines/snapshots/candidates.ts';
-import { revisionJump } from '../../../machines/snapshots/past.ts';
-import { candidatesOf } from '../../../machines/snapshots/planner/latest.ts';
-import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/snapshots/snapshot-entry.ts';
-import type { StoreReading } from '../../../machines/snapshots/snapshot-facts.ts';
-import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import type { Seeker } from './backup-reader.ts';

@@ -1,4 +1,4 @@
-import type { UnknownSnapshot } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { Recognise } from '../../snapshots/catalogue/read-catalogue.ts';
 import { fileFault } from '../../snapshots/store/file-fault.ts';

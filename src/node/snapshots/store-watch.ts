@@ -1,14 +1,14 @@
-import { defectOf, outcomeTold } from '../../../machines/snapshots/defects.ts';
-import { type CurrentLineage, currentLineage } from '../../../machines/snapshots/lineages.ts';
-import { pastOf } from '../../../machines/snapshots/past.ts';
-import { type RollBack, recentRollBack } from '../../../machines/snapshots/roll-back.ts';
+import { defectOf, outcomeTold } from '../../../machines/backup/defects.ts';
+import { type CurrentLineage, currentLineage } from '../../../machines/backup/lineages.ts';
+import { pastOf } from '../../../machines/backup/past.ts';
+import { type RollBack, recentRollBack } from '../../../machines/backup/roll-back.ts';
 import {
   type E2dEntry,
   histories,
   latestHistory,
   takenAtMs,
-} from '../../../machines/snapshots/snapshot-order.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+} from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { keepLooking } from '../../clock/keep-looking.ts';

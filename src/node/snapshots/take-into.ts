@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { type Past, pastOf, wasRolledBack } from '../../../machines/snapshots/past.ts';
-import { histories, latestHistory } from '../../../machines/snapshots/snapshot-order.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { type Past, pastOf, wasRolledBack } from '../../../machines/backup/past.ts';
+import { histories, latestHistory } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { e2dVersion } from '../../config/e2d-version.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';

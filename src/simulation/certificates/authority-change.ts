@@ -3,7 +3,7 @@ import {
   phaseAfter,
   type RotationPhase,
   stepOf,
-} from '../../../machines/rotation/progress.ts';
+} from '../../../machines/certificates/progress.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { rotationKey } from '../../etcd/membership/keys.ts';
 import type { Inject } from '../injection.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { type RotationPhase, rotationPhases } from '../../../machines/rotation/progress.ts';
+import { type RotationPhase, rotationPhases } from '../../../machines/certificates/progress.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { pkiNodesPrefix, rotationKey } from '../../etcd/membership/keys.ts';
 

@@ -1,13 +1,13 @@
 import { distinctUntilChanged, interval, map, type Observable, startWith } from 'rxjs';
-import type { CertificateReading, RotationWork } from '../../../machines/certificate-facts.ts';
-import type { Member } from '../../../machines/facts.ts';
-import type { TrustReport } from '../../../machines/membership/refuse-restart.ts';
+import type { CertificateReading, RotationWork } from '../../../machines/certificates/facts.ts';
 import {
   isUnderWay,
   type RotationPhase,
   type RotationProgress,
   rotationWork,
-} from '../../../machines/rotation/progress.ts';
+} from '../../../machines/certificates/progress.ts';
+import type { Member } from '../../../machines/facts.ts';
+import type { TrustReport } from '../../../machines/membership/refuse-restart.ts';
 import { keepLooking } from '../../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { CertificateManager, OwnMember } from '../../node/host.ts';

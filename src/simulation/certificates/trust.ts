@@ -1,4 +1,4 @@
-import type { Issuer, Trust } from '../../../machines/rotation/progress.ts';
+import type { Issuer, Trust } from '../../../machines/certificates/progress.ts';
 
 /**
  * The parts of a machine's certificate files that a change of the cluster's authority affects, and

@@ -1,5 +1,5 @@
-import type { ClientEndpoint } from '../../../machines/kubernetes-facts.ts';
-import { isUnderWay } from '../../../machines/rotation/progress.ts';
+import { isUnderWay } from '../../../machines/certificates/progress.ts';
+import type { ClientEndpoint } from '../../../machines/k8s-endpoints/facts.ts';
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
 import { metaKey } from '../../snapshots/catalogue/layout.ts';
 import type { WorldEvent } from '../events.ts';

@@ -1,4 +1,4 @@
-import { ownReasonOf } from '../../../machines/node/reason-of.ts';
+import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import type { DriverEntry } from '../../node/driver.ts';
 import type { Life } from '../life.ts';
 import type { Checker, Violation } from './checker.ts';

@@ -1,12 +1,12 @@
 import { initialTransition } from 'xstate';
-import { ownReasonOf } from '../../../machines/node/reason-of.ts';
+import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import {
   checkpointOf,
   type NodeSnapshot,
   type StepEffect,
   stepOf,
   transition,
-} from '../../../machines/node/step.ts';
+} from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import { type Coverage, countMarks, markedChart, tally } from '../coverage.ts';
 import type { Life } from '../life.ts';

@@ -1,4 +1,4 @@
-import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { writesIn } from '../etcd/writes.ts';
 import { writesOf } from '../store/make-again.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';

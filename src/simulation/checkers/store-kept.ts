@@ -1,8 +1,4 @@
-import {
-  byHistory,
-  type E2dEntry,
-  isE2dEntry,
-} from '../../../machines/snapshots/snapshot-order.ts';
+import { byHistory, type E2dEntry, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
 import { dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';

@@ -1,4 +1,4 @@
-import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { dataKey } from '../../snapshots/catalogue/layout.ts';
 import { chainOf, lineageFolder } from '../../snapshots/chain/stored-chain.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';

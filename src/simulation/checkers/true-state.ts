@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isOwnData } from '../../../machines/snapshots/snapshot-id.ts';
+import { isOwnData } from '../../../machines/backup/snapshot-id.ts';
 import type { DataDir } from '../etcd/disk.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { StateMachine } from '../etcd/state-machine.ts';

@@ -1,4 +1,4 @@
-import type { StoredEvent } from '../../../machines/snapshots/chain.ts';
+import type { StoredEvent } from '../../../machines/backup/chain.ts';
 import { CompactedFault, type EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { WatchedEvent } from '../../etcd/client/watch-messages.ts';
 import type { Stored } from './keyspace.ts';

@@ -1,5 +1,5 @@
+import { revisionJump } from '../../../machines/backup/past.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import { revisionJump } from '../../../machines/snapshots/past.ts';
 import type { LogEntry } from './commands.ts';
 import type { DataDir } from './disk.ts';
 import { clusterIdOf, compareIds, memberIdOf } from './identifiers.ts';

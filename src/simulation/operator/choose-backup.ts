@@ -1,4 +1,4 @@
-import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { shellOn } from './shell.ts';
 import type { Node } from './step.ts';
 

@@ -1,6 +1,6 @@
 import type { RestoreOrder } from '../../../machines/facts.ts';
-import { refuseOrder } from '../../../machines/node/restore-order.ts';
 import type { RankedSource, SurvivorStatus } from '../../../machines/recovery/rank-sources.ts';
+import { refuseOrder } from '../../../machines/restore-requests/refuse-request.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Invocation } from '../../cli/command.ts';
 import { restoreCommands } from '../../cli/restore/commands.ts';

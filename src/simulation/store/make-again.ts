@@ -1,5 +1,5 @@
-import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
-import type { Leg } from '../../../machines/snapshots/planner/types.ts';
+import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
+import type { Leg } from '../../../machines/backup/planner/types.ts';
 import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
 import { eventLine } from '../../snapshots/chain/event-lines.ts';
 import { brokenBetween } from '../../snapshots/chain/read-chain.ts';

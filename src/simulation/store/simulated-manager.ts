@@ -1,8 +1,6 @@
 import type { Observable } from 'rxjs';
-import type { MemberStatus } from '../../../machines/facts.ts';
-import { electorateOf } from '../../../machines/quorum.ts';
-import { newestIfCurrent, ordinalAfter, pastOf } from '../../../machines/snapshots/past.ts';
-import { planRetention } from '../../../machines/snapshots/retention.ts';
+import { newestIfCurrent, ordinalAfter, pastOf } from '../../../machines/backup/past.ts';
+import { planRetention } from '../../../machines/backup/retention.ts';
 import type {
   FollowedChanges,
   ProofStatus,
@@ -11,15 +9,17 @@ import type {
   StoredChanges,
   StoreReading,
   TakenSnapshot,
-} from '../../../machines/snapshots/snapshot-facts.ts';
-import { makeSnapshotId, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
+} from '../../../machines/backup/snapshot-facts.ts';
+import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import {
   type E2dEntry,
   histories,
   isE2dEntry,
   type LogPosition,
-} from '../../../machines/snapshots/snapshot-order.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+} from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { MemberStatus } from '../../../machines/facts.ts';
+import { electorateOf } from '../../../machines/quorum.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';

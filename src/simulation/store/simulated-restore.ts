@@ -1,6 +1,6 @@
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { ownDataId } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import type { RestorePlan } from '../../../machines/snapshots/planner/types.ts';
-import { ownDataId } from '../../../machines/snapshots/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChoiceRequest, ChosenSnapshot } from '../../node/host.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
+import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { OpenFile, SegmentFiles } from '../../node/changes/segment-files.ts';
 import { eventLine } from '../../snapshots/chain/event-lines.ts';

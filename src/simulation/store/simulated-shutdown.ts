@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
-import { makeSnapshotId, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { ShutdownHost } from '../../node/shutdown/shutdown-host.ts';
 import { begunKey, dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
 import { shutdownDirectory } from '../../snapshots/shutdown/shutdown-log.ts';

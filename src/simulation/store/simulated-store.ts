@@ -1,5 +1,5 @@
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { type E2dEntry, inOrder, isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { type E2dEntry, inOrder, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import type { StoredObject } from '../../snapshots/store/object-store.ts';

@@ -1,6 +1,6 @@
-import type { StoredRevision } from '../../../machines/snapshots/chain.ts';
-import type { E2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
-import type { ProofRecord, SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { StoredRevision } from '../../../machines/backup/chain.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 

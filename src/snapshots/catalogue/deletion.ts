@@ -1,5 +1,5 @@
-import { planRetention } from '../../../machines/snapshots/retention.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import { planRetention } from '../../../machines/backup/retention.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 export interface DeletionRequest {

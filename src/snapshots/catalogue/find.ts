@@ -1,8 +1,8 @@
+import { defectOf } from '../../../machines/backup/defects.ts';
+import { type CurrentLineage, currentLineage } from '../../../machines/backup/lineages.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { largest } from '../../../machines/largest.ts';
-import { defectOf } from '../../../machines/snapshots/defects.ts';
-import { type CurrentLineage, currentLineage } from '../../../machines/snapshots/lineages.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 /**

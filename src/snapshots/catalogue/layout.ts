@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 
 /** The data of a snapshot: always a gzip stream. */
 export const DATA_FILE = 'etcd.backup.gz';

@@ -4,10 +4,10 @@ import {
   type RetentionPlan,
   type RetentionRequest,
   type Verdict,
-} from '../../../machines/snapshots/retention.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import { parseSnapshotId, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
-import { histories } from '../../../machines/snapshots/snapshot-order.ts';
+} from '../../../machines/backup/retention.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { parseSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import { histories } from '../../../machines/backup/snapshot-order.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { listChainFolders, removeChain } from '../chain/chain-folders.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';

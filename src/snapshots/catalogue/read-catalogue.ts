@@ -1,13 +1,9 @@
-import { isCutShort } from '../../../machines/snapshots/defects.ts';
-import { mayBeNewer } from '../../../machines/snapshots/past.ts';
-import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/snapshots/snapshot-entry.ts';
-import {
-  parseSnapshotId,
-  timeOfName,
-  utcSeconds,
-} from '../../../machines/snapshots/snapshot-id.ts';
-import { histories, inOrder } from '../../../machines/snapshots/snapshot-order.ts';
-import type { ProofRecord, SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { isCutShort } from '../../../machines/backup/defects.ts';
+import { mayBeNewer } from '../../../machines/backup/past.ts';
+import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
+import { parseSnapshotId, timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import { histories, inOrder } from '../../../machines/backup/snapshot-order.ts';
+import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { harmless, shortened } from '../../errors/shown.ts';
 import { withLaterChanges } from '../chain/chain-folders.ts';
 import type { Bounds, OpenStore, StoredObject } from '../store/object-store.ts';

@@ -1,5 +1,5 @@
-import { chainFolder } from '../../../machines/snapshots/chain.ts';
-import { timeOfName } from '../../../machines/snapshots/snapshot-id.ts';
+import { chainFolder } from '../../../machines/backup/chain.ts';
+import { timeOfName } from '../../../machines/backup/snapshot-id.ts';
 import { type Clock, systemClock } from '../../clock/clock.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { ProofRecord, SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 
 const digest = z.string().regex(/^[0-9a-f]{64}$/);
 const count = z.int().nonnegative();

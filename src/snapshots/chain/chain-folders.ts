@@ -1,7 +1,7 @@
-import { parseSegmentName } from '../../../machines/snapshots/chain.ts';
-import { takenOver } from '../../../machines/snapshots/lineages.ts';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import { parseSegmentName } from '../../../machines/backup/chain.ts';
+import { takenOver } from '../../../machines/backup/lineages.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
 import type { Bounds, ListBounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { lineageFolder } from './stored-chain.ts';

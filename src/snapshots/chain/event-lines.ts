@@ -4,7 +4,7 @@ import type {
   StoredEvent,
   StoredLease,
   StoredRevision,
-} from '../../../machines/snapshots/chain.ts';
+} from '../../../machines/backup/chain.ts';
 
 /**
  * A segment is text, one JSON object a line: a head, then each revision with its events behind it,

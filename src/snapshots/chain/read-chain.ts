@@ -1,4 +1,4 @@
-import type { Segment, StoredRevision } from '../../../machines/snapshots/chain.ts';
+import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';

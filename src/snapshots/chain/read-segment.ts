@@ -3,7 +3,7 @@ import type {
   StoredEvent,
   StoredLease,
   StoredRevision,
-} from '../../../machines/snapshots/chain.ts';
+} from '../../../machines/backup/chain.ts';
 import { LineTooLong, splitLines } from '../../files/split-lines.ts';
 import { ChunkReader } from '../formats/chunk-reader.ts';
 import { corrupt } from '../formats/format-errors.ts';

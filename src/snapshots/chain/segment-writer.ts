@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { SegmentName, StoredRevision } from '../../../machines/snapshots/chain.ts';
+import type { SegmentName, StoredRevision } from '../../../machines/backup/chain.ts';
 import { gzip } from '../formats/gzip.ts';
 import { PassingBytes } from '../formats/passing-bytes.ts';
 import { PrivateFile } from '../formats/private-file.ts';

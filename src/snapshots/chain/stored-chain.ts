@@ -5,14 +5,14 @@ import {
   parseSegmentName,
   type Segment,
   type SegmentName,
-} from '../../../machines/snapshots/chain.ts';
+} from '../../../machines/backup/chain.ts';
 import {
   type CoverageRecord,
   nameOfCoverageRecord,
   parseCoverageRecordName,
-} from '../../../machines/snapshots/coverage-records.ts';
-import type { ChangeLog } from '../../../machines/snapshots/planner/types.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+} from '../../../machines/backup/coverage-records.ts';
+import type { ChangeLog } from '../../../machines/backup/planner/types.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { noKeyFits } from '../formats/format-errors.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { MemberId } from '../../../machines/facts.ts';
-import type { ShutdownRecord, StopReport, Takeover } from '../../../machines/shutdown-facts.ts';
+import type { ShutdownRecord, StopReport, Takeover } from '../../../machines/shutdown/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { namePattern } from '../../errors/shown.ts';
 import { ObjectReader } from '../catalogue/object-reader.ts';

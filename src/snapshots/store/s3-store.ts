@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { chainFolder } from '../../../machines/snapshots/chain.ts';
-import { parseSnapshotId } from '../../../machines/snapshots/snapshot-id.ts';
+import { chainFolder } from '../../../machines/backup/chain.ts';
+import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import { listPages, type PageRequest } from './list-pages.ts';
 import type {
   Bounds,

@@ -1,7 +1,7 @@
+import { ordinalAfter, type Past } from '../../../machines/backup/past.ts';
+import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Member } from '../../../machines/facts.ts';
-import { ordinalAfter, type Past } from '../../../machines/snapshots/past.ts';
-import { makeSnapshotId, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
 import { anySignal, deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { renderBackupMeta } from '../catalogue/backup-meta.ts';

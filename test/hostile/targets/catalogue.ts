@@ -1,5 +1,5 @@
-import { defectOf } from '../../../machines/snapshots/defects.ts';
-import { planRetention } from '../../../machines/snapshots/retention.ts';
+import { defectOf } from '../../../machines/backup/defects.ts';
+import { planRetention } from '../../../machines/backup/retention.ts';
 import { renderSnapshots } from '../../../src/cli/snapshot/render-list.ts';
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 import { renderBackupMeta } from '../../../src/snapshots/catalogue/backup-meta.ts';

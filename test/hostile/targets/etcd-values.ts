@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { nextMove } from '../../../machines/rotation/next-move.ts';
+import { nextMove } from '../../../machines/certificates/next-move.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import {

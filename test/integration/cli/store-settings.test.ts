@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import type { ClientEndpoint } from '../../../machines/kubernetes-facts.ts';
+import type { ClientEndpoint } from '../../../machines/k8s-endpoints/facts.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { keepService } from '../../../src/discovery/kubernetes-service.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { SpaceOutcome } from '../../../machines/defrag/outcomes.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import type { SpaceOutcome } from '../../../machines/room/outcomes.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AnyEventObject } from 'xstate';
 import { charts } from '../../../machines/index.ts';
-import { firstEvent, firstStep, nextStep, type Step } from '../../../machines/node/step.ts';
+import { firstEvent, firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { askNode } from '../../../src/cli/client/control-client.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';

@@ -1,7 +1,7 @@
 import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { makeSnapshotId, markOf, utcSeconds } from '../../../machines/snapshots/snapshot-id.ts';
+import { makeSnapshotId, markOf, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNothingLost } from '../../support/cluster-assertions.ts';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { cp, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { ownKeys, type Pair } from '../../support/keyspace.ts';

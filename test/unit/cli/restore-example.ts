@@ -1,5 +1,5 @@
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
-import type { SnapshotRecord } from '../../../machines/snapshots/snapshot-record.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 
 const digest = 'ab'.repeat(32);
 

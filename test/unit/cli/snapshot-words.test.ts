@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import type { SnapshotEntry } from '../../../machines/snapshots/snapshot-entry.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { ageInWords, sizeInWords } from '../../../src/cli/output/amounts.ts';
 import { byteProgress } from '../../../src/cli/output/byte-progress.ts';
 import { backupName, rotateBackups } from '../../../src/cli/snapshot/backup-files.ts';

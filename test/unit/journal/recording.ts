@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { AnyEventObject } from 'xstate';
 import type { NodeSettings } from '../../../machines/node/context.ts';
-import { firstEvent, firstStep, nextStep } from '../../../machines/node/step.ts';
+import { firstEvent, firstStep, nextStep } from '../../../machines/runtime/step.ts';
 import type { Entry, Header } from '../../../src/journal/entry.ts';
 import type { RecordedStep } from '../../../src/journal/entry-encoder.ts';
 import { type Journal, type JournalOptions, openJournal } from '../../../src/journal/journal.ts';

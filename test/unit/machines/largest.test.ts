@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { jumpsBeyond, revisionJump } from '../../../machines/backup/past.ts';
 import { largest } from '../../../machines/largest.ts';
-import { jumpsBeyond, revisionJump } from '../../../machines/snapshots/past.ts';
 
 test('the floor is the result unless a number is larger', () => {
   expect([largest([]), largest([3, 4], 7), largest([3, 9, 4], 7)]).toEqual([0, 7, 9]);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { currentLineage } from '../../../machines/snapshots/lineages.ts';
+import { currentLineage } from '../../../machines/backup/lineages.ts';
 import type { DriverEntry } from '../../../src/node/driver.ts';
 import { keepersIn } from '../../../src/simulation/change-faults.ts';
 import type { Life } from '../../../src/simulation/life.ts';

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { initialTransition } from 'xstate';
-import type { CertificateReading } from '../../../machines/certificate-facts.ts';
+import type { CertificateReading } from '../../../machines/certificates/facts.ts';
 import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import { nodeMachine } from '../../../machines/node/machine.ts';
-import { transition } from '../../../machines/node/step.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
 import { rules } from '../../../machines/rules.ts';
+import { transition } from '../../../machines/runtime/step.ts';
 import {
   Coverage,
   countMarks,

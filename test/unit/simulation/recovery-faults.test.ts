@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { isE2dEntry } from '../../../machines/snapshots/snapshot-order.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { type Fault, type FaultKind, inject } from '../../../src/simulation/faults.ts';
 import type { World } from '../../../src/simulation/world.ts';
 import { dataKey } from '../../../src/snapshots/catalogue/layout.ts';

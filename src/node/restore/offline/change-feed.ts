@@ -1,4 +1,4 @@
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import { BrokenChain } from '../../../snapshots/chain/broken-chain.ts';
 
 /** Hands out the changes that the database lacks, in order, and tracks how far the replay got. */

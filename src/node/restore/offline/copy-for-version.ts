@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import { revisionJump } from '../../../../machines/snapshots/past.ts';
+import { revisionJump } from '../../../../machines/backup/past.ts';
 import { E2dError } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { readDatabaseEnd } from '../../../etcd/data-dir/database-end.ts';

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
-import type { LiveHash } from '../../../../machines/snapshots/chain.ts';
-import type { ProofRecord } from '../../../../machines/snapshots/snapshot-record.ts';
+import type { LiveHash } from '../../../../machines/backup/chain.ts';
+import type { ProofRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { type HashKv, restoreScratch, type ScratchEtcd, startScratchEtcd } from './scratch-etcd.ts';

@@ -1,5 +1,5 @@
 import { rename, rm } from 'node:fs/promises';
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import { EtcdFault } from '../../../etcd/client/etcd-fault.ts';
 import { loadEtcd3 } from '../../../etcd/client/load-etcd3.ts';
 import { BrokenChain } from '../../../snapshots/chain/broken-chain.ts';

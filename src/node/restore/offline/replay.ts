@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { requireRoom } from '../disk-room.ts';
 import type { ChangeFeed } from './change-feed.ts';

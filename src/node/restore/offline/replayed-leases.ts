@@ -1,4 +1,4 @@
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import { nameOf } from './change-transaction.ts';
 
 export interface Lease {

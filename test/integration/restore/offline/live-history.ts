@@ -3,7 +3,7 @@ import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import type { EtcdBinaries } from '../../../../src/etcd/binaries/etcd-binaries.ts';
 import type { KeyspaceHash } from '../../../../src/etcd/client/endpoint.ts';
 import type { ReplayRequest } from '../../../../src/node/restore/offline/replay.ts';

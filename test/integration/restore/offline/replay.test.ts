@@ -3,7 +3,7 @@ import { stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
 import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';

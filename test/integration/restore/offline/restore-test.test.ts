@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { defectOf, outcomeTold } from '../../../../machines/snapshots/defects.ts';
+import { defectOf, outcomeTold } from '../../../../machines/backup/defects.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { transactionOf } from '../../../../src/node/restore/offline/change-transaction.ts';

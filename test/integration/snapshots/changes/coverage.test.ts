@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
+import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { losesDeletions } from '../../../../src/node/changes/lost-deletions.ts';
 import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';

@@ -3,7 +3,7 @@ import { cp, mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import type { ObjectStore } from '../../../../src/snapshots/store/object-store.ts';
 import { healthy } from '../../../support/etcd-launcher.ts';

@@ -1,10 +1,10 @@
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
-import type { CoverageRecord } from '../../../../machines/snapshots/coverage-records.ts';
-import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
-import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
+import type { CoverageRecord } from '../../../../machines/backup/coverage-records.ts';
+import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { ChangeKeeper } from '../../../../src/node/changes/change-keeper.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
 import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';
 import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { makeSnapshotId } from '../../../../machines/snapshots/snapshot-id.ts';
+import { makeSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
 import { dataKey } from '../../../../src/snapshots/catalogue/layout.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { latestLineage } from '../../../../src/cli/restore/latest-lineage.ts';
 import { entry, record } from '../restore-example.ts';
 import { degraded } from '../status-example.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { revisionReached } from '../../../../machines/backup/past.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { rankSources } from '../../../../machines/recovery/rank-sources.ts';
-import { revisionReached } from '../../../../machines/snapshots/past.ts';
-import type { SnapshotEntry } from '../../../../machines/snapshots/snapshot-entry.ts';
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import {
   leftBehindOf,

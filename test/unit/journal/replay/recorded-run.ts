@@ -7,7 +7,7 @@ import {
   type NodeSnapshot,
   nextStep,
   type Step,
-} from '../../../../machines/node/step.ts';
+} from '../../../../machines/runtime/step.ts';
 import { statePath } from '../../../../machines/state-path.ts';
 import { contextHash } from '../../../../src/journal/context-hash.ts';
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { isClaimOf, shutdownRecordOf } from '../../../../machines/lifecycle/clean-shutdown.ts';
-import type { StopReport } from '../../../../machines/shutdown-facts.ts';
+import type { StopReport } from '../../../../machines/shutdown/facts.ts';
 
 function report(memberId: string, changes: Partial<StopReport> = {}): StopReport {
   return {

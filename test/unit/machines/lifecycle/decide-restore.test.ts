@@ -1,5 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { StoreFact } from '../../../../machines/backup/snapshot-facts.ts';
+import { ownDataId } from '../../../../machines/backup/snapshot-id.ts';
 import type { OwnData } from '../../../../machines/disk-facts.ts';
 import type {
   BootstrapPlan,
@@ -16,8 +18,6 @@ import { isRebuiltFrom } from '../../../../machines/lifecycle/decide-restore.ts'
 import type { LifecycleFacts } from '../../../../machines/lifecycle/lifecycle-facts.ts';
 import { type PlanStep, planStep, proposalOf } from '../../../../machines/lifecycle/plan.ts';
 import { markOf } from '../../../../machines/member-marks.ts';
-import type { StoreFact } from '../../../../machines/snapshots/snapshot-facts.ts';
-import { ownDataId } from '../../../../machines/snapshots/snapshot-id.ts';
 import { identity, lifecycleFacts, member, peer } from '../../../support/builders.ts';
 
 const readable = { kind: 'readable', member: null } as const;

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
+import { ownDataId } from '../../../../machines/backup/snapshot-id.ts';
 import type { ClusterAnswer, Peer } from '../../../../machines/facts.ts';
 import { decide } from '../../../../machines/lifecycle/decide.ts';
 import type { LifecycleFacts } from '../../../../machines/lifecycle/lifecycle-facts.ts';
 import { rivalsOf } from '../../../../machines/lifecycle/succession.ts';
-import { ownDataId } from '../../../../machines/snapshots/snapshot-id.ts';
 import { identity, lifecycleFacts, member, peer } from '../../../support/builders.ts';
 
 type Answering = Extract<ClusterAnswer, { kind: 'answers' }>;

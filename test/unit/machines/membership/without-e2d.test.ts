@@ -4,7 +4,7 @@ import { refuseChange } from '../../../../machines/membership/refuse-change.ts';
 import { refuseRestart } from '../../../../machines/membership/refuse-restart.ts';
 import { isSteward } from '../../../../machines/membership/steward.ts';
 import { updateSuspicions } from '../../../../machines/membership/suspicions.ts';
-import { nextSettings } from '../../../../machines/settings/next-settings.ts';
+import { nextSettings } from '../../../../machines/rolling-restart/next-settings.ts';
 import {
   evidence,
   removalOfGone as gone,

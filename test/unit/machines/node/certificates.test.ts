@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { CertificateReading } from '../../../../machines/certificate-facts.ts';
+import type { CertificateReading } from '../../../../machines/certificates/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { identity, status } from '../../../support/builders.ts';

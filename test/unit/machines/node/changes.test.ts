@@ -1,11 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { snapshotIsDue } from '../../../../machines/node/backup-guards.ts';
+import { recentReplacements, replacementPauseMs } from '../../../../machines/backup/change-log.ts';
+import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
+import { snapshotIsDue } from '../../../../machines/backup/taking-snapshots.ts';
 import { takeProofs } from '../../../../machines/node/backup-updates.ts';
-import {
-  recentReplacements,
-  replacementPauseMs,
-} from '../../../../machines/node/change-readings.ts';
-import type { FollowedChanges } from '../../../../machines/snapshots/snapshot-facts.ts';
 import { newsTeller } from '../../../../src/node/reports/cluster-news.ts';
 import { changesWarning } from '../../../../src/node/reports/snapshot-status.ts';
 import { peer, settings, status } from '../../../support/builders.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';
 import type {
   ControlCommand,
   ControlFiles,
 } from '../../../../machines/control-store/control-files.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
-import type { StoreReading } from '../../../../machines/snapshots/snapshot-facts.ts';
 import { controlWarning } from '../../../../src/node/reports/control-news.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, settledVoter } from '../../../support/chart-run.ts';

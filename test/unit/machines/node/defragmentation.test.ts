@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import type { MemberDatabase } from '../../../../machines/defrag/defragmentation.ts';
+import type { DefragmentationOutcome } from '../../../../machines/defrag/outcomes.ts';
 import type { Identity } from '../../../../machines/facts.ts';
-import type { MemberDatabase } from '../../../../machines/room/defragmentation.ts';
-import type { DefragmentationOutcome } from '../../../../machines/room/outcomes.ts';
 import { member, peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

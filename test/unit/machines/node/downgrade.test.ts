@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ClusterOrders } from '../../../../machines/cluster-orders.ts';
-import { markOf } from '../../../../machines/settings/next-settings.ts';
+import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

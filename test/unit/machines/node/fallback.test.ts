@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
 import type { EtcdExitKind } from '../../../../machines/exit-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
-import { restartsUnderWay } from '../../../../machines/node/settings-readings.ts';
-import { withdrawalAdvice } from '../../../../machines/settings/fallback.ts';
-import { markOf } from '../../../../machines/settings/next-settings.ts';
+import { withdrawalAdvice } from '../../../../machines/rolling-restart/fallback.ts';
+import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
+import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { GossipKeyReading } from '../../../../machines/gossip-key-facts.ts';
-import type { StepEffect } from '../../../../machines/node/step.ts';
-import { firstStep, type NodeSnapshot, nextStep } from '../../../../machines/node/step.ts';
+import type { StepEffect } from '../../../../machines/runtime/step.ts';
+import { firstStep, type NodeSnapshot, nextStep } from '../../../../machines/runtime/step.ts';
 import { settings } from '../../../support/builders.ts';
 import { prepared, settledVoter } from '../../../support/chart-run.ts';
 

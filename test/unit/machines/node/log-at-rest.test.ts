@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { HostSurvey } from '../../../../machines/disk-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
-import { refuseOrder } from '../../../../machines/node/restore-order.ts';
 import { survivorOf } from '../../../../machines/recovery/survivor.ts';
+import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,

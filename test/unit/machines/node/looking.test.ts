@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { EtcdExitKind } from '../../../../machines/exit-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
-import { nextStep } from '../../../../machines/node/step.ts';
+import { nextStep } from '../../../../machines/runtime/step.ts';
 import { hostSurvey, identity, member, peer, settings } from '../../../support/builders.ts';
 import {
   ChartRun,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
-import { refuseOrder } from '../../../../machines/node/restore-order.ts';
+import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import { bound, boundToBegin, callOff, plan } from '../../../support/bound-to-go-back.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';

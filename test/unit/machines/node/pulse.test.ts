@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nextStep } from '../../../../machines/node/step.ts';
+import { nextStep } from '../../../../machines/runtime/step.ts';
 import { launchedAlone, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const unheard = { code: 'deadline', message: 'no answer in time' };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ownReasonOf, reasonOf } from '../../../../machines/node/reason-of.ts';
+import { ownReasonOf, reasonOf } from '../../../../machines/runtime/reason.ts';
 
 const reason = { rule: 'S9', sentence: 'this node has its data' };
 const foreign = { rule: 'S99', sentence: 'another version had its reason' };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { refuseOrder } from '../../../../machines/node/restore-order.ts';
+import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import type { SnapshotOrigin } from '../../../../machines/backup/snapshot-facts.ts';
 import type { Identity, Peer, PinnedPlan, PinnedSnapshot } from '../../../../machines/facts.ts';
 import { type PlanStep, planStep, proposalOf } from '../../../../machines/lifecycle/plan.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../../../machines/node/context.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
-import type { SnapshotOrigin } from '../../../../machines/snapshots/snapshot-facts.ts';
 import { bound, plan as boundPlan } from '../../../support/bound-to-go-back.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import {

@@ -4,8 +4,8 @@ import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { forgetOrderFault, takeTurn } from '../../../../machines/node/certificate-updates.ts';
 import type { NodeSettings } from '../../../../machines/node/context.ts';
-import { restartsUnderWay } from '../../../../machines/node/settings-readings.ts';
-import { markOf } from '../../../../machines/settings/next-settings.ts';
+import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
+import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

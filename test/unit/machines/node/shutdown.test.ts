@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
-import { refuseOrder } from '../../../../machines/node/restore-order.ts';
-import { lossRequest } from '../../../../machines/node/restore-requests.ts';
+import { lossRequest } from '../../../../machines/paths/restore-from-snapshot/effect-inputs.ts';
+import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity } from '../../../../machines/facts.ts';
-import { ownLeaderIsToLeave } from '../../../../machines/node/membership-guards.ts';
-import { refuseOrder } from '../../../../machines/node/restore-order.ts';
+import { ownLeaderIsToLeave } from '../../../../machines/membership/decisions.ts';
 import type { RecordedOrders } from '../../../../machines/probe-facts.ts';
+import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

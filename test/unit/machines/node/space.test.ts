@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import type { SpaceOutcome } from '../../../../machines/defrag/outcomes.ts';
 import type { Peer } from '../../../../machines/facts.ts';
-import type { SpaceOutcome } from '../../../../machines/room/outcomes.ts';
 import { member, peer, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 

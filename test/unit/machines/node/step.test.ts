@@ -6,7 +6,7 @@ import {
   nextStep,
   type StepEffect,
   snapshotOf,
-} from '../../../../machines/node/step.ts';
+} from '../../../../machines/runtime/step.ts';
 import { settings } from '../../../support/builders.ts';
 import { observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterAnswer } from '../../../../machines/facts.ts';
 import { rebuildMs } from '../../../../machines/node/delays.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
-import { nextStep } from '../../../../machines/node/step.ts';
+import { nextStep } from '../../../../machines/runtime/step.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import {
   clientUrlOf,

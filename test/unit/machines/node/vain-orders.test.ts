@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
-import { refuseOrder } from '../../../../machines/node/restore-order.ts';
+import { refuseOrder } from '../../../../machines/restore-requests/refuse-request.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import {
   asked,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { CertificateReading } from '../../../../machines/certificate-facts.ts';
+import type { CertificateReading } from '../../../../machines/certificates/facts.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import { type ChartRun, settledVoter } from '../../../support/chart-run.ts';
 

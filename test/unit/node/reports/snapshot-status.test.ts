@@ -1,8 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type {
-  SnapshotProof,
-  TakenSnapshot,
-} from '../../../../machines/snapshots/snapshot-facts.ts';
+import type { SnapshotProof, TakenSnapshot } from '../../../../machines/backup/snapshot-facts.ts';
 import { snapshotReport, snapshotWarnings } from '../../../../src/node/reports/snapshot-status.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import { identity, settings } from '../../../support/builders.ts';

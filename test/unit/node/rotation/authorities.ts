@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { RotationPhase } from '../../../../machines/rotation/progress.ts';
+import type { RotationPhase } from '../../../../machines/certificates/progress.ts';
 import type { Rotation, RotationReport } from '../../../../src/etcd/pki/rotation.ts';
 import { warrantFor } from '../../../../src/etcd/pki/warrant.ts';
 import {

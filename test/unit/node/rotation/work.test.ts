@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { nextMove, oldMayGo } from '../../../../machines/rotation/next-move.ts';
+import { nextMove, oldMayGo } from '../../../../machines/certificates/next-move.ts';
 import { bundleAfter } from '../../../../src/node/rotation/bundle.ts';
 import { readProgress } from '../../../../src/node/rotation/read-progress.ts';
 import { progressOf, reportedParts } from '../../../../src/node/rotation/reported-parts.ts';

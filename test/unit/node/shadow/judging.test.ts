@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { identityBeside } from '../../../../machines/lifecycle/identity-beside.ts';
 import { anyData } from '../../../../machines/node/context.ts';
-import { firstStep, nextStep } from '../../../../machines/node/step.ts';
+import { firstStep, nextStep } from '../../../../machines/runtime/step.ts';
 import { shows } from '../../../../src/node/shadow/come-true.ts';
 import { afterOneWrite } from '../../../../src/node/shadow/judge-change.ts';
 import { isLeftBehind } from '../../../../src/node/shadow/lost-touch.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { makeSnapshotId } from '../../../../machines/snapshots/snapshot-id.ts';
+import { makeSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
 import { ChainWatch } from '../../../../src/node/snapshots/chain-watch.ts';
 import { coverageRecordKey, segmentKey } from '../../../../src/snapshots/chain/stored-chain.ts';
 import type { ObjectStore } from '../../../../src/snapshots/store/object-store.ts';

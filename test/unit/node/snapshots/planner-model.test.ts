@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { RestorePlan, RestoreRequest } from '../../../../machines/snapshots/planner/types.ts';
-import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
+import type { RestorePlan, RestoreRequest } from '../../../../machines/backup/planner/types.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { BuiltBackup, second, type Write } from '../../../support/built-backup.ts';
 import { randomRuns } from '../../../support/samples.ts';
 

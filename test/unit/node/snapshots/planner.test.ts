@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { livedBy } from '../../../../machines/snapshots/lived.ts';
-import { leftAt, type Moment } from '../../../../machines/snapshots/moment.ts';
-import { rangesOf } from '../../../../machines/snapshots/planner/ranges.ts';
-import type { RestoreRequest } from '../../../../machines/snapshots/planner/types.ts';
-import { isE2dEntry } from '../../../../machines/snapshots/snapshot-order.ts';
+import { livedBy } from '../../../../machines/backup/lived.ts';
+import { leftAt, type Moment } from '../../../../machines/backup/moment.ts';
+import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
+import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
+import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { planToTest } from '../../../../src/node/restore/plan-to-test.ts';
 import { readBackupEnd } from '../../../../src/node/shutdown/shutdown-host.ts';
 import type { Seeker } from '../../../../src/node/snapshots/backup-reader.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isE2dEntry } from '../../../../machines/snapshots/snapshot-order.ts';
+import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { StoreKept } from '../../../../src/simulation/checkers/store-kept.ts';
 import { sealed } from '../../../../src/simulation/etcd/keyspace.ts';
 import type { StoredBody } from '../../../../src/simulation/store/stored-snapshot.ts';

@@ -1,11 +1,11 @@
-import type { SnapshotEntry } from '../../../../machines/snapshots/snapshot-entry.ts';
-import { makeSnapshotId, utcSeconds } from '../../../../machines/snapshots/snapshot-id.ts';
-import type { E2dEntry } from '../../../../machines/snapshots/snapshot-order.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
+import { makeSnapshotId, utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import type {
   ProofRecord,
   RetentionPolicy,
   SnapshotRecord,
-} from '../../../../machines/snapshots/snapshot-record.ts';
+} from '../../../../machines/backup/snapshot-record.ts';
 import { renderBackupMeta } from '../../../../src/snapshots/catalogue/backup-meta.ts';
 import {
   begunKey,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { SnapshotEntry } from '../../../../machines/snapshots/snapshot-entry.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { checkDeletion } from '../../../../src/snapshots/catalogue/deletion.ts';
 import { buildRecord, HOUR_MS, NOW_MS } from './build-entries.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { inOrder } from '../../../../machines/snapshots/snapshot-order.ts';
+import { inOrder } from '../../../../machines/backup/snapshot-order.ts';
 import type { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { findEntry } from '../../../../src/snapshots/catalogue/find.ts';
 import { buildEntry, etcdManagerEntry, NOW_MS, singleEntry } from './build-entries.ts';

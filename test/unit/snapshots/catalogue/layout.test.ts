@@ -4,7 +4,7 @@ import {
   makeSnapshotId,
   parseSnapshotId,
   timeOfName,
-} from '../../../../machines/snapshots/snapshot-id.ts';
+} from '../../../../machines/backup/snapshot-id.ts';
 import {
   backupMetaSchema,
   renderBackupMeta,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { candidatesFor } from '../../../../machines/snapshots/candidates.ts';
-import { nameOfSegment } from '../../../../machines/snapshots/chain.ts';
+import { candidatesFor } from '../../../../machines/backup/candidates.ts';
+import { nameOfSegment } from '../../../../machines/backup/chain.ts';
 import {
   begunKey,
   dataKey,

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { makeSnapshotId } from '../../../../machines/snapshots/snapshot-id.ts';
+import { makeSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
 import { metaKey } from '../../../../src/snapshots/catalogue/layout.ts';
 import { SeenObjects } from '../../../../src/snapshots/catalogue/seen-objects.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';

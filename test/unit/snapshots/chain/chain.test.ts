@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { StoredRevision } from '../../../../machines/snapshots/chain.ts';
-import type { SnapshotRecord } from '../../../../machines/snapshots/snapshot-record.ts';
+import type { StoredRevision } from '../../../../machines/backup/chain.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
 import { RunningHash } from '../../../../src/snapshots/chain/running-hash.ts';
 import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';

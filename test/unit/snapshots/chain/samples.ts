@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { StoredEvent, StoredRevision } from '../../../../machines/snapshots/chain.ts';
+import type { StoredEvent, StoredRevision } from '../../../../machines/backup/chain.ts';
 import { type ChainStart, RunningHash } from '../../../../src/snapshots/chain/running-hash.ts';
 import { SegmentWriter } from '../../../../src/snapshots/chain/segment-writer.ts';
 import { storeSegment } from '../../../../src/snapshots/chain/store-segment.ts';

@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import { livedBy, placeOf, rivalsAt } from '../../../../machines/backup/lived.ts';
+import type { Moment } from '../../../../machines/backup/moment.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import { buildEntry, NOW_MS } from '../../snapshots/catalogue/build-entries.ts';
+
+const at = (hour: number): Moment => ({ kind: 'time', timeMs: NOW_MS + hour * 3_600_000 });
+
+function entry(hour: number, lineage: string, parent: Partial<SnapshotRecord['parent']> = null) {
+  const whole = parent && { lineage: '', snapshotId: 'any', revision: 1, ...parent };
+  const takenAtMs = NOW_MS + hour * 3_600_000;
+  return buildEntry({ takenAtMs, lineage, revision: 100 + hour, parent: whole });
+}
+
+/** It went back, lost all disks, and then the going back was undone. */
+const entries = [
+  entry(0, 'oak'),
+  entry(1, 'oak'),
+  entry(2, 'elm', { lineage: 'oak', replaces: 'oak' }),
+  entry(4, 'fir', { lineage: 'elm' }),
+  entry(6, 'yew', { lineage: 'oak', replaces: 'fir' }),
+];
+
+test('a cluster has lived in each lineage until the next took its place', () => {
+  const lived = livedBy(entries, 'yew');
+  expect(lived.map(({ lineage }) => lineage)).toEqual(['yew', 'fir', 'elm', 'oak']);
+  expect(lived.map(({ heir }) => heir?.record.lineage)).toEqual([undefined, 'yew', 'fir', 'elm']);
+  const lineageAt = (hour: number) => lived[placeOf(at(hour), lived)]?.lineage;
+  const found = [-1, 1.5, 3, 5, 7].map(lineageAt);
+  expect(found).toEqual([undefined, 'oak', 'elm', 'fir', 'yew']);
+});
+
+test('a roll-back ends a history, too', () => {
+  const since = buildEntry({ takenAtMs: NOW_MS + 9_000, revision: 50, ordinal: 1 });
+  const lived = livedBy([entry(0, 'oak'), since], 'oak');
+  expect(lived.map(({ snapshots }) => snapshots[0]?.id)).toEqual([since.id, entry(0, 'oak').id]);
+});
+
+test('another lineage may have been lived where one had ended, and was restored by hand', () => {
+  const byHand = entry(8, 'ash', { lineage: 'oak', isByHand: true });
+  const all = [...entries, byHand];
+  const lived = livedBy(all, 'ash');
+  const rivals = (hour: number) => {
+    const history = lived[placeOf(at(hour), lived)];
+    return history && rivalsAt(at(hour), history, { entries: all, lived });
+  };
+  expect(rivals(0.5)).toEqual([]);
+  expect(rivals(3)).toEqual(['elm']);
+  expect(rivals(9)).toEqual([]);
+});

@@ -1,0 +1,61 @@
+import { describe, expect, test } from 'vitest';
+import { newestIfCurrent, newestToContinue } from '../../../../machines/backup/past.ts';
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { buildEntry, buildProof } from '../../snapshots/catalogue/build-entries.ts';
+
+const entry = buildEntry({ revision: 100 }) as E2dEntry;
+const { revision, raftTerm, raftIndex, members, encryptionKeyId } = entry.record;
+const then = { revision, raftTerm, raftIndex, members, encryptionKeyId };
+
+describe('the newest snapshot', () => {
+  test('is enough while nothing was changed', () => {
+    expect(newestIfCurrent({ newest: entry }, then)).toBe(entry.record);
+  });
+
+  test.each([
+    ['keys were written', { revision: revision + 1, raftIndex: raftIndex + 1 }],
+    ['a user was revoked, which raises no revision', { raftIndex: raftIndex + 1 }],
+    ['snapshots are encrypted with another key', { encryptionKeyId: '0123456789abcdef' }],
+    ['the cluster was rolled back and wrote on', { raftTerm: raftTerm + 1 }],
+    [
+      'another member joined',
+      { members: [{ id: 'x', name: 'x', peerUrls: [], clientUrls: [], learner: false }] },
+    ],
+  ])('is not once %s', (_, changes) => {
+    expect(newestIfCurrent({ newest: entry }, { ...then, ...changes })).toBeNull();
+  });
+
+  test.each([
+    ['is cut short in the store', { storedBytes: 1 }],
+    ['failed its proof', { proof: buildProof('failed') }],
+  ])('is not when it %s', (_, given) => {
+    const newest = buildEntry({ revision: 100, ...given }) as E2dEntry;
+    expect(newestIfCurrent({ newest }, then)).toBeNull();
+  });
+});
+
+describe('changes go on behind the newest snapshot', () => {
+  const past = { newest: entry, isInDoubt: false };
+  const nowMs = Date.parse(entry.takenAt) + 1_000;
+  const within = { nowMs, withinMs: 2_000 };
+  const later = { ...then, revision: revision + 5, raftIndex: raftIndex + 9 };
+
+  test('of the same members, under the same key, for its time', () => {
+    expect(newestToContinue(past, later, within)).toBe(entry.record);
+    expect(newestToContinue(past, later, { ...within, withinMs: 500 })).toBeNull();
+    expect(newestToContinue({ ...past, isInDoubt: true }, later, within)).toBeNull();
+    const cut = buildEntry({ revision: 100, storedBytes: 1 }) as E2dEntry;
+    expect(newestToContinue({ ...past, newest: cut }, later, within)).toBeNull();
+  });
+
+  test.each([
+    ['snapshots are encrypted with another key', { encryptionKeyId: '0123456789abcdef' }],
+    ['the cluster was rolled back', { revision: revision - 1 }],
+    [
+      'another member joined',
+      { members: [{ id: 'x', name: 'x', peerUrls: [], clientUrls: [], learner: false }] },
+    ],
+  ])('but not once %s', (_, changes) => {
+    expect(newestToContinue(past, { ...later, ...changes }, within)).toBeNull();
+  });
+});

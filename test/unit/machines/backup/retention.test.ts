@@ -1,0 +1,318 @@
+import { describe, expect, test } from 'vitest';
+import { planRetention, type RetentionRequest } from '../../../../machines/backup/retention.ts';
+import {
+  buildEntry,
+  buildProof,
+  DAY_MS,
+  type EntryGiven,
+  etcdManagerEntry,
+  HOUR_MS,
+  NOW_MS,
+  singleEntry,
+  usualPolicy,
+} from '../../snapshots/catalogue/build-entries.ts';
+
+const MINUTE_MS = 60_000;
+
+function at(time: string, given: EntryGiven = {}) {
+  const takenAtMs = Date.parse(time);
+  return buildEntry({ takenAtMs, revision: Math.floor(takenAtMs / 1000), ...given });
+}
+
+/** Taken one after the other, the newest first. */
+function every(stepMs: number, count: number, { untilMs = NOW_MS, revision = 900 } = {}) {
+  return Array.from({ length: count }, (_, n) =>
+    buildEntry({ takenAtMs: untilMs - n * stepMs, revision: revision - n }),
+  );
+}
+
+function plan(entries: RetentionRequest['entries'], given: Partial<RetentionRequest> = {}) {
+  return planRetention({ entries, lineage: 'oak', policy: usualPolicy, nowMs: NOW_MS, ...given });
+}
+
+/** By the time of each, what becomes of it. */
+function fates(entries: RetentionRequest['entries'], given: Partial<RetentionRequest> = {}) {
+  const { verdicts, refusal } = plan(entries, given);
+  expect(refusal).toBeNull();
+  return Object.fromEntries(
+    verdicts.map(({ id, keep, reason }) => [
+      id.slice(0, 20),
+      `${keep ? 'keep' : 'drop'}: ${reason}`,
+    ]),
+  );
+}
+
+test('what changes go on behind stays, whatever others are taken meanwhile', () => {
+  const entries = every(MINUTE_MS, 6);
+  const [, , , since] = entries;
+  const given = { policy: { ...usualPolicy, hourlyMs: 0, count: 2 }, force: true };
+  const chained = new Set([since?.id ?? '']);
+  const { verdicts, unchained } = plan(entries, { ...given, chained });
+  const kept = verdicts.filter(({ keep }) => keep).map(({ id }) => id);
+  expect(kept).toEqual([entries[0]?.id, entries[1]?.id, since?.id]);
+  expect(unchained).toEqual([]);
+});
+
+test('the tiers: all, then the first of each hour, then the first of each day', () => {
+  const daily = Array.from({ length: 367 }, (_, n) => NOW_MS - n * DAY_MS)
+    .map((timeMs) => `${new Date(timeMs).toISOString().slice(0, 11)}00:10:00Z`)
+    .map((time) => at(time));
+  const lastHour = every(10 * MINUTE_MS, 8).map(({ takenAt }) => at(takenAt));
+  const entries = [
+    ...daily,
+    ...lastHour,
+    at('2026-11-21T09:19:00Z'),
+    at('2026-11-21T09:05:00Z'),
+    at('2026-11-13T10:40:00Z'),
+    at('2026-11-13T10:10:00Z'),
+  ];
+  expect(fates(entries)).toMatchObject({
+    '2026-11-21T10:30:00Z': 'keep: It is the newest of its lineage.',
+    '2026-11-21T09:30:00Z': 'keep: All of the last 1 h are kept.',
+    '2026-11-21T09:20:00Z': 'keep: Only its date says that it is older than 1 h.',
+    '2026-11-21T09:19:00Z': 'drop: It is not the first of its hour (2026-11-21 09 h UTC).',
+    '2026-11-21T09:05:00Z':
+      'keep: It is the first of its hour (2026-11-21 09 h UTC), kept for 7 d.',
+    '2026-11-13T10:40:00Z': 'drop: It is not the first of its hour (2026-11-13 10 h UTC).',
+    '2026-11-13T10:10:00Z': 'drop: It is not the first of its day (2026-11-13 UTC).',
+    '2026-11-13T00:10:00Z': 'keep: It is the first of its day (2026-11-13 UTC), kept for 365 d.',
+    '2025-11-22T00:10:00Z': 'keep: It is the first of its day (2025-11-22 UTC), kept for 365 d.',
+    '2025-11-20T00:10:00Z': 'drop: It is older than 365 d.',
+  });
+});
+
+test('a count keeps the newest of those that the tiers keep', () => {
+  const entries = [
+    at('2026-11-21T10:25:00Z'),
+    at('2026-11-21T09:20:00Z'),
+    at('2026-11-21T09:10:00Z'),
+    at('2026-11-21T08:10:00Z'),
+  ];
+  expect(fates(entries, { policy: { ...usualPolicy, allMs: 0, count: 2 } })).toEqual({
+    '2026-11-21T10:25:00Z': 'keep: It is the newest of its lineage.',
+    '2026-11-21T09:20:00Z': 'drop: It is not the first of its hour (2026-11-21 09 h UTC).',
+    '2026-11-21T09:10:00Z':
+      'keep: It is the first of its hour (2026-11-21 09 h UTC), kept for 7 d.',
+    '2026-11-21T08:10:00Z': 'drop: There are 2 newer ones, and no more than that are kept.',
+  });
+});
+
+const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: 1 };
+
+test('whatever the policy: the newest, the newest sound, proven and verified one stay', () => {
+  const entries = [
+    at('2026-11-21T05:00:00Z', { storedBytes: 0 }),
+    at('2026-11-21T04:00:00Z'),
+    at('2026-11-21T03:00:00Z', { proof: buildProof('failed') }),
+    at('2026-11-21T02:00:00Z', { proof: buildProof('proven') }),
+    at('2026-11-21T01:00:00Z', { proof: buildProof('proven') }),
+    at('2026-11-21T00:00:00Z'),
+  ];
+  const given = { policy: nothing, newestVerifiedId: entries[5]?.id ?? null, force: true };
+  expect(fates(entries, given)).toEqual({
+    '2026-11-21T05:00:00Z': 'keep: It is the newest of its lineage.',
+    '2026-11-21T04:00:00Z':
+      'keep: It is the newest of its lineage that nothing is known to be wrong with.',
+    '2026-11-21T03:00:00Z': 'drop: It is older than 0 s.',
+    '2026-11-21T02:00:00Z': 'keep: It is the newest of its lineage that was proven.',
+    '2026-11-21T01:00:00Z': 'drop: It is older than 0 s.',
+    '2026-11-21T00:00:00Z': 'keep: It is the newest of its lineage that was verified.',
+  });
+});
+
+test('the newest is the one that was written last, and not the one with the latest time', () => {
+  const entries = [at('2026-11-21T05:00:00Z', { revision: 1 }), at('2026-11-20T05:00:00Z')];
+  expect(fates(entries, { policy: nothing })).toMatchObject({
+    '2026-11-20T05:00:00Z': 'keep: It is the newest of its lineage.',
+    '2026-11-21T05:00:00Z': 'drop: It is older than 0 s.',
+  });
+});
+
+describe('one wrong clock', () => {
+  const threeDays = { allMs: 3 * DAY_MS, hourlyMs: 0, dailyMs: 0, count: null };
+  const gone = (entries: RetentionRequest['entries'], given: Partial<RetentionRequest> = {}) =>
+    plan(entries, { force: true, ...given }).verdicts.filter(({ keep }) => !keep).length;
+  /** What each policy keeps as a whole. */
+  const stores = [
+    { name: 'the usual policy', policy: usualPolicy, entries: every(7 * MINUTE_MS, 8) },
+    { name: 'three days', policy: threeDays, entries: every(HOUR_MS, 72) },
+  ];
+  const offs = [
+    ['some hours ahead', 5 * HOUR_MS],
+    ['ahead', 400 * DAY_MS],
+    ['ahead by decades', 9_000 * DAY_MS],
+    ['behind', -400 * DAY_MS],
+  ] as const;
+
+  describe.each(stores)('costs nothing under $name', ({ policy, entries }) => {
+    test.each(offs)('on the node that lets them go, %s', (_, offMs) => {
+      expect(gone(entries, { policy, nowMs: NOW_MS + offMs })).toBe(0);
+    });
+
+    test.each(offs)('on a node that takes one, %s, and lets the others go', (_, offMs) => {
+      const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
+      expect(gone([off, ...entries], { policy, nowMs: NOW_MS + offMs })).toBe(0);
+    });
+
+    test.each(offs)('that was put right after one was taken, %s', (_, offMs) => {
+      const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
+      const newest = buildEntry({ takenAtMs: NOW_MS, revision: 902 });
+      expect(gone([newest, off, ...entries], { policy })).toBe(0);
+    });
+
+    test.each(offs)('on a node that takes every other one, %s', (_, offMs) => {
+      const turns = entries.map(({ takenAt, record: { revision } }, n) =>
+        buildEntry({ takenAtMs: Date.parse(takenAt) + (n % 2 === 0 ? offMs : 0), revision }),
+      );
+      expect(gone(turns, { policy })).toBe(0);
+      expect(gone(turns, { policy, nowMs: NOW_MS + offMs })).toBe(0);
+    });
+  });
+
+  test('and another one, off by another time, cost a day at most', () => {
+    const off = buildEntry({ takenAtMs: NOW_MS + 400 * DAY_MS, revision: 901 });
+    const entries = [off, ...every(HOUR_MS, 72)];
+    const nowMs = NOW_MS + 900 * DAY_MS;
+    expect(gone(entries, { policy: threeDays, nowMs })).toBeLessThanOrEqual(24);
+  });
+
+  test.each([
+    ['a day later', 24, 24 + 1],
+    ['while there is nothing newer', 0, 288],
+  ])(
+    'that was a year ahead for a day has its snapshots pruned like others, %s',
+    (_, hours, kept) => {
+      const ahead = every(5 * MINUTE_MS, 288, { untilMs: NOW_MS + 365 * DAY_MS });
+      const nowMs = NOW_MS + hours * HOUR_MS;
+      const newer = every(HOUR_MS, hours, { untilMs: nowMs, revision: 2_000 });
+      const { verdicts, refusal } = plan([...newer, ...ahead], { nowMs });
+      expect(refusal).toBeNull();
+      expect(verdicts.filter(({ keep }) => keep)).toHaveLength(kept + newer.length);
+    },
+  );
+
+  test.each([-400 * DAY_MS, 400 * DAY_MS])(
+    'keeps nothing for ever: those before it go in their time (%i ms)',
+    (offMs) => {
+      const before = every(7 * MINUTE_MS, 8);
+      const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
+      const nowMs = NOW_MS + 2 * HOUR_MS;
+      const since = every(7 * MINUTE_MS, 16, { untilMs: nowMs, revision: 1_000 });
+      const { verdicts } = plan([...since, off, ...before], { nowMs });
+      const ids = before.map(({ id }) => id);
+      const left = verdicts.filter(({ id, keep }) => keep && ids.includes(id));
+      expect(left.map(({ id }) => id.slice(11, 16))).toEqual(['10:02', '09:41']);
+    },
+  );
+});
+
+test('a long pause in which nothing was written makes nothing older', () => {
+  const nowMs = NOW_MS + 30 * DAY_MS;
+  const newest = buildEntry({ takenAtMs: nowMs, revision: 901 });
+  const { verdicts } = plan([newest, ...every(7 * MINUTE_MS, 8)], { nowMs });
+  expect(verdicts.filter(({ keep }) => !keep)).toEqual([]);
+});
+
+test('a cluster that was rolled back keeps the newest, and the last one from before', () => {
+  const earlier = at('2026-11-21T04:00:00Z', { revision: 800, raftTerm: 7 });
+  const abandoned = at('2026-11-21T05:00:00Z', { revision: 900, raftTerm: 7 });
+  const goesOn = at('2026-11-21T06:00:00Z', { revision: 500, raftTerm: 3, ordinal: 1 });
+  expect(fates([earlier, abandoned, goesOn], { policy: nothing })).toMatchObject({
+    '2026-11-21T06:00:00Z': 'keep: It is the newest of its lineage.',
+    '2026-11-21T05:00:00Z': 'keep: It is the last one from before the cluster was rolled back.',
+    '2026-11-21T04:00:00Z': 'drop: It is older than 0 s.',
+  });
+});
+
+test('one that is known to be bad does not take the place of a good one', () => {
+  const entries = [
+    at('2026-11-21T10:25:00Z'),
+    at('2026-11-20T05:20:00Z'),
+    at('2026-11-20T05:10:00Z'),
+    at('2026-11-20T05:00:00Z', { proof: buildProof('failed') }),
+  ];
+  const policy = { ...usualPolicy, allMs: 0 };
+  const kept = plan(entries, { policy }).verdicts.filter(({ keep }) => keep);
+  expect(kept.map(({ id }) => id.slice(11, 16))).toEqual(['10:25', '05:10', '05:00']);
+});
+
+test('others are not mentioned: other lineages, etcd-managers, the single object', () => {
+  const other = at('2020-11-21T10:29:00Z', { lineage: 'fir' });
+  const own = at('2026-11-21T10:25:00Z');
+  const { verdicts } = plan([own, other, etcdManagerEntry, singleEntry], { policy: nothing });
+  expect(verdicts.map(({ id }) => id)).toEqual([own.id]);
+});
+
+describe('a policy that suddenly takes most of what was promised', () => {
+  const every10Minutes = (count: number) =>
+    Array.from({ length: count }, (_, n) =>
+      buildEntry({
+        takenAtMs: NOW_MS - n * 10 * MINUTE_MS,
+        revision: 1000 - n,
+        retention: { allMs: DAY_MS, hourlyMs: DAY_MS, dailyMs: DAY_MS, count: null },
+      }),
+    );
+
+  test('is refused, and all stay', () => {
+    const { verdicts, refusal } = plan(every10Minutes(6), { policy: nothing });
+    expect(refusal).toBe(
+      'Nothing is removed (S6): 5 of the 6 snapshots of lineage oak would go that the policy ' +
+        'under which they were taken still keeps.',
+    );
+    expect(verdicts.every(({ keep }) => keep)).toBe(true);
+    expect(verdicts[5]?.reason).toBe(
+      'It stays because the plan is refused; else: It is older than 0 s.',
+    );
+  });
+
+  test('goes on by an operator’s word', () => {
+    const { verdicts, refusal } = plan(every10Minutes(6), { policy: nothing, force: true });
+    expect(refusal).toBeNull();
+    expect(verdicts.filter(({ keep }) => keep)).toHaveLength(1);
+  });
+
+  test('is no alarm when it takes fewer than five', () => {
+    expect(plan(every10Minutes(5), { policy: nothing }).refusal).toBeNull();
+  });
+
+  test('is no alarm when it takes no more than half', () => {
+    const entries = every10Minutes(12);
+    const keeps = (count: number) => plan(entries, { policy: { ...policyOf(entries), count } });
+    expect(keeps(6).refusal).toBeNull();
+    expect(keeps(5).refusal).not.toBeNull();
+  });
+
+  test('is not confused with the age that was agreed from the beginning', () => {
+    const nowMs = NOW_MS + 30 * DAY_MS;
+    const since = [0, 1, 2].map((days) =>
+      buildEntry({ takenAtMs: nowMs - days * DAY_MS, revision: 2000 - days, retention: nothing }),
+    );
+    const { verdicts, refusal } = plan([...since, ...every10Minutes(12)], {
+      policy: nothing,
+      nowMs,
+    });
+    expect(refusal).toBeNull();
+    expect(verdicts.filter(({ keep }) => !keep)).toHaveLength(14);
+  });
+
+  test('may be a count', () => {
+    const entries = every10Minutes(12);
+    expect(plan(entries, { policy: { ...policyOf(entries), count: 2 } }).refusal).toContain('10');
+  });
+});
+
+function policyOf(entries: readonly ReturnType<typeof buildEntry>[]) {
+  return entries[0]?.record.retention ?? usualPolicy;
+}
+
+test('a day of a snapshot a minute is pruned to an hour of all, and the first of each hour', () => {
+  const entries = every(MINUTE_MS, 1440, { revision: 5000 });
+  const { verdicts, refusal } = plan(entries);
+  expect(refusal).toBeNull();
+  const kept = verdicts.filter(({ keep }) => keep).map(({ id }) => Date.parse(id.slice(0, 20)));
+  const old = kept.filter((timeMs) => NOW_MS - timeMs > HOUR_MS);
+  expect(kept.length - old.length).toBe(61);
+  // One of them is a minute older than an hour: the longest step does not count.
+  expect(old).toHaveLength(25);
+  expect(old.filter((timeMs) => timeMs % HOUR_MS === 0)).toHaveLength(23);
+});

@@ -1,0 +1,83 @@
+import { expect, test } from 'vitest';
+import { ordinalAfter, type Past } from '../../../../machines/backup/past.ts';
+import { planRetention } from '../../../../machines/backup/retention.ts';
+import { recentRollBack } from '../../../../machines/backup/roll-back.ts';
+import {
+  buildEntry,
+  buildProof,
+  DAY_MS,
+  HOUR_MS,
+  NOW_MS,
+} from '../../snapshots/catalogue/build-entries.ts';
+
+const abandoned = buildEntry({ takenAtMs: NOW_MS - 2 * HOUR_MS, revision: 900 });
+const first = buildEntry({ takenAtMs: NOW_MS - HOUR_MS, revision: 500, ordinal: 1 });
+const latest = buildEntry({ takenAtMs: NOW_MS, revision: 600, ordinal: 1 });
+const parent = { lineage: 'oak', snapshotId: latest.id, revision: 600 };
+const restored = buildEntry({ takenAtMs: NOW_MS, revision: 700, lineage: 'fir', parent });
+const oak = { lineage: 'oak', nowMs: NOW_MS };
+
+test('a roll-back is told with the last snapshot before it, for a week', () => {
+  const entries = [abandoned, first, latest];
+  expect(recentRollBack(entries, oak)).toEqual({ abandoned, since: first });
+  expect(recentRollBack(entries, { ...oak, nowMs: NOW_MS + 8 * DAY_MS })).toBeNull();
+});
+
+test('a cluster that was restored since then tells of it, too', () => {
+  const entries = [abandoned, first, latest, restored];
+  expect(recentRollBack(entries, { ...oak, lineage: 'fir' })).toMatchObject({ abandoned });
+});
+
+test('a cluster that does not go on from its stored changes begins a new history, too', () => {
+  const past = { newest: abandoned, isInDoubt: false };
+  const ordinalAt = (revision: number, changes: Past['changes']) =>
+    ordinalAfter(changes === undefined ? past : { ...past, changes }, {
+      revision,
+      raftTerm: 2,
+      raftIndex: 900,
+    });
+  expect(ordinalAt(950, undefined)).toBe(0);
+  expect(ordinalAt(950, { upTo: 950, differ: false })).toBe(0);
+  expect(ordinalAt(950, { upTo: 951, differ: false })).toBe(1);
+  expect(ordinalAt(960, { upTo: 951, differ: true })).toBe(1);
+});
+
+test('there is none where the cluster went back to what it had abandoned', () => {
+  const from = { lineage: 'oak', snapshotId: abandoned.id, revision: 900 };
+  const regained = buildEntry({ takenAtMs: NOW_MS, revision: 990, lineage: 'fir', parent: from });
+  const entries = [abandoned, first, latest, regained];
+  expect(recentRollBack(entries, { ...oak, lineage: 'fir' })).toBeNull();
+});
+
+test('what shows it outlives retention, so that the warning ends', () => {
+  const hourly = Array.from({ length: 90 }, (_, n) =>
+    buildEntry({ takenAtMs: NOW_MS + n * HOUR_MS, revision: 600 + n, ordinal: 1 }),
+  );
+  const entries = [abandoned, first, ...hourly];
+  const nowMs = NOW_MS + 90 * HOUR_MS;
+  const policy = { allMs: HOUR_MS, hourlyMs: 0, dailyMs: 0, count: 3 };
+  const { verdicts } = planRetention({ entries, lineage: 'oak', policy, nowMs, force: true });
+  const kept = entries.filter(({ id }) => verdicts.some((one) => one.id === id && one.keep));
+  expect(kept.length).toBeLessThan(6);
+  expect(recentRollBack(kept, { ...oak, nowMs })).toEqual({ abandoned, since: first });
+});
+
+test('a damaged snapshot is not the one to go back to, and the one before it stays', () => {
+  const damaged = buildEntry({
+    takenAtMs: NOW_MS - 90 * 60_000,
+    revision: 950,
+    proof: buildProof('failed'),
+  });
+  const entries = [abandoned, damaged, first, latest];
+  expect(recentRollBack(entries, oak)).toMatchObject({ abandoned });
+  const policy = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
+  const { verdicts } = planRetention({ entries, lineage: 'oak', policy, nowMs: NOW_MS });
+  expect(verdicts.find(({ id }) => id === abandoned.id)).toMatchObject({ keep: true });
+});
+
+test('there is none where a snapshot could not be read, and the history was numbered anew', () => {
+  const doubtful = buildEntry({ revision: 950, ordinal: 1_000 });
+  expect(recentRollBack([abandoned, doubtful], oak)).toBeNull();
+  const behind = buildEntry({ revision: 500, ordinal: 1_000 });
+  expect(recentRollBack([abandoned, behind], oak)).toMatchObject({ abandoned });
+});

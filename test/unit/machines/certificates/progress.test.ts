@@ -1,0 +1,72 @@
+import { describe, expect, test } from 'vitest';
+import {
+  isBroughtBack,
+  type RotationProgress,
+  rotationDemand,
+  rotationWork,
+} from '../../../../machines/certificates/progress.ts';
+
+const progress = (
+  files: RotationProgress['files'][number],
+  etcd: RotationProgress['files'][number] | null,
+  certificate: RotationProgress['certificates'][number],
+): RotationProgress => ({
+  files: [files],
+  etcd: etcd && [etcd, 'neither'],
+  certificates: [certificate],
+});
+
+describe('the work of a node', () => {
+  test.each([
+    ['trust-both', progress('old', 'old', 'old'), 'trust-both'],
+    ['trust-both', progress('new', 'new', 'new'), null],
+    ['trust-both', progress('unread', 'old', 'old'), 'trust-both'],
+    ['trust-both', progress('both', 'old', 'old'), null],
+    ['trust-both', progress('both', 'both', 'old'), null],
+    ['trust-both', progress('neither', null, 'other'), null],
+    ['reissue', progress('old', 'old', 'old'), 'trust-both'],
+    ['reissue', progress('both', 'old', 'old'), null],
+    ['reissue', progress('both', null, 'old'), null],
+    ['reissue', progress('both', 'both', 'old'), 'take-certificates'],
+    ['reissue', progress('both', 'both', 'new'), null],
+    ['reissue', progress('new', 'new', 'new'), null],
+    ['reissue', progress('both', 'both', 'other'), null],
+    ['drop-old', progress('both', 'both', 'old'), 'take-certificates'],
+    ['drop-old', progress('both', 'both', 'unread'), 'take-certificates'],
+    ['drop-old', progress('both', 'both', 'new'), 'drop-old'],
+    ['drop-old', progress('new', 'both', 'new'), null],
+    ['drop-old', progress('neither', 'neither', 'other'), null],
+    // Members that were away have files of before.
+    ['done', progress('both', 'both', 'new'), 'drop-old'],
+    ['done', progress('new', 'both', 'new'), null],
+    ['done', progress('old', 'old', 'old'), null],
+    ['aborted', progress('both', 'both', 'old'), 'drop-new'],
+    ['aborted', progress('old', 'old', 'old'), null],
+    ['abort', progress('both', 'both', 'old'), 'drop-new'],
+    ['abort', progress('old', 'both', 'old'), null],
+    ['abort', progress('both', 'both', 'new'), null],
+  ] as const)('in %s, at %j, is %s', (phase, mine, work) => {
+    expect(rotationWork(phase, mine)).toBe(work);
+  });
+});
+
+describe('the demand on a node', () => {
+  const isNew = { hasFinished: false, isReissued: false };
+
+  test('is to take certificates only once there are some', () => {
+    const ready = progress('both', 'both', 'old');
+    expect(rotationDemand('reissue', ready, isNew)).toEqual({ work: null });
+    const given = { ...isNew, isReissued: true };
+    expect(rotationDemand('reissue', ready, given)).toEqual({ work: 'take-certificates' });
+  });
+
+  test('after the end is only for a node that has never been rid of the old authority', () => {
+    const late = progress('both', 'both', 'new');
+    const finished = { ...isNew, hasFinished: true };
+    expect(rotationDemand('done', late, isNew)).toEqual({ work: 'drop-old' });
+    expect(rotationDemand('done', late, finished)).toBeNull();
+    expect(rotationDemand('done', progress('new', 'new', 'new'), isNew)).toBeNull();
+    expect(isBroughtBack('done', late, finished)).toBe(true);
+    expect(isBroughtBack('done', late, isNew)).toBe(false);
+  });
+});

@@ -1,0 +1,76 @@
+import { describe, expect, test } from 'vitest';
+import {
+  databasesOf,
+  expectedStallMs,
+  hasGained,
+  isFragmented,
+  isWorthAStall,
+  measuredPace,
+} from '../../../../machines/defrag/defragmentation.ts';
+import { member, status } from '../../../support/builders.ts';
+
+const megabyte = 1_000_000;
+
+test.each([
+  ['little of a large one is free', 1_000, 600, false],
+  ['half of a large one is free', 1_000, 500, true],
+  ['most of a small one is free', 100, 1, false],
+  ['just as much is free as is worth it', 101, 1, false],
+  ['a little more is free than that', 102, 1, true],
+])('a database is fragmented, or not, where %s', (_, size, inUse, isIt) => {
+  const use = { sizeBytes: size * megabyte, inUseBytes: inUse * megabyte };
+  expect(isFragmented(use)).toBe(isIt);
+});
+
+describe('the databases of a cluster', () => {
+  const members = ['b', 'a', 'c'].map((name) => member(name));
+  const use = { dbSizeBytes: 900 * megabyte, dbSizeInUseBytes: 200 * megabyte };
+  const never = () => ({ bytesPerSecond: null, formerSizeBytes: null });
+
+  test('come in the order of names, the leader last', () => {
+    const statuses = Object.fromEntries(
+      ['a', 'b', 'c'].map((name) => [`m${name}`, status(name, { ...use, leaderId: 'mb' })]),
+    );
+    const names = databasesOf({ members, statuses }, never).map(({ name }) => name);
+    expect(names).toEqual(['a', 'c', 'b']);
+  });
+
+  test('are left alone where they fill up again within the day', () => {
+    const statuses = { ma: status('a', use), mb: status('b', use) };
+    const formerly: Readonly<Record<string, number>> = { ma: 850 * megabyte, mb: 500 * megabyte };
+    const latestOf = (id: string) => ({
+      bytesPerSecond: id === 'ma' ? 10 * megabyte : null,
+      formerSizeBytes: formerly[id] ?? null,
+    });
+    const [b, a] = databasesOf({ members, statuses }, latestOf);
+    expect([a, b].map((one) => one && isWorthAStall(one))).toEqual([false, true]);
+    // Each disk has a pace of its own.
+    expect([a, b].map((one) => one?.expectedMs)).toEqual([20_500, 5_500]);
+  });
+
+  test('lack members that do not tell, and learners', () => {
+    const learner = member('d', { learner: true });
+    const statuses = { ma: status('a', use), mc: status('c'), md: status('d', use) };
+    const found = databasesOf({ members: [...members, learner], statuses }, never);
+    expect(found.map(({ name }) => name)).toEqual(['a']);
+  });
+});
+
+test('a stall is expected by what is in use, at a careful pace until one was measured', () => {
+  const inUseBytes = 400 * megabyte;
+  expect(expectedStallMs({ inUseBytes }, null)).toBe(10_500);
+  const pace = measuredPace({ inUseBytes, stallMs: 2_000 });
+  expect(expectedStallMs({ inUseBytes: 2 * inUseBytes }, pace)).toBe(4_500);
+});
+
+test('a small database tells nothing of the pace', () => {
+  expect(measuredPace({ inUseBytes: megabyte, stallMs: 400 })).toBeNull();
+});
+
+test('a gain is half of what was free', () => {
+  const before = { memberId: 'ma', name: 'a', sizeBytes: 900, inUseBytes: 100, expectedMs: 500 };
+  const gains = [100, 499, 500, 900].map((laterBytes) =>
+    hasGained({ ...before, laterBytes, stallMs: 1 }),
+  );
+  expect(gains).toEqual([true, true, false, false]);
+});

@@ -1,0 +1,104 @@
+import { describe, expect, test } from 'vitest';
+import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
+import {
+  markOf,
+  nextSettings,
+  unmarked,
+} from '../../../../machines/rolling-restart/next-settings.ts';
+import {
+  refuseQuota,
+  refuseSettings,
+} from '../../../../machines/rolling-restart/refuse-settings.ts';
+
+const raft = (heartbeat: number, election: number): EtcdSettings => ({
+  flags: { 'election-timeout': String(election), 'heartbeat-interval': String(heartbeat) },
+});
+
+/** All settings that the members have on the way, one after the other. */
+function wayTo(wantedSettings: EtcdSettings, settings?: EtcdSettings): readonly EtcdSettings[] {
+  const next = nextSettings({ ...(settings && { settings }), wantedSettings });
+  const isEnd = JSON.stringify(next) === JSON.stringify(wantedSettings);
+  return isEnd ? [next] : [next, ...wayTo(wantedSettings, next)];
+}
+
+describe('the settings that members have next', () => {
+  test('are those that were reached while nothing is ordered', () => {
+    expect(nextSettings({})).toEqual({ flags: {} });
+    expect(nextSettings({ settings: raft(200, 2_000) })).toEqual(raft(200, 2_000));
+  });
+
+  test('are those that are wanted, at once, where no time-out is in the way', () => {
+    const quota = { flags: { 'quota-backend-bytes': '1' } };
+    expect(wayTo(quota)).toEqual([quota]);
+    expect(wayTo(raft(100, 3_000))).toEqual([raft(100, 3_000)]);
+    expect(wayTo(raft(50, 1_000))).toEqual([raft(50, 1_000)]);
+  });
+
+  test('raise election time-outs before heartbeats, and lower them after', () => {
+    expect(wayTo(raft(500, 5_000))).toEqual([raft(100, 5_000), raft(500, 5_000)]);
+    expect(wayTo(raft(100, 1_000), raft(500, 5_000))).toEqual([raft(100, 5_000), raft(100, 1_000)]);
+    expect(wayTo({ flags: {} }, raft(500, 5_000))).toEqual([raft(100, 5_000), { flags: {} }]);
+  });
+
+  test('pass through the versions on the way, and change nothing else before the last one', () => {
+    const wanted = { ...raft(100, 3_000), version: '3.6.14', via: ['3.5.33'] };
+    const settings = { flags: { 'max-txn-ops': '9' }, version: '3.4.23' };
+    const first = { ...settings, version: '3.5.33' };
+    expect(nextSettings({ settings, wantedSettings: wanted })).toEqual(first);
+    const { via: _, ...last } = wanted;
+    expect(nextSettings({ settings: first, wantedSettings: wanted })).toEqual(last);
+  });
+
+  test('keep what else is wanted on the way', () => {
+    const wanted = {
+      flags: { ...raft(500, 5_000).flags, 'max-txn-ops': '9' },
+      restarts: { ma: 3 },
+    };
+    expect(wayTo(wanted)[0]).toEqual({
+      flags: { ...raft(100, 5_000).flags, 'max-txn-ops': '9' },
+      restarts: { ma: 3 },
+    });
+  });
+});
+
+describe('the mark of settings', () => {
+  test('differs for other flags, and for a member that is to restart', () => {
+    const flags = { 'max-txn-ops': '9' };
+    const marks = [
+      markOf({ flags: {} }, 'ma'),
+      markOf({ flags }, 'ma'),
+      markOf({ flags, restarts: { ma: 1 } }, 'ma'),
+      markOf({ flags, restarts: { ma: 2 } }, 'ma'),
+      markOf({ flags: {}, restarts: { ma: 2 } }, 'ma'),
+    ];
+    expect(new Set(marks).size).toBe(marks.length);
+    expect(marks[0]).toBe(unmarked);
+    expect(markOf({ flags, restarts: { ma: 1 } }, 'mb')).toBe(markOf({ flags }, 'mb'));
+  });
+});
+
+describe('settings are refused', () => {
+  test.each([
+    [{ 'heartbeat-interval': '500' }, 'five times'],
+    [{ 'election-timeout': '60000' }, 'at most 50000'],
+    [{ 'heartbeat-interval': '1s' }, 'numbers of milliseconds'],
+    [{ 'max-request-bytes': '512' }, '262144 or more'],
+    [{ 'max-txn-ops': '1' }, '64 or more'],
+    [{ 'listen-metrics-urls': 'http://10.0.0.5:9000' }, 'from machine to machine'],
+  ])('%j', (flags, why) => {
+    expect(refuseSettings(flags)).toContain(why);
+  });
+
+  test('not where etcd takes them', () => {
+    expect(refuseSettings(raft(500, 2_500).flags)).toBeNull();
+    expect(refuseSettings({ 'quota-backend-bytes': '1' })).toBeNull();
+  });
+});
+
+test.each([
+  ['400000', false],
+  ['600000', true],
+  ['20MB', false],
+])('a quota of %s beside a database of 458752 bytes is taken: %s', (quota, isTaken) => {
+  expect(refuseQuota(quota, 458_752) === null).toBe(isTaken);
+});
