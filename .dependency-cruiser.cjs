@@ -1,14 +1,27 @@
-/** The rooms and who may import whom: cli -> node -> adapters -> pure core. */
-const rooms = [
-  'gossip',
-  'etcd',
-  'control',
-  'journal',
-  'snapshots',
-  'visualize',
-  'inspect-page',
-  'pki',
-];
+/** Imports point downwards only: cli -> node -> subjects -> adapters -> pure core. */
+const adapters = ['gossip', 'etcd', 'control', 'journal', 'visualize', 'inspect-page', 'pki'];
+
+/** One more adapter: the code that reads and writes the backup store. */
+const backupStorage =
+  'backup/(store|formats|catalogue|chain|taking)/|control-store/files/|shutdown/shutdown-log[.]ts$';
+
+/** Each subject has its effects, observers and reports in one directory. `src/node` wires them. */
+const subjects = [
+  'backup',
+  'certificates',
+  'control-store',
+  'defrag',
+  'disk',
+  'k8s-endpoints',
+  'member',
+  'membership',
+  'peers',
+  'rolling-restart',
+  'shutdown',
+  'tls-migration',
+].join('|');
+
+const leaves = 'errors/|clock/|files/|preflight/';
 
 /** A workaround for gRPC that both the daemon and e2db need. */
 const sharedWithDaemon = '^src/e2db/ip-server-name[.]ts$';
@@ -30,11 +43,32 @@ module.exports = {
       to: { path: '^(machines/|src/(?!(gossip|clock)/))' },
     },
     {
-      name: 'rooms-do-not-import-one-another',
-      comment: 'What rooms share is a type in machines/ or a port given by src/node.',
+      name: 'adapters-do-not-import-one-another',
+      comment: 'Adapters share only types from machines/ and the ports that they are given.',
       severity: 'error',
-      from: { path: `^src/(${rooms.join('|')})/` },
-      to: { path: `^src/(?!$1/|errors/|clock/|files/|preflight/)`, pathNot: sharedWithDaemon },
+      from: { path: `^src/(${adapters.join('|')})/` },
+      to: { path: `^src/(?!$1/|${leaves})`, pathNot: sharedWithDaemon },
+    },
+    {
+      name: 'backup-storage-is-an-adapter',
+      severity: 'error',
+      from: { path: `^src/(${backupStorage})` },
+      to: { path: `^src/(?!${backupStorage}|${leaves})`, pathNot: sharedWithDaemon },
+    },
+    {
+      name: 'subjects-are-used-only-from-above',
+      severity: 'error',
+      from: {
+        path: '^src/',
+        pathNot: `^src/(cli|node|simulation|playground|packaging|runtime|${subjects})/`,
+      },
+      to: { path: `^src/(runtime|${subjects})/`, pathNot: `^src/(${backupStorage})` },
+    },
+    {
+      name: 'runtime-runs-no-code-of-a-subject',
+      severity: 'error',
+      from: { path: '^src/runtime/' },
+      to: { path: `^src/(${subjects})/`, dependencyTypesNot: ['type-only'] },
     },
     {
       name: 'preflight-is-a-leaf',
@@ -70,7 +104,12 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/node/shadow/' },
       to: {
-        path: '^src/(node/(actors|effects|real-host|run)|etcd/(process/launch|client/connection))[.]ts$',
+        path: [
+          '^src/(node/(actors|real-host|run)|etcd/(process/launch|client/connection))[.]ts$',
+          '^src/.*/(effects|real-[a-z-]*host)[.]ts$',
+        ],
+        // A shadow takes part in gossip.
+        pathNot: '^src/peers/effects[.]ts$',
         dependencyTypesNot: ['type-only'],
       },
     },
@@ -92,7 +131,7 @@ module.exports = {
       comment:
         'S19: a call to a hung network share would block a thread needed for the local disk.',
       severity: 'error',
-      from: { path: '^src/snapshots/store/', pathNot: '/limited-files[.]ts$' },
+      from: { path: '^src/backup/store/', pathNot: '/limited-files[.]ts$' },
       to: { path: '^(node:)?fs/promises$' },
     },
     {
@@ -126,13 +165,13 @@ module.exports = {
     {
       name: 'aws-only-in-stores-and-discovery',
       severity: 'error',
-      from: { pathNot: '^(src/snapshots/store|src/discovery|test|bench)/' },
+      from: { pathNot: '^(src/backup/store|src/discovery|test|bench)/' },
       to: { path: '^node_modules/@(aws-sdk|smithy)/' },
     },
     {
       name: 'azure-and-google-only-in-stores',
       severity: 'error',
-      from: { pathNot: '^(src/snapshots/store|test|bench)/' },
+      from: { pathNot: '^(src/backup/store|test|bench)/' },
       to: { path: '^node_modules/(@azure|google-auth-library)/' },
     },
     {

@@ -4,10 +4,10 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { sourceOf } from '../src/backup/snapshots/source-of.ts';
+import { openStore } from '../src/backup/store/open-store.ts';
+import { saveSnapshot } from '../src/backup/taking/save-snapshot.ts';
 import { createEtcdEndpoint } from '../src/etcd/client/create-endpoint.ts';
-import { sourceOf } from '../src/node/snapshots/source-of.ts';
-import { openStore } from '../src/snapshots/store/open-store.ts';
-import { saveSnapshot } from '../src/snapshots/taking/save-snapshot.ts';
 
 const [etcdUrl = '', storeUrl = '', s3Endpoint = null] = process.argv.slice(2);
 const accessKey = { id: 'bench', secret: 'bench-secret' };

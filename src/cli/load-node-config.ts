@@ -7,7 +7,7 @@ import type { NodeConfig } from '../config/node-config.ts';
 import type { AskSource } from '../discovery/own-address.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
-import { hostOf } from '../node/host-of.ts';
+import { hostOf } from '../runtime/host-of.ts';
 
 export interface LoadingOptions {
   readonly ask?: AskSource;

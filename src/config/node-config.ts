@@ -1,5 +1,5 @@
 import type { KubernetesService } from '../../machines/k8s-endpoints/facts.ts';
-import type { StoreSettings } from '../snapshots/store/store-settings.ts';
+import type { StoreSettings } from '../backup/store/store-settings.ts';
 import type { DiscoveryMethod } from './discovery.ts';
 /**
  * The complete configuration of one machine's e2d: nothing in it is optional, relative or still to

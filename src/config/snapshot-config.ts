@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
+import type { AccessKey, S3Settings } from '../backup/store/store-settings.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import type { AccessKey, S3Settings } from '../snapshots/store/store-settings.ts';
 import { refuseUnfit } from './bad-config.ts';
 import { openFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';

@@ -1,5 +1,5 @@
+import { parseStoreUrl, type StoreLocation } from '../backup/store/store-url.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { parseStoreUrl, type StoreLocation } from '../snapshots/store/store-url.ts';
 import type { OpenFindings } from './given.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import { snapshotOptionNames, type snapshotOptions } from './snapshot-options.ts';

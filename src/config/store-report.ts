@@ -1,5 +1,5 @@
 import { pathToFileURL } from 'node:url';
-import { parseStoreUrl, type StoreLocation } from '../snapshots/store/store-url.ts';
+import { parseStoreUrl, type StoreLocation } from '../backup/store/store-url.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from './node-config.ts';
 import { withoutUser } from './redact.ts';
 import type { Environment } from './variables.ts';

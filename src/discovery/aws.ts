@@ -10,11 +10,11 @@ import {
   type Instance,
   paginateDescribeInstances,
 } from '@aws-sdk/client-ec2';
+import { readAwsFilesAnew } from '../backup/store/aws-files.ts';
+import { limitAnswer } from '../backup/store/s3-answers.ts';
+import { reasonOf } from '../backup/store/s3-errors.ts';
 import { deadline } from '../clock/deadline.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { readAwsFilesAnew } from '../snapshots/store/aws-files.ts';
-import { limitAnswer } from '../snapshots/store/s3-answers.ts';
-import { reasonOf } from '../snapshots/store/s3-errors.ts';
 import { send } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 import { parseLabels } from './labels.ts';

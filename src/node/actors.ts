@@ -1,7 +1,7 @@
-import type { DriverOptions } from './driver.ts';
+import type { DriverOptions } from '../runtime/driver.ts';
+import type { NodeResources } from '../runtime/resources.ts';
 import { createEffects } from './effects.ts';
 import { createObservers } from './observers.ts';
-import type { NodeResources } from './resources.ts';
 
 /** Returns the actors of a node that acts. */
 export function actingActors(

@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { TakenSnapshot } from '../../machines/backup/snapshot-facts.ts';
+import { backupNameOf, backupsIn, refuseEncrypted } from '../backup/snapshots/backup-names.ts';
+import { readStored } from '../backup/snapshots/fetch-snapshot.ts';
+import type { OpenSnapshots } from '../backup/snapshots/open-snapshots.ts';
 import type { LongAnswer } from '../control/line-exchange.ts';
 import { admit } from '../control/remote-server.ts';
 import type { RemoteCaller } from '../control/roles.ts';
 import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
 import { written } from './http-text.ts';
-import { backupNameOf, backupsIn, refuseEncrypted } from './snapshots/backup-names.ts';
-import { readStored } from './snapshots/fetch-snapshot.ts';
-import type { OpenSnapshots } from './snapshots/open-snapshots.ts';
 
 /** The store of a node, and how a snapshot is taken into it. */
 export interface BackupParts {

@@ -9,13 +9,18 @@ import type { NodeSnapshot } from '../../machines/runtime/step.ts';
 import { hostPort } from '../config/address.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { withOwnEtcd } from '../etcd/client/own-endpoint.ts';
-import { memberListFrom, membersProbeEveryMs, ownProbeEveryMs, pauseOf } from './cadence.ts';
-import { Driver, type DriverOptions } from './driver.ts';
-import type { EtcdProcess, Host, HostSight } from './host.ts';
-import { hostOf } from './host-of.ts';
-import { FormerMembers } from './peers/former-members.ts';
-import type { PeerGossip } from './peers/peer-gossip.ts';
-import type { NodeResources, NodeSight } from './resources.ts';
+import { FormerMembers } from '../peers/former-members.ts';
+import type { PeerGossip } from '../peers/peer-gossip.ts';
+import {
+  memberListFrom,
+  membersProbeEveryMs,
+  ownProbeEveryMs,
+  pauseOf,
+} from '../runtime/cadence.ts';
+import { Driver, type DriverOptions } from '../runtime/driver.ts';
+import type { EtcdProcess, Host, HostSight } from '../runtime/host.ts';
+import { hostOf } from '../runtime/host-of.ts';
+import type { NodeResources, NodeSight } from '../runtime/resources.ts';
 
 /** The parts of a node. Its host and its network may be real or simulated. */
 export interface NodeParts<Reached extends HostSight = Host>

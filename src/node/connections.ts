@@ -2,19 +2,19 @@ import { quorumWitnesses } from '../../machines/member/status.ts';
 import { votersOf } from '../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../machines/runtime/step.ts';
 import { isSecure } from '../../machines/schemes.ts';
+import { type DistrustWatch, watchDistrust } from '../certificates/distrust.ts';
+import { FileCertificateManager, type KnownMembers } from '../certificates/manager.ts';
+import { RotationFollower } from '../certificates/rotation/follow-rotation.ts';
+import { nodeFilesOf } from '../certificates/rotation/node-files.ts';
+import { readTlsFile } from '../certificates/tls.ts';
+import { tellRefusals } from '../certificates/user-register.ts';
+import { CertificateWatch } from '../certificates/watch.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { createEndpointPool, type EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { Log } from '../log/create-log.ts';
-import { type DistrustWatch, watchDistrust } from './certificates/distrust.ts';
-import { FileCertificateManager, type KnownMembers } from './certificates/manager.ts';
-import { readTlsFile } from './certificates/tls.ts';
-import { tellRefusals } from './certificates/user-register.ts';
-import { CertificateWatch } from './certificates/watch.ts';
-import { dialledOwn } from './dialled-own.ts';
-import { ownVoter } from './own-voter.ts';
-import { RotationFollower } from './rotation/follow-rotation.ts';
-import { nodeFilesOf } from './rotation/node-files.ts';
+import { dialledOwn } from '../member/dialled-own.ts';
+import { ownVoter } from '../member/own-voter.ts';
 
 export interface ConnectionParts {
   readonly log: Log;

@@ -2,6 +2,7 @@ import { mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { StatusReport } from '../../machines/status-report.ts';
+import { wholeSeconds } from '../backup/reports/snapshot-status.ts';
 import { systemClock } from '../clock/clock.ts';
 import { startLooking } from '../clock/keep-looking.ts';
 import { schemesOf } from '../config/listeners.ts';
@@ -11,15 +12,14 @@ import { controlSocketOf } from '../config/paths.ts';
 import { type ControlServerOptions, serveControl } from '../control/control-server.ts';
 import { type RemoteControl, serveRemoteControl } from '../control/remote-server.ts';
 import type { Asked, ControlMethod, ControlMethods } from '../control/requests.ts';
+import { findMissingDisk } from '../disk/missing-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
 import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts';
 import type { Log } from '../log/create-log.ts';
-import { findMissingDisk } from './disk/missing-disk.ts';
 import type { HttpNode, HttpServer } from './http-server.ts';
 import { keepOpen } from './keep-open.ts';
 import { clearLastEnd, writeLastEnd } from './last-end.ts';
-import { wholeSeconds } from './reports/snapshot-status.ts';
 
 /** What a node can be asked: always for its status. */
 type OwnMethods = ControlMethods & { readonly status: () => StatusReport };

@@ -7,9 +7,9 @@ import type { Clock } from '../clock/clock.ts';
 import { startLooking } from '../clock/keep-looking.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { Log } from '../log/create-log.ts';
+import type { News } from '../runtime/news.ts';
 import { MetricsHistory } from './metrics-history.ts';
 import { electionWarning, slowDiskWarning } from './reports/causes.ts';
-import type { News } from './reports/news.ts';
 
 const pollEveryMs = { troubled: 5_000, calm: 60_000 };
 /** Some of etcd's gauges wait for a backend commit, which is slow when it matters most. */

@@ -1,8 +1,8 @@
 import type { NodeSettings } from '../../machines/node/context.ts';
 import { usualLagEntries } from '../../machines/quorum.ts';
+import { parseStoreUrl } from '../backup/store/store-url.ts';
 import { e2dVersion } from '../config/e2d-version.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { parseStoreUrl } from '../snapshots/store/store-url.ts';
 
 /** The time for which a learner must be close to its leader before it votes (S13). */
 const learnerSteadyMs = 100;

@@ -1,8 +1,8 @@
+import { followControl } from '../control-store/follow-control.ts';
 import { concludeSettings, concludeSize } from '../etcd/membership/conclude.ts';
-import { endDowngrade } from '../etcd/membership/downgrade.ts';
-import { followControl } from './control-store/follow-control.ts';
-import type { Effects } from './driver.ts';
-import type { NodeResources } from './resources.ts';
+import { endDowngrade } from '../rolling-restart/downgrade.ts';
+import type { Effects } from '../runtime/driver.ts';
+import type { NodeResources } from '../runtime/resources.ts';
 
 /** The effects by which orders about the whole cluster are taken, and concluded. */
 export function orderEffects(

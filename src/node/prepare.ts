@@ -17,9 +17,9 @@ import type { Prepared } from '../../machines/node/prepared.ts';
 import { deadline } from '../clock/deadline.ts';
 import { explainDiskTrouble } from '../errors/disk-trouble.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import type { FoundEtcd, Host } from './host.ts';
-import type { NodeResources } from './resources.ts';
-import { heardNow } from './unheard.ts';
+import { heardNow } from '../peers/unheard.ts';
+import type { FoundEtcd, Host } from '../runtime/host.ts';
+import type { NodeResources } from '../runtime/resources.ts';
 
 /**
  * Reads the state of this machine. When that fails, all is released again, and it may be retried.

@@ -7,9 +7,29 @@ import type { Finding } from '../../machines/preflight/finding.ts';
 import { versionsOrdered } from '../../machines/rolling-restart/next-settings.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { ClusterVersions, Misfit } from '../../machines/versions/fit.ts';
+import { chooseOwnData, fetchAhead, fetchPlanned } from '../backup/restore/choose-snapshot.ts';
+import { refuseDataInPlace } from '../backup/restore/data-in-place.ts';
+import { ReceiptManager } from '../backup/restore/receipt-manager.ts';
+import { RestoreStaging } from '../backup/restore/staging.ts';
+import { resumeTakingBack, takeDataBack } from '../backup/restore/take-back.ts';
+import { chooseByOrder, refuseWrittenOn } from '../backup/restore/version-copy.ts';
+import { StoreManager } from '../backup/snapshots/manager.ts';
+import { storeOf } from '../backup/snapshots/store-of.ts';
+import { revisionOf } from '../backup/snapshots/store-watch.ts';
+import type { FileCertificateManager } from '../certificates/manager.ts';
+import { etcdTlsFlags } from '../certificates/tls.ts';
+import { readAuthorities } from '../certificates/trusted-authorities.ts';
 import type { Clock } from '../clock/clock.ts';
 import { lackFinder } from '../config/missing-address.ts';
 import type { NodeConfig } from '../config/node-config.ts';
+import { DiskWatch } from '../disk/disk-watch.ts';
+import { disputeFile } from '../disk/dispute-file.ts';
+import { withTwin } from '../disk/find-twin.ts';
+import { type MarkPlace, markPlaceOf } from '../disk/machine-mark.ts';
+import { rememberDisk } from '../disk/missing-disk.ts';
+import { patientLook } from '../disk/patient-look.ts';
+import { ReachMemory } from '../disk/reach-memory.ts';
+import { diskSurvey, unseen } from '../disk/survey-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
@@ -28,18 +48,9 @@ import { launchEtcd } from '../etcd/process/launch.ts';
 import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
 import { conditionOf, respondsTo } from '../etcd/process/vital-signs.ts';
 import type { Log } from '../log/create-log.ts';
-import type { FileCertificateManager } from './certificates/manager.ts';
-import { etcdTlsFlags } from './certificates/tls.ts';
-import { readAuthorities } from './certificates/trusted-authorities.ts';
-import { ChosenEtcd } from './chosen-etcd.ts';
-import { adopted, discreet } from './discreet-etcd.ts';
-import { DiskWatch } from './disk/disk-watch.ts';
-import { disputeFile } from './disk/dispute-file.ts';
-import { withTwin } from './disk/find-twin.ts';
-import { type MarkPlace, markPlaceOf } from './disk/machine-mark.ts';
-import { rememberDisk } from './disk/missing-disk.ts';
-import { ReachMemory } from './disk/reach-memory.ts';
-import { diskSurvey, unseen } from './disk/survey-disk.ts';
+import { ChosenEtcd } from '../member/chosen-etcd.ts';
+import { adopted, discreet } from '../member/discreet-etcd.ts';
+import { unheardFile } from '../peers/unheard-file.ts';
 import type {
   ChoiceRequest,
   ChosenSnapshot,
@@ -49,21 +60,10 @@ import type {
   LaunchPlan,
   UnheardMemory,
   VitalSigns,
-} from './host.ts';
-import { patientLook } from './patient-look.ts';
-import { unheardFile } from './peers/unheard-file.ts';
-import { chooseOwnData, fetchAhead, fetchPlanned } from './restore/choose-snapshot.ts';
-import { refuseDataInPlace } from './restore/data-in-place.ts';
-import { ReceiptManager } from './restore/receipt-manager.ts';
-import { RestoreStaging } from './restore/staging.ts';
-import { resumeTakingBack, takeDataBack } from './restore/take-back.ts';
-import { chooseByOrder, refuseWrittenOn } from './restore/version-copy.ts';
-import { realShutdownHost } from './shutdown/real-shutdown-host.ts';
-import { StoreManager } from './snapshots/manager.ts';
-import { storeOf } from './snapshots/store-of.ts';
-import { revisionOf } from './snapshots/store-watch.ts';
-import { tellOnce } from './tell-once.ts';
-import { readListing, writeListing } from './tls-migration/listing-file.ts';
+} from '../runtime/host.ts';
+import { tellOnce } from '../runtime/tell-once.ts';
+import { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
+import { readListing, writeListing } from '../tls-migration/listing-file.ts';
 
 const respondsWithinMs = 3_000;
 
@@ -251,7 +251,7 @@ export class RealHost implements Host {
   }
 
   async preflight(plan: LaunchPlan, signal: AbortSignal): Promise<readonly Finding[]> {
-    const { checkPlan } = await import('./preflight/node-preflight.ts');
+    const { checkPlan } = await import('../rolling-restart/preflight/node-preflight.ts');
     return checkPlan(plan, { config: this.#config, etcd: this.#etcd }, signal);
   }
 

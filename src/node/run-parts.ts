@@ -8,13 +8,13 @@ import { recordingsOf } from '../config/paths.ts';
 import { redactedConfig } from '../config/redact.ts';
 import { type Journal, openJournal } from '../journal/journal.ts';
 import type { Log } from '../log/create-log.ts';
+import type { GossipKeys } from '../peers/gossip-keys.ts';
 import { ownChartHash } from './chart-hash.ts';
-import type { GossipKeys } from './peers/gossip-keys.ts';
 
 /** Opens the keys of gossip; null where it is not encrypted. */
 export async function openGossipKeys(config: NodeConfig, log: Log): Promise<GossipKeys | null> {
   if (config.gossipKeyFile === null && config.caKeyFile === null) return null;
-  const { GossipKeys } = await import('./peers/gossip-keys.ts');
+  const { GossipKeys } = await import('../peers/gossip-keys.ts');
   return GossipKeys.open(config, { scheduler: asyncScheduler, log });
 }
 

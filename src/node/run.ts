@@ -2,51 +2,51 @@ import { asyncScheduler } from 'rxjs';
 import type { LogPosition } from '../../machines/backup/snapshot-order.ts';
 import type { Identity, RestoreOrder } from '../../machines/facts.ts';
 import { refuseOrder } from '../../machines/restore-requests/refuse-request.ts';
+import { removeStaleScratch } from '../backup/restore/offline/scratch-folder.ts';
+import { clearProvingFolder } from '../backup/restore/proving-folder.ts';
+import { checkTls } from '../certificates/check-tls.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { storeReportOf } from '../config/store-report.ts';
 import type { ControlMethods, ControlParameters } from '../control/requests.ts';
+import { watchRoom } from '../defrag/database-room.ts';
 import type { OwnMachine } from '../discovery/own-machine.ts';
+import { markPlaceOf } from '../disk/machine-mark.ts';
+import { diskIsThere, type MissingDisk } from '../disk/missing-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
 import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 import type { Log } from '../log/create-log.ts';
+import { compareMembers } from '../member/compare-members.ts';
+import type { GossipKeysReport } from '../peers/gossip-keys.ts';
+import type { PeerGossip } from '../peers/peer-gossip.ts';
+import type { RealPeersOptions } from '../peers/real-peers.ts';
+import { readyOrHeard, type Waiting } from '../peers/wait-in-gossip.ts';
+import { preflightMethod } from '../rolling-restart/preflight/preflight-method.ts';
+import { membersKnownTo } from '../runtime/cadence.ts';
+import type { Driver, DriverEntry } from '../runtime/driver.ts';
+import { Owned } from '../runtime/owned.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import { toFault } from '../runtime/to-fault.ts';
+import { admitStep } from '../tls-migration/admit-step.ts';
 import { actingActors } from './actors.ts';
 import type { BackupParts } from './backup-service.ts';
-import { membersKnownTo } from './cadence.ts';
-import { checkTls } from './certificates/check-tls.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { openConnections } from './connections.ts';
 import type { NodeControl } from './control.ts';
-import { watchRoom } from './database-room.ts';
-import { markPlaceOf } from './disk/machine-mark.ts';
-import { diskIsThere, type MissingDisk } from './disk/missing-disk.ts';
-import type { Driver, DriverEntry } from './driver.ts';
 import { endLeftOver } from './end-left-over.ts';
 import { failureOf } from './failure.ts';
 import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
 import { settingsOf } from './node-settings.ts';
-import { Owned } from './owned.ts';
-import type { GossipKeysReport } from './peers/gossip-keys.ts';
-import type { PeerGossip } from './peers/peer-gossip.ts';
-import type { RealPeersOptions } from './peers/real-peers.ts';
-import { readyOrHeard, type Waiting } from './peers/wait-in-gossip.ts';
-import { preflightMethod } from './preflight/preflight-method.ts';
 import { RealHost, type RealHostParts } from './real-host.ts';
-import { compareMembers } from './reports/compare-members.ts';
 import { Inspection } from './reports/inspect.ts';
 import { logSteps } from './reports/log-lines.ts';
 import { statusReport } from './reports/status.ts';
-import type { NodeResources } from './resources.ts';
-import { removeStaleScratch } from './restore/offline/scratch-folder.ts';
-import { clearProvingFolder } from './restore/proving-folder.ts';
 import { drawn, openGossipKeys, recordingOf, recordingWarnings, whenAborted } from './run-parts.ts';
 import { standsNow } from './stands-now.ts';
-import { admitStep } from './tls-migration/admit-step.ts';
-import { toFault } from './to-fault.ts';
 
 /** The signals that end the process: first in order, then at once. */
 export interface StopSignals {
@@ -289,7 +289,8 @@ function restoreMethods(
   { dataDir, snapshots }: NodeConfig,
 ): ControlMethods {
   return {
-    restoreDisk: async () => (await import('./restore/restore-disk.ts')).readRestoreDisk(dataDir),
+    restoreDisk: async () =>
+      (await import('../backup/restore/restore-disk.ts')).readRestoreDisk(dataDir),
     store: (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind),
     obstacle: ({ order }) => ({ sentence: obstacleTo(driver, order) }),
     restore: ({ order, leftBehind }) => {
@@ -327,7 +328,7 @@ async function meetPeers(
   identity: Identity,
   options: RealPeersOptions,
 ): Promise<PeerGossip> {
-  const { meetRealPeers } = await import('./peers/real-peers.ts');
+  const { meetRealPeers } = await import('../peers/real-peers.ts');
   return meetRealPeers(config, identity, options);
 }
 
@@ -341,7 +342,7 @@ function cloudWork(log: Log, machine: OwnMachine | null): CloudWork {
   return {
     ownPlace: () => machine?.place,
     publishEndpoints: async (request, signal) => {
-      const { keepService } = await import('../discovery/kubernetes-service.ts');
+      const { keepService } = await import('../k8s-endpoints/kubernetes-service.ts');
       return keepService(request, { place: { env: process.env }, clock: systemClock }, signal);
     },
     awaitMachinesGone: async (machines, signal) => {

@@ -1,6 +1,6 @@
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 import { createGossip } from '../gossip/gossip.ts';
-import { PeerGossip } from '../node/peers/peer-gossip.ts';
+import { PeerGossip } from '../peers/peer-gossip.ts';
 import { EtcdDisk } from './etcd/disk.ts';
 import { clusterIdOf, memberIdOf } from './etcd/identifiers.ts';
 import type { EtcdProcess } from './etcd/process.ts';

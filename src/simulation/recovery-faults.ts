@@ -2,7 +2,7 @@ import { byHistory, isE2dEntry } from '../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { RestoreOrder } from '../../machines/facts.ts';
 import { refuseOrder } from '../../machines/restore-requests/refuse-request.ts';
-import { dataKey, recordKey } from '../snapshots/catalogue/layout.ts';
+import { dataKey, recordKey } from '../backup/catalogue/layout.ts';
 import type { DrawnFault } from './drawn-fault.ts';
 import { sealed, sizeOf } from './etcd/keyspace.ts';
 import { both, type Inject, machineOf, nothing } from './injection.ts';

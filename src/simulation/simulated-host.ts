@@ -11,6 +11,7 @@ import { withAbsentees } from '../../machines/lifecycle/absentees.ts';
 import { withLastMember, withReach } from '../../machines/lifecycle/older-copy.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import { type ClusterVersions, type Misfit, misfitBeside } from '../../machines/versions/fit.ts';
+import { seenByRestore } from '../backup/snapshots/read-store.ts';
 import type {
   CertificateManager,
   ChoiceRequest,
@@ -21,8 +22,7 @@ import type {
   SnapshotManager,
   UnheardMemory,
   VitalSigns,
-} from '../node/host.ts';
-import { seenByRestore } from '../node/snapshots/read-store.ts';
+} from '../runtime/host.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
 import { endOfLog } from './etcd/log-end.ts';
 import type { EtcdProcess as SimulatedEtcd } from './etcd/process.ts';

@@ -5,9 +5,9 @@ import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts'
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import { refuseStep } from '../../machines/tls-migration/refuse-step.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import type { SeenSnapshot } from '../node/disk/machine-mark.ts';
-import type { DriverEntry } from '../node/driver.ts';
-import type { UnheardEtcd } from '../node/host.ts';
+import type { SeenSnapshot } from '../disk/machine-mark.ts';
+import type { DriverEntry } from '../runtime/driver.ts';
+import type { UnheardEtcd } from '../runtime/host.ts';
 import { configAt, type TlsStep } from './certificates/tls-step.ts';
 import { type CertificateFiles, filesOfOld } from './certificates/trust.ts';
 import { EtcdDisk } from './etcd/disk.ts';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { statePath } from '../../machines/state-path.ts';
-import type { DriverEntry } from '../node/driver.ts';
+import type { DriverEntry } from '../runtime/driver.ts';
 import type { ConfigChangeEvent } from './etcd/events.ts';
 import type { Life } from './life.ts';
 import type { SharedWorld } from './machine.ts';

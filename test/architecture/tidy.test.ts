@@ -58,7 +58,7 @@ const impurities: readonly Ban[] = [
 const CODE = /^(src|machines|bench)\/.*\.ts$/;
 /** Code whose lists grow with the keys, the backup store or the event log. */
 const STORED_DATA =
-  /^(machines\/(snapshots|recovery)|src\/(snapshots|journal|node\/(snapshots|restore|changes)|cli\/(snapshot|restore|output|replay)))\/.*\.ts$/;
+  /^(machines\/(backup|recovery)|src\/(backup|journal|control-store|shutdown|cli\/(snapshot|restore|output|replay)))\/.*\.ts$/;
 const TEXT = /\.(ts|[cm]?js|json|md|mmd|yaml|yml|service|sh)$|^Dockerfile$|^\.ci\/|^\.[\w-]+$/;
 
 describe('the code', () => {

@@ -47,7 +47,7 @@ export const corpusGuards: readonly Guard[] = [
     find: 'after: { restartBackoff: anew }',
     without: "after: { restartBackoff: { target: 'launching' } }",
     backedUpBy: {
-      file: 'src/node/launch-own-etcd.ts',
+      file: 'src/member/launch-own-etcd.ts',
       find: '  refuseOtherData(survey, premise);\n',
       without: '',
     },

@@ -14,7 +14,7 @@ export const operationGuards: readonly Guard[] = [
     find: '[...unread, ...withoutRecord(first, all)]',
     without: 'unread',
     caughtBy: {
-      file: 'test/unit/node/snapshots/planner.test.ts',
+      file: 'test/unit/backup/snapshots/planner.test.ts',
       test: 'if a newer snapshot without a log has lost its record',
     },
   },
@@ -36,11 +36,11 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S27',
     guard: 'a member is defragmented only if its disk can hold a copy of its data',
     prevents: 'The disk fills up, and etcd exits on the next write.',
-    file: 'src/etcd/membership/give-back.ts',
+    file: 'src/defrag/give-back.ts',
     find: 'return refuseWithoutDiskSpace(member, inUseBytes, (await disks?.()) ?? []);',
     without: 'return null;',
     caughtBy: {
-      file: 'test/unit/etcd/membership/defragment.test.ts',
+      file: 'test/unit/defrag/defragment.test.ts',
       test: 'S27: disk space is checked again under the lock',
     },
   },

@@ -92,11 +92,11 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'no majority is made up of nodes of other clusters',
     prevents: 'A minority that changes membership because strangers are alive.',
-    file: 'src/node/resources.ts',
+    file: 'src/runtime/resources.ts',
     find: '.filter((peer) => !isStranger(peer, belonging))',
     without: '',
     caughtBy: {
-      file: 'test/unit/node/peers-of.test.ts',
+      file: 'test/unit/runtime/peers-of.test.ts',
       test: 'S22: no change of the member list counts on nodes of another cluster',
     },
   },

@@ -10,9 +10,9 @@ const inChart = (test: string) => ({
   test,
 });
 
-const defragmentation = 'src/etcd/membership/defragment.ts';
+const defragmentation = 'src/defrag/defragment.ts';
 const inDefragmentation = (test: string) => ({
-  file: 'test/unit/etcd/membership/defragment.test.ts',
+  file: 'test/unit/defrag/defragment.test.ts',
   test,
 });
 
@@ -124,11 +124,11 @@ export const restartGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'an etcd of which a port answers is not ended for its silence',
     prevents: 'A healthy member that is killed again and again behind a firewall.',
-    file: 'src/node/hung-etcd.ts',
+    file: 'src/member/hung-etcd.ts',
     find: 'if (responds) {',
     without: 'if (false) {',
     caughtBy: {
-      file: 'test/unit/node/hung-etcd.test.ts',
+      file: 'test/unit/member/hung-etcd.test.ts',
       test: 'it is spared when',
     },
   },

@@ -17,7 +17,7 @@ const inPlan = (test: string) => ({
 const inChart = (test: string) => ({ file: 'test/unit/machines/node/restoring.test.ts', test });
 const inBackup = (test: string) => ({ file: 'test/unit/machines/node/backup.test.ts', test });
 
-const inDoubt = (test: string) => ({ file: 'test/unit/node/snapshots/doubt.test.ts', test });
+const inDoubt = (test: string) => ({ file: 'test/unit/backup/snapshots/doubt.test.ts', test });
 const inCatalogue = (name: string, test: string) => ({
   file: `test/unit/machines/backup/${name}.test.ts`,
   test,
@@ -117,7 +117,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S4',
     guard: 'a newer snapshot is given up only when another node comes to the same one',
     prevents: 'An older snapshot that is restored because one download was cut short.',
-    file: 'src/node/snapshots/read-store.ts',
+    file: 'src/backup/snapshots/read-store.ts',
     find: 'foundFit === null || foundFit.includes(id)',
     without: 'true',
     caughtBy: inDoubt('only when another node came to the same one, or there is none'),
@@ -127,7 +127,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S4',
     guard: 'a snapshot is damaged only when every attempt finds the very same',
     prevents: 'A snapshot that is given up for what was garbled on its way.',
-    file: 'src/node/restore/steady-fault.ts',
+    file: 'src/backup/restore/steady-fault.ts',
     find: 'if (faults.size < 2) throw problem;',
     without: 'throw problem;',
     caughtBy: inDoubt('is unknown when each finds something else'),
@@ -137,7 +137,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'a place without the mark of the store that was used there is not that store',
     prevents: 'A new cluster, and snapshots in a bare mount point, where a share is not mounted.',
-    file: 'src/node/snapshots/recognise-store.ts',
+    file: 'src/backup/snapshots/recognise-store.ts',
     find: 'if (known === null && mark === null)',
     without: 'if (mark === null)',
     caughtBy: {
@@ -150,7 +150,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'an answer without the fields of a listing is none',
     prevents: 'A new cluster because a web server answered in the place of the store.',
-    file: 'src/snapshots/store/s3-page.ts',
+    file: 'src/backup/store/s3-page.ts',
     find: 'if (!page.Name || page.IsTruncated === undefined)',
     without: 'if (page === null)',
     caughtBy: {

@@ -1,8 +1,8 @@
 import type { Guard } from './guard.ts';
 
 const decisions = 'machines/lifecycle/clean-shutdown.ts';
-const recording = 'src/node/shutdown/record-shutdown.ts';
-const takingOver = 'src/node/shutdown/take-over.ts';
+const recording = 'src/shutdown/record-shutdown.ts';
+const takingOver = 'src/shutdown/take-over.ts';
 const simulated = (test: string) => ({ file: 'test/unit/simulation/shutdown.test.ts', test });
 const inChart = (test: string) => ({ file: 'test/unit/machines/node/shutdown.test.ts', test });
 

@@ -1,17 +1,17 @@
 import type { SeenSpan } from '../../machines/backup/chain.ts';
 import type { CoverageRecord } from '../../machines/backup/coverage-records.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import { BackupReader } from '../../src/node/snapshots/backup-reader.ts';
-import { Catalogue } from '../../src/snapshots/catalogue/read-catalogue.ts';
-import { RunningHash } from '../../src/snapshots/chain/running-hash.ts';
-import { coverageRecordKey } from '../../src/snapshots/chain/stored-chain.ts';
+import { Catalogue } from '../../src/backup/catalogue/read-catalogue.ts';
+import { RunningHash } from '../../src/backup/chain/running-hash.ts';
+import { coverageRecordKey } from '../../src/backup/chain/stored-chain.ts';
+import { BackupReader } from '../../src/backup/snapshots/backup-reader.ts';
 import {
   buildRecord,
   NOW_MS,
   objectsOf,
   type RecordGiven,
-} from '../unit/snapshots/catalogue/build-entries.ts';
-import { putOf, stored } from '../unit/snapshots/chain/samples.ts';
+} from '../unit/backup/catalogue/build-entries.ts';
+import { putOf, stored } from '../unit/backup/chain/samples.ts';
 import { MemoryStore } from './memory-store.ts';
 
 export const second = (count: number) => NOW_MS + count * 1_000;

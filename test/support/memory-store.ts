@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { E2dError } from '../../src/errors/e2d-error.ts';
 import type {
   Bounds,
   ListBounds,
@@ -8,8 +7,9 @@ import type {
   OpenStore,
   SingleObject,
   StoredObject,
-} from '../../src/snapshots/store/object-store.ts';
-import { refuseReplacing } from '../../src/snapshots/store/store-error.ts';
+} from '../../src/backup/store/object-store.ts';
+import { refuseReplacing } from '../../src/backup/store/store-error.ts';
+import { E2dError } from '../../src/errors/e2d-error.ts';
 
 type Operation = 'list' | 'read' | 'create' | 'replace' | 'remove';
 

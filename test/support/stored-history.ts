@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { StoredRevision } from '../../machines/backup/chain.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import { RunningHash } from '../../src/snapshots/chain/running-hash.ts';
-import { SegmentWriter } from '../../src/snapshots/chain/segment-writer.ts';
-import { storeSegment } from '../../src/snapshots/chain/store-segment.ts';
-import { openFileStore } from '../../src/snapshots/store/file-store.ts';
+import { RunningHash } from '../../src/backup/chain/running-hash.ts';
+import { SegmentWriter } from '../../src/backup/chain/segment-writer.ts';
+import { storeSegment } from '../../src/backup/chain/store-segment.ts';
+import { openFileStore } from '../../src/backup/store/file-store.ts';
 
 /** Stores changes as a node does that follows etcd, so many revisions in each segment. */
 export async function storeChanges(

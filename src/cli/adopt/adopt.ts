@@ -1,9 +1,9 @@
+import { endpointTls } from '../../certificates/tls.ts';
 import { thisMachine } from '../../config/host-environment.ts';
 import { harmlessLines } from '../../errors/shown.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { type ClusterSight, lookAtCluster } from '../../etcd/membership/hand-over.ts';
-import { endpointTls } from '../../node/certificates/tls.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askHere } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';

@@ -1,6 +1,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { inSeries } from '../../../machines/in-series.ts';
+import { runTool } from '../../backup/restore/offline/run-tool.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { surveyDataDir } from '../../etcd/data-dir/own-data.ts';
@@ -8,7 +9,6 @@ import { readPublishedUrls } from '../../etcd/data-dir/published-urls.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 import { allPids, readCommandLine, readProcessLink } from '../../etcd/process/proc.ts';
 import { readStartedFlags, type StartedFlags } from '../../etcd/process/started-flags.ts';
-import { runTool } from '../../node/restore/offline/run-tool.ts';
 import { type OwnCluster, refused } from './node-options.ts';
 
 /** An etcd of this machine, with the paths in its flags as this machine has them. */

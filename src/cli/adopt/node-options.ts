@@ -8,7 +8,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { shellWord } from '../../errors/shown.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
 import type { StartedFlags } from '../../etcd/process/started-flags.ts';
-import { hostOf } from '../../node/host-of.ts';
+import { hostOf } from '../../runtime/host-of.ts';
 
 /** Options of a node as its configuration file has them. */
 export type NodeOptions = Readonly<Partial<Record<OptionName, string | readonly string[]>>>;

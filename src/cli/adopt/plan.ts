@@ -18,7 +18,7 @@ import {
   readCredentials,
   readProcessLink,
 } from '../../etcd/process/proc.ts';
-import { outdatedFlags } from '../../node/tls-migration/outdated-flags.ts';
+import { outdatedFlags } from '../../tls-migration/outdated-flags.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 import { clusterInData, type FoundEtcd, findEtcdHere } from './find-etcd.ts';

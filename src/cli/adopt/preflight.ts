@@ -2,6 +2,7 @@ import { tmpdir } from 'node:os';
 import { checkAlarms } from '../../../machines/preflight/alarms.ts';
 import { asWarning, blocker, type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { minorOf } from '../../../machines/versions/fit.ts';
+import { isLasting, tlsFlaws } from '../../certificates/check-tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
@@ -9,8 +10,7 @@ import { findEtcd } from '../../etcd/binaries/find.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { StatusAnswer } from '../../etcd/client/endpoint.ts';
-import { isLasting, tlsFlaws } from '../../node/certificates/check-tls.ts';
-import { checkLaunch } from '../../node/preflight/check-launch.ts';
+import { checkLaunch } from '../../rolling-restart/preflight/check-launch.ts';
 import type { Terminal } from '../output/terminal.ts';
 import type { AdoptionPlan } from './plan.ts';
 

@@ -15,11 +15,11 @@ import {
   type MembershipLock,
   releaseLock,
 } from '../../etcd/membership/membership-lock.ts';
-import { noTurns, turnTtlSeconds } from '../../etcd/membership/restart-turn.ts';
 import { pidOfEtcdOn } from '../../etcd/process/adopt.ts';
 import { EtcdLog } from '../../etcd/process/etcd-log.ts';
 import { pidFilePath, writePidFile } from '../../etcd/process/pid-file.ts';
 import { identifyProcess, readMachineId, readProcessLink } from '../../etcd/process/proc.ts';
+import { noTurns, turnTtlSeconds } from '../../rolling-restart/restart-turn.ts';
 import { askHere } from '../client/ask-reports.ts';
 import { listenForHangUp } from '../stop-signals.ts';
 import { propertyOf, systemctl } from '../systemd/systemctl.ts';

@@ -1,12 +1,12 @@
 import { stat } from 'node:fs/promises';
 import { uptime } from 'node:os';
-import type { TlsFiles } from '../../config/node-config.ts';
-import type { ProcessIdentity } from '../../etcd/process/proc.ts';
-import type { StartedFlags } from '../../etcd/process/started-flags.ts';
 import {
   readAuthorities,
   type TrustedAuthorities,
-} from '../../node/certificates/trusted-authorities.ts';
+} from '../../certificates/trusted-authorities.ts';
+import type { TlsFiles } from '../../config/node-config.ts';
+import type { ProcessIdentity } from '../../etcd/process/proc.ts';
+import type { StartedFlags } from '../../etcd/process/started-flags.ts';
 
 /** Linux reports a process's start time in these units on every supported architecture. */
 const ticksPerSecond = 100;

@@ -1,13 +1,13 @@
 import { createConnection, type Socket } from 'node:net';
 import { dirname, isAbsolute } from 'node:path';
 import type { RestoreOrder } from '../../../machines/facts.ts';
+import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { defaultControlPort } from '../../config/control-config.ts';
 import { orderToSend } from '../../control/order-to-send.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
-import type { LaunchPlan } from '../../node/host.ts';
-import type { RestoreReceipt } from '../../node/restore/receipt.ts';
+import type { LaunchPlan } from '../../runtime/host.ts';
 import { ageInWords } from '../output/amounts.ts';
 import { examineSocket } from './control-socket.ts';
 import { connectTo, remoteFault } from './remote-connection.ts';
@@ -137,7 +137,7 @@ async function lacksDisk(
   cause: NodeJS.ErrnoException,
 ): Promise<E2dError | null> {
   if (cause.code !== 'ENOENT') return null;
-  const { findMissingStateDisk } = await import('../../node/disk/missing-disk.ts');
+  const { findMissingStateDisk } = await import('../../disk/missing-disk.ts');
   const missing = await findMissingStateDisk(dirname(socketPath), process.env).catch(() => null);
   if (missing === null) return null;
   return new E2dError(`This node does not run before a disk is there: ${missing.problem}.`, {

@@ -11,17 +11,13 @@ import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
+import { largestInWords } from '../../defrag/database-news.ts';
+import { defragment, preflightDefragmentation, weighDatabases } from '../../defrag/defragment.ts';
+import { largestPrefixes } from '../../defrag/largest-prefixes.ts';
+import { obstacleInWords } from '../../defrag/report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
-import {
-  defragment,
-  preflightDefragmentation,
-  weighDatabases,
-} from '../../etcd/membership/defragment.ts';
-import { largestPrefixes } from '../../etcd/membership/largest-prefixes.ts';
 import type { ClusterDeps } from '../../etcd/membership/locked-work.ts';
-import { largestInWords } from '../../node/reports/database-news.ts';
-import { obstacleInWords } from '../../node/reports/defragmentation.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
 import { sizeInWords } from '../output/amounts.ts';

@@ -1,9 +1,9 @@
 import { checkHazards } from '../../../machines/preflight/versions.ts';
 import { harmless } from '../../errors/shown.ts';
 import { obstacleToCopy } from '../../etcd/membership/shut-out.ts';
-import type { NoWay } from '../../node/plan-version.ts';
-import { versionRefused } from '../../node/version-refused.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
+import type { NoWay } from '../../rolling-restart/plan-version.ts';
+import { versionRefused } from '../../rolling-restart/version-refused.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { carryOut, confirmLineage, refuseInVain } from '../restore/carry-out.ts';

@@ -8,9 +8,9 @@ import {
   readOrders,
   type SettingsOrder,
 } from '../../etcd/membership/member-orders.ts';
-import type { LaunchPlan } from '../../node/host.ts';
-import { checkRestarts } from '../../node/preflight/check-request.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
+import { checkRestarts } from '../../rolling-restart/preflight/check-request.ts';
+import type { LaunchPlan } from '../../runtime/host.ts';
 import type { Invocation } from '../command.ts';
 import { callWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';

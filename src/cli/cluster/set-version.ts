@@ -1,7 +1,7 @@
 import { minorOf, stepBetween } from '../../../machines/versions/fit.ts';
 import { wayBetween } from '../../../machines/versions/way.ts';
 import { cacheDirOf } from '../../etcd/binaries/cache.ts';
-import { changeToVersion, newestOf, planVersion } from '../../node/plan-version.ts';
+import { changeToVersion, newestOf, planVersion } from '../../rolling-restart/plan-version.ts';
 import type { Invocation } from '../command.ts';
 import type { Session } from '../session.ts';
 import { moveKeys } from './move-keys.ts';

@@ -1,3 +1,5 @@
+import { endpointTls } from '../../certificates/tls.ts';
+import { userOf } from '../../certificates/user-register.ts';
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointTls } from '../../etcd/client/connection.ts';
@@ -6,8 +8,6 @@ import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { isForUsers, toEtcdFault } from '../../etcd/client/etcd-fault.ts';
 import { rootUser } from '../../etcd/users/ensure-users.ts';
 import { openUserAdmin, type UserAdmin } from '../../etcd/users/user-admin.ts';
-import { endpointTls } from '../../node/certificates/tls.ts';
-import { userOf } from '../../node/certificates/user-register.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import type { Session } from '../session.ts';

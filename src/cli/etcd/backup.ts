@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
+import { backupsIn, refuseEncrypted } from '../../backup/snapshots/backup-names.ts';
+import { fetchStored } from '../../backup/snapshots/fetch-stored.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { backupsIn, refuseEncrypted } from '../../node/snapshots/backup-names.ts';
-import { fetchStored } from '../../node/snapshots/fetch-stored.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import { inStore, tellProblems } from '../snapshot/session.ts';

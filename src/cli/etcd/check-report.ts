@@ -4,7 +4,7 @@ import { knownOn } from '../../../machines/versions/hazards.ts';
 import { type Finding, knownAgainst, soundVersionAfter } from '../../../machines/versions/known.ts';
 import { harmless } from '../../errors/shown.ts';
 import type { Alarm } from '../../etcd/client/endpoint.ts';
-import { copiesInWords, type MemberComparison } from '../../node/reports/compare-members.ts';
+import { copiesInWords, type MemberComparison } from '../../member/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** What `--json` prints. */

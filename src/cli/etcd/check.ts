@@ -1,5 +1,5 @@
-import { newestOf } from '../../node/plan-version.ts';
-import { compareMembers } from '../../node/reports/compare-members.ts';
+import { compareMembers } from '../../member/compare-members.ts';
+import { newestOf } from '../../rolling-restart/plan-version.ts';
 import { throughQuorum } from '../cluster/through-quorum.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';

@@ -1,5 +1,7 @@
 import type { ClusterId } from '../../../machines/facts.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { checkClientTls } from '../../certificates/check-tls.ts';
+import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { snapshotOptionNames } from '../../config/snapshot-options.ts';
@@ -10,8 +12,6 @@ import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { createReadingPool } from '../../etcd/client/reading-endpoint.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import type { EtcdCluster } from '../../etcd/membership/hand-over.ts';
-import { checkClientTls } from '../../node/certificates/check-tls.ts';
-import { endpointTls } from '../../node/certificates/tls.ts';
 import { askHere, askStatus } from '../client/ask-reports.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';

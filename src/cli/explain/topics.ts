@@ -2,7 +2,7 @@ import { effectSentences, observerSentences } from '../../../machines/node/actor
 import { rules } from '../../../machines/rules.ts';
 import { codes } from '../../errors/codes.ts';
 import { retiredCodes } from '../../errors/retired-codes.ts';
-import { newsMeanings } from '../../node/reports/news.ts';
+import { newsMeanings } from '../../runtime/news.ts';
 import {
   type Chart,
   type ChartState,

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { badConfig } from '../../config/bad-config.ts';
 import { thisMachine } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
-import { gossipKeyOfCa } from '../../node/peers/gossip-key.ts';
+import { gossipKeyOfCa } from '../../peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import { writeGossipKey } from './write.ts';

@@ -3,7 +3,7 @@ import { thisMachine } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { controlSocketOf, resolvePaths } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { GossipKeysReport } from '../../node/peers/gossip-keys.ts';
+import type { GossipKeysReport } from '../../peers/gossip-keys.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';

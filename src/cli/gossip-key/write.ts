@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import type { GossipKey } from '../../node/peers/gossip-key.ts';
+import type { GossipKey } from '../../peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 

@@ -9,7 +9,7 @@ import { healthyVoters, leaderStatus, memberName } from '../../../machines/quoru
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { ClusterSight } from '../../etcd/membership/hand-over.ts';
-import { compareMembers } from '../../node/reports/compare-members.ts';
+import { compareMembers } from '../../member/compare-members.ts';
 import type { Bounds, Reached } from '../cluster/through-quorum.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { isUnderWay, type RotationPhase } from '../../../machines/certificates/progress.ts';
+import type { RotationState } from '../../certificates/rotation/carry-out-rotation.ts';
+import { type MemberProgress, progressOf } from '../../certificates/rotation/reported-parts.ts';
 import { harmless } from '../../errors/shown.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
-import type { RotationState } from '../../node/rotation/carry-out-rotation.ts';
-import { type MemberProgress, progressOf } from '../../node/rotation/reported-parts.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import { table } from '../output/table.ts';
 

@@ -2,6 +2,13 @@ import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { oldMayGo } from '../../../machines/certificates/next-move.ts';
 import { isUnderWay } from '../../../machines/certificates/progress.ts';
+import {
+  abortRotation,
+  beginRotation,
+  moveOn,
+  type RotationState,
+} from '../../certificates/rotation/carry-out-rotation.ts';
+import { reportedParts } from '../../certificates/rotation/reported-parts.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
@@ -9,13 +16,6 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
-import {
-  abortRotation,
-  beginRotation,
-  moveOn,
-  type RotationState,
-} from '../../node/rotation/carry-out-rotation.ts';
-import { reportedParts } from '../../node/rotation/reported-parts.ts';
 import { type Authority, type KeyPair, openAuthority } from '../../pki/authority.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import type { Invocation } from '../command.ts';

@@ -1,6 +1,6 @@
+import type { RotationState } from '../../certificates/rotation/carry-out-rotation.ts';
+import { type MemberProgress, progressOf } from '../../certificates/rotation/reported-parts.ts';
 import { harmless } from '../../errors/shown.ts';
-import type { RotationState } from '../../node/rotation/carry-out-rotation.ts';
-import { type MemberProgress, progressOf } from '../../node/rotation/reported-parts.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { newsOf, phaseLine, rotationLines } from './render-rotation.ts';
 

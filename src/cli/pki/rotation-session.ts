@@ -1,4 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { checkClientTls } from '../../certificates/check-tls.ts';
+import {
+  type RotationState,
+  readRotationState,
+} from '../../certificates/rotation/carry-out-rotation.ts';
+import { issuerOf } from '../../certificates/rotation/read-progress.ts';
+import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { NodeConfig, TlsFiles } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -7,10 +14,6 @@ import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
-import { checkClientTls } from '../../node/certificates/check-tls.ts';
-import { endpointTls } from '../../node/certificates/tls.ts';
-import { type RotationState, readRotationState } from '../../node/rotation/carry-out-rotation.ts';
-import { issuerOf } from '../../node/rotation/read-progress.ts';
 import type { Authority } from '../../pki/authority.ts';
 
 export interface Asked {

@@ -5,15 +5,15 @@ import type { NodeRecords } from '../../../machines/lifecycle/reset.ts';
 import { formatUrl } from '../../config/address.ts';
 import type { OptionValues } from '../../config/options.ts';
 import type { Paths } from '../../config/paths.ts';
+import { marksOfNode } from '../../disk/machine-mark.ts';
+import { foldersFor, withServiceFolders } from '../../disk/mark-folders.ts';
+import { findDiskMissed } from '../../disk/missing-disk.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { identityPath, readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 import { syncFolder } from '../../files/sync-folder.ts';
-import { marksOfNode } from '../../node/disk/machine-mark.ts';
-import { foldersFor, withServiceFolders } from '../../node/disk/mark-folders.ts';
-import { findDiskMissed } from '../../node/disk/missing-disk.ts';
 
 /**
  * The files in the state directory, besides the identity, that influence the next start. They are

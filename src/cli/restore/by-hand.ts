@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { nameOfMoment } from '../../../machines/backup/snapshot-id.ts';
+import { type Fetched, type HandRestore, restoringByHand } from '../../backup/restore/by-hand.ts';
+import type { HandSource } from '../../backup/restore/hand-source.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
-import { type Fetched, type HandRestore, restoringByHand } from '../../node/restore/by-hand.ts';
-import type { HandSource } from '../../node/restore/hand-source.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf } from '../etcd/own-cluster.ts';
 import { etcdSearch } from '../etcd/search.ts';

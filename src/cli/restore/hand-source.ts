@@ -1,11 +1,11 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import type { HandSource } from '../../backup/restore/hand-source.ts';
+import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
+import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { snapshotKeyFilesOf } from '../../config/snapshot-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { HandSource } from '../../node/restore/hand-source.ts';
-import { requirePlan } from '../../node/snapshots/follow-plan.ts';
-import { readKeys } from '../../node/snapshots/open-snapshots.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import type { Session } from '../session.ts';

@@ -1,7 +1,7 @@
 import type { Identity } from '../../../machines/facts.ts';
+import type { NamedMember } from '../../backup/restore/plan-by-hand.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
-import type { NamedMember } from '../../node/restore/plan-by-hand.ts';
 
 export interface MembersGiven {
   /** `name=url,...`, checked. */

@@ -8,7 +8,7 @@ import {
   type RestoreSource,
 } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { restoreBytes } from '../../node/restore/disk-room.ts';
+import { restoreBytes } from '../../backup/restore/disk-room.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askRestoreDisk } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';

@@ -1,5 +1,5 @@
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
-import type { RestoreReceipt } from '../../node/restore/receipt.ts';
+import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
 import { linesOf, type Row } from '../snapshot/render.ts';
 
 /** Writes a receipt for a person. `path` is its file on the node that got the order. */

@@ -1,10 +1,10 @@
 import { inSeries } from '../../../machines/in-series.ts';
+import type { Fetched, HandRestore, PresentState } from '../../backup/restore/by-hand.ts';
+import type { HandRestoreReceipt } from '../../backup/restore/receipt.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
-import type { Fetched, HandRestore, PresentState } from '../../node/restore/by-hand.ts';
-import type { HandRestoreReceipt } from '../../node/restore/receipt.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 import { linesOf } from '../snapshot/render.ts';
 import { spanInWords } from '../snapshot/render-changes.ts';

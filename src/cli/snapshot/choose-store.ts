@@ -1,13 +1,13 @@
 import { access, constants } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from '../../config/node-config.ts';
 import { findOption, type OptionName, type OptionValues } from '../../config/options.ts';
 import { snapshotConfigOf } from '../../config/snapshot-config.ts';
 import { type StoreReport, sdkEndpointOf } from '../../config/store-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
-import { parseStoreUrl } from '../../snapshots/store/store-url.ts';
 import { askStore } from '../client/ask-store.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';

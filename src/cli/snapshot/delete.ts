@@ -1,10 +1,10 @@
+import { checkDeletion } from '../../backup/catalogue/deletion.ts';
+import { findEntry } from '../../backup/catalogue/find.ts';
+import { removeSnapshot } from '../../backup/catalogue/prune.ts';
+import { removeChain } from '../../backup/chain/chain-folders.ts';
+import { lineageFolder } from '../../backup/chain/stored-chain.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
-import { checkDeletion } from '../../snapshots/catalogue/deletion.ts';
-import { findEntry } from '../../snapshots/catalogue/find.ts';
-import { removeSnapshot } from '../../snapshots/catalogue/prune.ts';
-import { removeChain } from '../../snapshots/chain/chain-folders.ts';
-import { lineageFolder } from '../../snapshots/chain/stored-chain.ts';
 import type { Invocation } from '../command.ts';
 import { sizeInWords } from '../output/amounts.ts';
 import { callWith } from '../output/command-line.ts';

@@ -1,11 +1,11 @@
 import type { StoredEvent } from '../../../machines/backup/chain.ts';
 import type { Moment } from '../../../machines/backup/moment.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { changesSince } from '../../backup/snapshots/changes-since.ts';
+import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
+import { keysAt } from '../../backup/snapshots/keys-at.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { harmless } from '../../errors/shown.ts';
-import { changesSince } from '../../node/snapshots/changes-since.ts';
-import { requirePlan } from '../../node/snapshots/follow-plan.ts';
-import { keysAt } from '../../node/snapshots/keys-at.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn } from '../own-flags.ts';
 import { moment } from './moment-flags.ts';

@@ -1,7 +1,7 @@
+import { type PruneReport, pruneStore } from '../../backup/catalogue/prune.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
-import { type PruneReport, pruneStore } from '../../snapshots/catalogue/prune.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { callWith } from '../output/command-line.ts';

@@ -1,8 +1,8 @@
 import { outcomeTold } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { ProofRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
 import { harmlessLines } from '../../errors/shown.ts';
-import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 

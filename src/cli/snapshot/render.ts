@@ -1,7 +1,7 @@
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { largest } from '../../../machines/largest.ts';
-import { proofTold } from '../../node/snapshots/proof-status.ts';
+import { proofTold } from '../../backup/snapshots/proof-status.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 
 export interface SnapshotView {

@@ -1,8 +1,8 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { type OpenSnapshots, openSnapshots } from '../../backup/snapshots/open-snapshots.ts';
+import { recogniser } from '../../backup/snapshots/recognise-store.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { harmless } from '../../errors/shown.ts';
-import { type OpenSnapshots, openSnapshots } from '../../node/snapshots/open-snapshots.ts';
-import { recogniser } from '../../node/snapshots/recognise-store.ts';
 import type { Invocation } from '../command.ts';
 import { inSession, type Session } from '../session.ts';
 import { chooseStore, explainMissing } from './choose-store.ts';

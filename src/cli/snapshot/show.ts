@@ -3,14 +3,14 @@ import type { Refusal, RestorePlan } from '../../../machines/backup/planner/type
 import { hasKeyFor } from '../../../machines/backup/planner/view.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import { findEntry } from '../../backup/catalogue/find.ts';
+import { anyEtcd, BackupReader } from '../../backup/snapshots/backup-reader.ts';
+import { errorOf } from '../../backup/snapshots/follow-plan.ts';
+import { candidatesIn } from '../../backup/snapshots/read-store.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { findEtcd } from '../../etcd/binaries/find.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
-import { anyEtcd, BackupReader } from '../../node/snapshots/backup-reader.ts';
-import { errorOf } from '../../node/snapshots/follow-plan.ts';
-import { candidatesIn } from '../../node/snapshots/read-store.ts';
-import { findEntry } from '../../snapshots/catalogue/find.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
 import { sizeInWords } from '../output/amounts.ts';

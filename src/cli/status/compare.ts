@@ -1,4 +1,4 @@
-import type { MemberComparison, MemberView } from '../../node/reports/compare-members.ts';
+import type { MemberComparison, MemberView } from '../../member/compare-members.ts';
 import { table } from '../output/table.ts';
 
 const header = ['MEMBER', 'CLUSTER', 'LEADER', 'MEMBERS', 'ETCD', 'REVISION', 'HASH', 'ADDRESS'];

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { MemberComparison } from '../../node/reports/compare-members.ts';
+import type { MemberComparison } from '../../member/compare-members.ts';
 import { askMembers } from '../client/ask-reports.ts';
 import { askedNode } from '../client/asked-node.ts';
 import { mayAnswerLater } from '../client/control-client.ts';

@@ -5,7 +5,7 @@ import { startLooking } from '../../clock/keep-looking.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { NodeControl } from '../../node/control.ts';
-import { tellOnce } from '../../node/tell-once.ts';
+import { tellOnce } from '../../runtime/tell-once.ts';
 import { nextNotice, standingOf, type Told } from './next-notice.ts';
 
 interface SystemdOptions {

@@ -11,9 +11,9 @@ import type {
   SyncReport,
   WaitReport,
 } from '../../../machines/status-report.ts';
+import { wholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import { electionWindowMs, slowAboveMs } from '../metrics-history.ts';
 import { withoutQuorum } from './lost-quorum.ts';
-import { wholeSeconds } from './snapshot-status.ts';
 import { waitingFor } from './waiting-for.ts';
 
 /** A rolling restart of five members hands leadership over up to four times. */

@@ -9,9 +9,9 @@ import { reasonOf } from '../../../machines/runtime/reason.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../log/create-log.ts';
-import type { DriverEntry } from '../driver.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
+import type { News } from '../../runtime/news.ts';
 import { newsTeller } from './cluster-news.ts';
-import type { News } from './news.ts';
 import { serviceNews } from './service-news.ts';
 import { stuck } from './waiting-for.ts';
 

@@ -11,7 +11,7 @@ import { type Advice, advise, runCommand, takeAction } from '../../../machines/r
 import { refuseOrder } from '../../../machines/restore-requests/refuse-request.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
-import { memberReports, namesOf } from './member-reports.ts';
+import { memberReports, namesOf } from '../../membership/member-reports.ts';
 import { witnessesNow } from './witnesses.ts';
 
 /**

@@ -2,9 +2,9 @@ import type { MemberId } from '../../../machines/facts.ts';
 import { isBesideReported, untendedMembers } from '../../../machines/membership/untended.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
-import type { DriverEntry } from '../driver.ts';
-import { memberReports, namesOf } from './member-reports.ts';
-import type { News } from './news.ts';
+import { memberReports, namesOf } from '../../membership/member-reports.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
+import type { News } from '../../runtime/news.ts';
 import { isStuck } from './outlook.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;

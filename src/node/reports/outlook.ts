@@ -8,14 +8,14 @@ import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts'
 import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
-import type { PendingTimer } from '../driver.ts';
+import { stepsIn } from '../../backup/reports/restore-steps.ts';
+import { snapshotWarnings, wholeSeconds } from '../../backup/reports/snapshot-status.ts';
+import { namesOf } from '../../membership/member-reports.ts';
+import type { PendingTimer } from '../../runtime/driver.ts';
 import { credentialsWarning } from './causes.ts';
 import { type Judged, verdictOf } from './health.ts';
 import { timerNameOf } from './inspect-summary.ts';
 import { keptWarning } from './kept-warning.ts';
-import { namesOf } from './member-reports.ts';
-import { stepsIn } from './restore-steps.ts';
-import { snapshotWarnings, wholeSeconds } from './snapshot-status.ts';
 
 /** The rest of the report, which the outlook must not contradict. */
 export interface Reported extends Judged, Pick<StatusReport, 'snapshots' | 'warnings'> {

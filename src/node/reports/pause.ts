@@ -2,9 +2,9 @@ import { pauseSeen } from '../../../machines/member/status.ts';
 import { byWhom, howLong } from '../../../machines/membership/refuse-paused.ts';
 import type { NodeContext } from '../../../machines/node/context.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import type { DriverEntry } from '../driver.ts';
-import type { News } from './news.ts';
-import { wholeSeconds } from './snapshot-status.ts';
+import { wholeSeconds } from '../../backup/reports/snapshot-status.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
+import type { News } from '../../runtime/news.ts';
 
 /** Returns the pause of the cluster for a report, which says nothing where nobody can tell. */
 export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusReport, 'pause'> {

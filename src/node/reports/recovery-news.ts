@@ -1,6 +1,6 @@
-import type { DriverEntry } from '../driver.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
+import type { News } from '../../runtime/news.ts';
 import { quorumForGood } from './lost-quorum.ts';
-import type { News } from './news.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 

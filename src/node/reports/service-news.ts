@@ -1,7 +1,7 @@
 import type { Member, MemberId } from '../../../machines/facts.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
-import type { DriverEntry } from '../driver.ts';
-import type { News } from './news.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
+import type { News } from '../../runtime/news.ts';
 
 type Step = Pick<DriverEntry, 'snapshot'>;
 

@@ -1,7 +1,7 @@
 import type { StateValue } from 'xstate';
 import type { Fault } from '../../../machines/facts.ts';
 import { statePath, withoutRegions } from '../../../machines/state-path.ts';
-import type { DriverEntry } from '../driver.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
 import type { StatusInputs } from './status.ts';
 
 /** The times since which the chart has been in its states, and that of its last failure. */

@@ -24,9 +24,29 @@ import type {
   StatusReport,
   StoreAges,
 } from '../../../machines/status-report.ts';
+import {
+  type BackupInputs,
+  olderMatesWarning,
+  snapshotReport,
+  snapshotWarnings,
+  wholeSeconds,
+} from '../../backup/reports/snapshot-status.ts';
+import { storeWarning } from '../../backup/reports/store-warning.ts';
 import type { Clock } from '../../clock/clock.ts';
-import type { PendingTimer } from '../driver.ts';
-import type { GossipSearch } from '../peers/peer-gossip.ts';
+import { controlWarning } from '../../control-store/control-news.ts';
+import { fillingUp, mostlyInUse } from '../../defrag/database-news.ts';
+import {
+  diskSpaceReport,
+  lowDiskWarnings,
+  skippedDefragmentations,
+} from '../../defrag/disk-space.ts';
+import { fragmentedWarning } from '../../defrag/report.ts';
+import { corruptWarning, shutOutWarning } from '../../member/corrupt-warning.ts';
+import { fallbackWarnings } from '../../member/fallback-warnings.ts';
+import { memberReports, namesOf } from '../../membership/member-reports.ts';
+import type { GossipSearch } from '../../peers/peer-gossip.ts';
+import type { PendingTimer } from '../../runtime/driver.ts';
+import { tlsObstacle, tlsProgress } from '../../tls-migration/report.ts';
 import {
   causeWarnings,
   crashReport,
@@ -34,26 +54,10 @@ import {
   isStatusDenied,
   waitWithCause,
 } from './causes.ts';
-import { controlWarning } from './control-news.ts';
-import { corruptWarning, shutOutWarning } from './corrupt-warning.ts';
-import { fillingUp, mostlyInUse } from './database-news.ts';
-import { fragmentedWarning } from './defragmentation.ts';
-import { diskSpaceReport, lowDiskWarnings, skippedDefragmentations } from './disk-space.ts';
-import { fallbackWarnings } from './fallback-warnings.ts';
-import { memberReports, namesOf } from './member-reports.ts';
 import { isStuck, outlookOf, type Reported } from './outlook.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
-import {
-  type BackupInputs,
-  olderMatesWarning,
-  snapshotReport,
-  snapshotWarnings,
-  wholeSeconds,
-} from './snapshot-status.ts';
-import { storeWarning } from './store-warning.ts';
 import { strangersWarning } from './strangers-warning.ts';
-import { tlsObstacle, tlsProgress } from './tls-migration.ts';
 import { witnessesNow } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */

@@ -12,7 +12,7 @@ import {
 import { claimantOf } from '../../../machines/restore-requests/claims.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
-import { fullOfLiveData } from './database-news.ts';
+import { fullOfLiveData } from '../../defrag/database-news.ts';
 import { withoutQuorum } from './lost-quorum.ts';
 import { rivalWarning } from './rival-warning.ts';
 

@@ -2,10 +2,10 @@ import { mkdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import type { NodeConfig } from '../../config/node-config.ts';
+import { diskOf, findDiskMissed, type MissingDisk } from '../../disk/missing-disk.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../../etcd/data-dir/small-file.ts';
-import { diskOf, findDiskMissed, type MissingDisk } from '../disk/missing-disk.ts';
 
 const noteSchema = z.object({
   dataDir: z.string(),

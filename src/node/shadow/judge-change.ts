@@ -7,7 +7,7 @@ import { faultOf } from '../../etcd/client/etcd-fault.ts';
 import { firstWithQuorum } from '../../etcd/client/quorum-of.ts';
 import { observe, restsOnSilence } from '../../etcd/membership/change-membership.ts';
 import { boundsOf, leaderTimeoutMs } from '../../etcd/membership/locked-work.ts';
-import { type NodeSight, peersOf } from '../resources.ts';
+import { type NodeSight, peersOf } from '../../runtime/resources.ts';
 
 /** As whoever has taken the lock would find it: a shadow takes none, and has counted nothing. */
 const unlocked = {

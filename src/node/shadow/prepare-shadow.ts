@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { identityBeside, type SeenMember } from '../../../machines/lifecycle/identity-beside.ts';
 import type { Prepared } from '../../../machines/node/prepared.ts';
-import { heardNow } from '../unheard.ts';
+import { heardNow } from '../../peers/unheard.ts';
 import type { ShadowResources } from './shadow-host.ts';
 
 /**

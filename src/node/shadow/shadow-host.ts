@@ -3,18 +3,18 @@ import { concatMap, firstValueFrom, type Observable, type Subscription } from 'r
 import type { DataOwner, HostSurvey } from '../../../machines/disk-facts.ts';
 import type { Identity } from '../../../machines/facts.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
+import { markPlaceOf } from '../../disk/machine-mark.ts';
+import { findMissingDisk } from '../../disk/missing-disk.ts';
+import { unseen } from '../../disk/survey-disk.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { identityPath, readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { surveyDataDir } from '../../etcd/data-dir/own-data.ts';
 import { findEtcd } from '../../etcd/process/adopt.ts';
 import { conditionOf, respondsAt } from '../../etcd/process/vital-signs.ts';
 import type { Log } from '../../log/create-log.ts';
-import { markPlaceOf } from '../disk/machine-mark.ts';
-import { findMissingDisk } from '../disk/missing-disk.ts';
-import { unseen } from '../disk/survey-disk.ts';
-import type { EtcdProcess, HostSight, UnheardMemory, VitalSigns } from '../host.ts';
-import { unheardFile } from '../peers/unheard-file.ts';
-import type { NodeResources } from '../resources.ts';
+import { unheardFile } from '../../peers/unheard-file.ts';
+import type { EtcdProcess, HostSight, UnheardMemory, VitalSigns } from '../../runtime/host.ts';
+import type { NodeResources } from '../../runtime/resources.ts';
 import { DataPlace, nameFolder } from './data-place.ts';
 import type { Neighbour } from './neighbour.ts';
 

@@ -1,5 +1,5 @@
 import type { ClusterId } from '../../../machines/facts.ts';
-import { metaKey } from '../../snapshots/catalogue/layout.ts';
+import { metaKey } from '../../backup/catalogue/layout.ts';
 import type { AcknowledgedWrite } from '../etcd/events.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';

@@ -1,7 +1,7 @@
 import { isUnderWay } from '../../../machines/certificates/progress.ts';
 import type { ClientEndpoint } from '../../../machines/k8s-endpoints/facts.ts';
+import { metaKey } from '../../backup/catalogue/layout.ts';
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
-import { metaKey } from '../../snapshots/catalogue/layout.ts';
 import type { WorldEvent } from '../events.ts';
 import { isClusterHealthy, isExpected } from '../health.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';

@@ -1,4 +1,4 @@
-import type { DriverEntry } from '../../node/driver.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
 import type { Life } from '../life.ts';
 import type { Checker, Violation } from './checker.ts';
 

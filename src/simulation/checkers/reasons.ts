@@ -1,5 +1,5 @@
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
-import type { DriverEntry } from '../../node/driver.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
 import type { Life } from '../life.ts';
 import type { Checker, Violation } from './checker.ts';
 

@@ -1,7 +1,7 @@
 import { parseMomentName } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan, ClusterId, Identity, RestoreOrder } from '../../../machines/facts.ts';
 import type { RuleId } from '../../../machines/rules.ts';
-import type { DriverEntry } from '../../node/driver.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
 import type { DataDir } from '../etcd/disk.ts';
 import { clusterIdOf, memberIdOf } from '../etcd/identifiers.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';

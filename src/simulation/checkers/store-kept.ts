@@ -1,6 +1,6 @@
 import { byHistory, type E2dEntry, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import { dataKey, metaKey, recordKey } from '../../backup/catalogue/layout.ts';
 import { clusterRecordKey } from '../../etcd/membership/keys.ts';
-import { dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import type { WorldEvent } from '../events.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';

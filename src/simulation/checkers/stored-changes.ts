@@ -1,6 +1,6 @@
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
-import { dataKey } from '../../snapshots/catalogue/layout.ts';
-import { chainOf, lineageFolder } from '../../snapshots/chain/stored-chain.ts';
+import { dataKey } from '../../backup/catalogue/layout.ts';
+import { chainOf, lineageFolder } from '../../backup/chain/stored-chain.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { WorldEvent } from '../events.ts';

@@ -1,4 +1,4 @@
-import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
+import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import type { E2dProcess } from '../machine.ts';
 import { ProcessTime } from '../process-time.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';

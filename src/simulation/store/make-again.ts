@@ -1,9 +1,9 @@
 import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
 import type { Leg } from '../../../machines/backup/planner/types.ts';
-import type { BackupReader } from '../../node/snapshots/backup-reader.ts';
-import { eventLine } from '../../snapshots/chain/event-lines.ts';
-import { brokenBetween } from '../../snapshots/chain/read-chain.ts';
-import { RunningHash } from '../../snapshots/chain/running-hash.ts';
+import { eventLine } from '../../backup/chain/event-lines.ts';
+import { brokenBetween } from '../../backup/chain/read-chain.ts';
+import { RunningHash } from '../../backup/chain/running-hash.ts';
+import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { type Keyspace, sealed } from '../etcd/keyspace.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { StoredBody } from './stored-snapshot.ts';

@@ -20,27 +20,21 @@ import {
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { MemberStatus } from '../../../machines/facts.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
+import { findEntry } from '../../backup/catalogue/find.ts';
+import { begunKey, dataKey, metaKey, proofKey, recordKey } from '../../backup/catalogue/layout.ts';
+import { listChainFolders, removeChain } from '../../backup/chain/chain-folders.ts';
+import { ChangeKeeper, type LogOwner } from '../../backup/change-log/change-keeper.ts';
+import { continueBehind } from '../../backup/change-log/continue-behind.ts';
+import type { BegunSnapshot } from '../../backup/change-log/log-start.ts';
+import { proofStatus } from '../../backup/snapshots/proof-status.ts';
+import { candidatesIn, readingOf } from '../../backup/snapshots/read-store.ts';
+import { StoreWatch } from '../../backup/snapshots/store-watch.ts';
+import { changesIn } from '../../backup/snapshots/take-into.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
-import { ChangeKeeper, type LogOwner } from '../../node/changes/change-keeper.ts';
-import { continueBehind } from '../../node/changes/continue-behind.ts';
-import type { BegunSnapshot } from '../../node/changes/log-start.ts';
-import type { SnapshotManager, SnapshotRequest } from '../../node/host.ts';
-import { proofStatus } from '../../node/snapshots/proof-status.ts';
-import { candidatesIn, readingOf } from '../../node/snapshots/read-store.ts';
-import { StoreWatch } from '../../node/snapshots/store-watch.ts';
-import { changesIn } from '../../node/snapshots/take-into.ts';
-import { findEntry } from '../../snapshots/catalogue/find.ts';
-import {
-  begunKey,
-  dataKey,
-  metaKey,
-  proofKey,
-  recordKey,
-} from '../../snapshots/catalogue/layout.ts';
-import { listChainFolders, removeChain } from '../../snapshots/chain/chain-folders.ts';
+import type { SnapshotManager, SnapshotRequest } from '../../runtime/host.ts';
 import { type Keyspace, sizeOf } from '../etcd/keyspace.ts';
 import type { KeyspaceStream } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';

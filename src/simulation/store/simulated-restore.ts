@@ -1,19 +1,19 @@
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { ownDataId } from '../../../machines/backup/snapshot-id.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { ChoiceRequest, ChosenSnapshot } from '../../node/host.ts';
+import { dataKey } from '../../backup/catalogue/layout.ts';
 import {
   chooseFromListing,
   findFit,
   type ListingParts,
   queryForPinned,
-} from '../../node/restore/choose-from-listing.ts';
-import type { Mate } from '../../node/restore/living-mates.ts';
-import { RepeatedFailure } from '../../node/restore/repeated-failure.ts';
-import { BackupReader } from '../../node/snapshots/backup-reader.ts';
-import { followPlan } from '../../node/snapshots/follow-plan.ts';
-import { dataKey } from '../../snapshots/catalogue/layout.ts';
+} from '../../backup/restore/choose-from-listing.ts';
+import type { Mate } from '../../backup/restore/living-mates.ts';
+import { RepeatedFailure } from '../../backup/restore/repeated-failure.ts';
+import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
+import { followPlan } from '../../backup/snapshots/follow-plan.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { ChoiceRequest, ChosenSnapshot } from '../../runtime/host.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOn } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';

@@ -1,11 +1,11 @@
 import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
+import { eventLine } from '../../backup/chain/event-lines.ts';
+import type { ChainStart, RunningHash } from '../../backup/chain/running-hash.ts';
+import type { WrittenSegment } from '../../backup/chain/store-segment.ts';
+import { segmentKey } from '../../backup/chain/stored-chain.ts';
+import type { OpenFile, SegmentFiles } from '../../backup/change-log/segment-files.ts';
+import type { Bounds } from '../../backup/store/object-store.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { OpenFile, SegmentFiles } from '../../node/changes/segment-files.ts';
-import { eventLine } from '../../snapshots/chain/event-lines.ts';
-import type { ChainStart, RunningHash } from '../../snapshots/chain/running-hash.ts';
-import type { WrittenSegment } from '../../snapshots/chain/store-segment.ts';
-import { segmentKey } from '../../snapshots/chain/stored-chain.ts';
-import type { Bounds } from '../../snapshots/store/object-store.ts';
 import type { E2dProcess } from '../machine.ts';
 import type { StoreAccess } from './store-access.ts';
 import { type StoredSegment, segmentBytes } from './stored-snapshot.ts';

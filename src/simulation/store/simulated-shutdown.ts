@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
-import type { ShutdownHost } from '../../node/shutdown/shutdown-host.ts';
-import { begunKey, dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
-import { shutdownDirectory } from '../../snapshots/shutdown/shutdown-log.ts';
-import type { ObjectStore } from '../../snapshots/store/object-store.ts';
+import { begunKey, dataKey, metaKey, recordKey } from '../../backup/catalogue/layout.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
+import type { ShutdownHost } from '../../shutdown/shutdown-host.ts';
+import { shutdownDirectory } from '../../shutdown/shutdown-log.ts';
 import { type DataDir, lastIndex } from '../etcd/disk.ts';
 import { stateOf } from '../etcd/durability.ts';
 import { sizeOf } from '../etcd/keyspace.ts';

@@ -1,8 +1,8 @@
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { type E2dEntry, inOrder, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
+import type { StoredObject } from '../../backup/store/object-store.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
-import type { StoredObject } from '../../snapshots/store/object-store.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import {
   entriesOf,

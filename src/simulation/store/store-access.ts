@@ -1,8 +1,8 @@
-import type { Seeker } from '../../node/snapshots/backup-reader.ts';
-import type { StoreView } from '../../node/snapshots/open-snapshots.ts';
-import type { Listing } from '../../snapshots/catalogue/read-catalogue.ts';
-import { withLaterChanges } from '../../snapshots/chain/chain-folders.ts';
-import type { Bounds, ObjectStore } from '../../snapshots/store/object-store.ts';
+import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
+import { withLaterChanges } from '../../backup/chain/chain-folders.ts';
+import type { Seeker } from '../../backup/snapshots/backup-reader.ts';
+import type { StoreView } from '../../backup/snapshots/open-snapshots.ts';
+import type { Bounds, ObjectStore } from '../../backup/store/object-store.ts';
 import type { E2dProcess } from '../machine.ts';
 import type { SimulatedStore, StoreCaller } from './simulated-store.ts';
 import { type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';

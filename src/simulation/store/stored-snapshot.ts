@@ -1,7 +1,7 @@
 import type { StoredRevision } from '../../../machines/backup/chain.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { ProofRecord, SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
-import { dataKey, metaKey, recordKey } from '../../snapshots/catalogue/layout.ts';
+import { dataKey, metaKey, recordKey } from '../../backup/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 
 export const simulatedEtcdVersion = '3.6.14';

@@ -1,5 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { nextMove } from '../../../machines/certificates/next-move.ts';
+import { bundleAfter } from '../../../src/certificates/rotation/bundle.ts';
+import { reportedParts } from '../../../src/certificates/rotation/reported-parts.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import {
@@ -13,8 +15,6 @@ import { writeRestoredRecord } from '../../../src/etcd/membership/restored-recor
 import { readRotationRegister } from '../../../src/etcd/pki/rotation-register.ts';
 import { warrantFor } from '../../../src/etcd/pki/warrant.ts';
 import { readE2dUsers } from '../../../src/etcd/users/e2d-users.ts';
-import { bundleAfter } from '../../../src/node/rotation/bundle.ts';
-import { reportedParts } from '../../../src/node/rotation/reported-parts.ts';
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { scriptedEndpoint } from '../../unit/etcd/scripted-endpoint.ts';

@@ -8,11 +8,8 @@ import { encrypt } from '../../../src/gossip/wire/encryption.ts';
 import { Keyring } from '../../../src/gossip/wire/keyring.ts';
 import { decodePacket } from '../../../src/gossip/wire/packet-decode.ts';
 import { StreamDecoder } from '../../../src/gossip/wire/stream-decode.ts';
-import {
-  decodeAnnouncement,
-  encodeAnnouncement,
-} from '../../../src/node/peers/announcement-codec.ts';
-import { parseGossipKeys, readGossipKeyFile } from '../../../src/node/peers/gossip-key.ts';
+import { decodeAnnouncement, encodeAnnouncement } from '../../../src/peers/announcement-codec.ts';
+import { parseGossipKeys, readGossipKeyFile } from '../../../src/peers/gossip-key.ts';
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 import { peer } from '../../support/builders.ts';
 import { GossipPool, POOL_PORT, type PoolNode } from '../../support/gossip-pool.ts';

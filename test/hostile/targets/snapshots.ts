@@ -4,17 +4,17 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { readBoltFile } from '../../../src/etcd/data-dir/bolt-file.ts';
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
-import { encrypt } from '../../../src/snapshots/formats/encryption.ts';
-import { gunzip } from '../../../src/snapshots/formats/gunzip.ts';
+import { encrypt } from '../../../src/backup/formats/encryption.ts';
+import { gunzip } from '../../../src/backup/formats/gunzip.ts';
 import {
   keyFromCaKey,
   keyFromFile,
   SnapshotKey,
-} from '../../../src/snapshots/formats/snapshot-key.ts';
-import { unpackSnapshot } from '../../../src/snapshots/formats/unpack-snapshot.ts';
-import { databaseOf } from '../../unit/snapshots/formats/databases.ts';
+} from '../../../src/backup/formats/snapshot-key.ts';
+import { unpackSnapshot } from '../../../src/backup/formats/unpack-snapshot.ts';
+import { readBoltFile } from '../../../src/etcd/data-dir/bolt-file.ts';
+import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
+import { databaseOf } from '../../unit/backup/formats/databases.ts';
 import type { Target } from '../fuzz.ts';
 
 const fixture = (name: string) =>

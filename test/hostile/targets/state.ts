@@ -2,6 +2,7 @@ import { mkdtempSync } from 'node:fs';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeStaleScratch } from '../../../src/backup/restore/offline/scratch-folder.ts';
 import { parseDeb822Sources, parseOneLineSources } from '../../../src/etcd/binaries/apt-sources.ts';
 import { parseOsRelease } from '../../../src/etcd/binaries/apt-suites.ts';
 import { readCached } from '../../../src/etcd/binaries/cache.ts';
@@ -11,9 +12,8 @@ import { surveyDataDir } from '../../../src/etcd/data-dir/own-data.ts';
 import { acquireStateLock } from '../../../src/etcd/data-dir/state-lock.ts';
 import { readWalFiles } from '../../../src/etcd/data-dir/wal-files.ts';
 import { readPidFile } from '../../../src/etcd/process/pid-file.ts';
-import { removeStaleScratch } from '../../../src/node/restore/offline/scratch-folder.ts';
 import { identity } from '../../support/builders.ts';
-import { databaseOf } from '../../unit/snapshots/formats/databases.ts';
+import { databaseOf } from '../../unit/backup/formats/databases.ts';
 import type { Target } from '../fuzz.ts';
 
 type Reader = (folder: string, input: Uint8Array) => Promise<unknown>;

@@ -8,18 +8,18 @@ import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { Catalogue } from '../../../src/backup/catalogue/read-catalogue.ts';
+import type { OpenSnapshots } from '../../../src/backup/snapshots/open-snapshots.ts';
 import type { Log } from '../../../src/log/create-log.ts';
 import { serveHttp } from '../../../src/node/http-server.ts';
 import { keepOpen } from '../../../src/node/keep-open.ts';
-import type { OpenSnapshots } from '../../../src/node/snapshots/open-snapshots.ts';
-import { Catalogue } from '../../../src/snapshots/catalogue/read-catalogue.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { MemoryStore } from '../../support/memory-store.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
+import { buildRecord, objectsOf } from '../../unit/backup/catalogue/build-entries.ts';
 import { degraded } from '../../unit/cli/status-example.ts';
-import { buildRecord, objectsOf } from '../../unit/snapshots/catalogue/build-entries.ts';
 
 /** It follows m2, and serves. */
 const serving: StatusReport = {

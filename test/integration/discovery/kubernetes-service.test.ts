@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { ClientEndpoint } from '../../../machines/k8s-endpoints/facts.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
-import { keepService } from '../../../src/discovery/kubernetes-service.ts';
+import { keepService } from '../../../src/k8s-endpoints/kubernetes-service.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { KubernetesServer } from '../../support/kubernetes-server.ts';
 import { waitUntil } from '../../support/wait-until.ts';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { KeptCopies } from '../../../src/etcd/binaries/kept-copies.ts';
-import { ChosenEtcd } from '../../../src/node/chosen-etcd.ts';
-import { checkPlan } from '../../../src/node/preflight/node-preflight.ts';
+import { ChosenEtcd } from '../../../src/member/chosen-etcd.ts';
+import { checkPlan } from '../../../src/rolling-restart/preflight/node-preflight.ts';
 import { temporaryFolder, writeFakeEtcd } from './fake-etcd.ts';
 
 const version = '3.5.30';

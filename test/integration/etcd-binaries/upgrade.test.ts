@@ -6,7 +6,7 @@ import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { manifestFile } from '../../../src/etcd/binaries/cache.ts';
 import { writeLastEtcd } from '../../../src/etcd/data-dir/last-etcd.ts';
 import type { Log } from '../../../src/log/create-log.ts';
-import { ChosenEtcd } from '../../../src/node/chosen-etcd.ts';
+import { ChosenEtcd } from '../../../src/member/chosen-etcd.ts';
 import { writeFakeEtcd } from './fake-etcd.ts';
 
 /** A node whose etcd 3.5.30 is in the cache, on a machine that can install nothing. */

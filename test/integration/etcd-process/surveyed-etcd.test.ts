@@ -7,7 +7,7 @@ import { writeLastEtcd } from '../../../src/etcd/data-dir/last-etcd.ts';
 import { createLog } from '../../../src/log/create-log.ts';
 import { createEffects } from '../../../src/node/effects.ts';
 import { RealHost } from '../../../src/node/real-host.ts';
-import type { NodeResources } from '../../../src/node/resources.ts';
+import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { identity } from '../../support/builders.ts';
 import { freePort } from '../../support/free-port.ts';
 import { load } from '../../unit/config/machine.ts';

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { createGossip, type Gossip } from '../../../src/gossip/gossip.ts';
 import type { GossipProblem } from '../../../src/gossip/problems.ts';
 import type { GossipEventType } from '../../../src/gossip/view.ts';
-import { GossipKeys } from '../../../src/node/peers/gossip-keys.ts';
+import { GossipKeys } from '../../../src/peers/gossip-keys.ts';
 import { schedulerOn } from '../../../src/simulation/time-scheduler.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';

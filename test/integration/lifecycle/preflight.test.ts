@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { findEtcd } from '../../../src/etcd/binaries/find.ts';
-import { parseFlags, startWithFlags } from '../../../src/node/preflight/try-flags.ts';
+import { parseFlags, startWithFlags } from '../../../src/rolling-restart/preflight/try-flags.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import type { TestNode } from '../../support/test-node.ts';

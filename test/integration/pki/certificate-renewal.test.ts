@@ -3,13 +3,13 @@ import { chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { TlsFiles } from '../../../src/config/node-config.ts';
 import {
   dueForRenewal,
   renewCertificates,
   renewRunOut,
-} from '../../../src/node/certificates/renewal.ts';
-import { digestOf, readAuthorities } from '../../../src/node/certificates/trusted-authorities.ts';
+} from '../../../src/certificates/renewal.ts';
+import { digestOf, readAuthorities } from '../../../src/certificates/trusted-authorities.ts';
+import type { TlsFiles } from '../../../src/config/node-config.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
 const dayMs = 86_400_000;

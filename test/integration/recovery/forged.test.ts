@@ -3,10 +3,7 @@ import type { Peer, PinnedSnapshot } from '../../../machines/facts.ts';
 import { planStep, proposalOf } from '../../../machines/lifecycle/plan.ts';
 import type { Announcement } from '../../../machines/node/announcement.ts';
 import { createGossip } from '../../../src/gossip/gossip.ts';
-import {
-  decodeAnnouncement,
-  encodeAnnouncement,
-} from '../../../src/node/peers/announcement-codec.ts';
+import { decodeAnnouncement, encodeAnnouncement } from '../../../src/peers/announcement-codec.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';

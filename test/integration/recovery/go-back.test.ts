@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readReceipt } from '../../../src/node/restore/receipt.ts';
+import { readReceipt } from '../../../src/backup/restore/receipt.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { fill } from '../../support/keyspace.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { proofSchema } from '../../../src/snapshots/catalogue/snapshot-record.ts';
+import { proofSchema } from '../../../src/backup/catalogue/snapshot-record.ts';
 import { askE2d, callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs } from '../../support/keyspace.ts';

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
+import { chooseOwnData } from '../../../src/backup/restore/choose-snapshot.ts';
+import { RestoreStaging } from '../../../src/backup/restore/staging.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { readDataEnd } from '../../../src/etcd/data-dir/data-end.ts';
-import { chooseOwnData } from '../../../src/node/restore/choose-snapshot.ts';
-import { RestoreStaging } from '../../../src/node/restore/staging.ts';
 import { binaries, type Snapshot, takeSnapshot } from './offline/snapshots.ts';
 
 const { signal } = new AbortController();

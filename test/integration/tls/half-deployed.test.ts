@@ -7,12 +7,9 @@ import { join } from 'node:path';
 import type { SecureVersion } from 'node:tls';
 import { firstValueFrom, of } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
+import { FileCertificateManager } from '../../../src/certificates/manager.ts';
+import { examineTrust, readAuthorities } from '../../../src/certificates/trusted-authorities.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
-import { FileCertificateManager } from '../../../src/node/certificates/manager.ts';
-import {
-  examineTrust,
-  readAuthorities,
-} from '../../../src/node/certificates/trusted-authorities.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
 const [before, now] = [new CertificateAuthority('before'), new CertificateAuthority('now')];

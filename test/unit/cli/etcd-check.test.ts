@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { knownOn } from '../../../machines/versions/hazards.ts';
 import { checkReport, renderCheck } from '../../../src/cli/etcd/check-report.ts';
-import type { MemberView } from '../../../src/node/reports/compare-members.ts';
+import type { MemberView } from '../../../src/member/compare-members.ts';
 
 const newestOf = (minor: string) => ({ '3.5': '3.5.33', '3.6': '3.6.14' })[minor] ?? null;
 

@@ -9,7 +9,7 @@ import { type Topic, topicsOf } from '../../../src/cli/explain/topics.ts';
 import { pathSentences, tagSentences } from '../../../src/cli/explain/words.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
 import { codes } from '../../../src/errors/codes.ts';
-import { newsMeanings } from '../../../src/node/reports/news.ts';
+import { newsMeanings } from '../../../src/runtime/news.ts';
 import { withDescendants } from '../../../src/visualize/chart.ts';
 import { readChart } from '../../../src/visualize/read-chart.ts';
 

@@ -8,7 +8,7 @@ import { byteProgress } from '../../../src/cli/output/byte-progress.ts';
 import { backupName, rotateBackups } from '../../../src/cli/snapshot/backup-files.ts';
 import { renderSnapshot } from '../../../src/cli/snapshot/render.ts';
 import { renderSnapshots } from '../../../src/cli/snapshot/render-list.ts';
-import { buildRecord, HOUR_MS, NOW_MS } from '../snapshots/catalogue/build-entries.ts';
+import { buildRecord, HOUR_MS, NOW_MS } from '../backup/catalogue/build-entries.ts';
 
 const mebibyte = 2 ** 20;
 const folder = mkdtempSync(join(tmpdir(), 'e2d-words-'));

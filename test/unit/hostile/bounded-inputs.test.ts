@@ -2,6 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { storeError } from '../../../src/backup/store/store-error.ts';
+import { parseStoreUrl } from '../../../src/backup/store/store-url.ts';
 import { fits } from '../../../src/cli/client/shape.ts';
 import { readArguments } from '../../../src/cli/read-arguments.ts';
 import { badConfig } from '../../../src/config/bad-config.ts';
@@ -19,16 +21,11 @@ import { acquireStateLock } from '../../../src/etcd/data-dir/state-lock.ts';
 import { readPidFile } from '../../../src/etcd/process/pid-file.ts';
 import { decodeHeader, LineProblem } from '../../../src/journal/decode-line.ts';
 import { formatName } from '../../../src/journal/entry.ts';
-import {
-  decodeAnnouncement,
-  encodeAnnouncement,
-} from '../../../src/node/peers/announcement-codec.ts';
-import { storeError } from '../../../src/snapshots/store/store-error.ts';
-import { parseStoreUrl } from '../../../src/snapshots/store/store-url.ts';
+import { decodeAnnouncement, encodeAnnouncement } from '../../../src/peers/announcement-codec.ts';
 import { peer } from '../../support/builders.ts';
 import { cpuTimer } from '../../support/cpu-time.ts';
+import { databaseOf } from '../backup/formats/databases.ts';
 import { refusal } from '../config/machine.ts';
-import { databaseOf } from '../snapshots/formats/databases.ts';
 
 /** What fuzzing has found once: each input here has cost too much, or has broken its reader. */
 const long = 'x'.repeat(100_000);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createEffects } from '../../../src/node/effects.ts';
-import type { EtcdProcess } from '../../../src/node/host.ts';
+import type { EtcdProcess } from '../../../src/runtime/host.ts';
 import { identity } from '../../support/builders.ts';
 import { type HostScript, nodeOn, runningEtcd } from './scripted-host.ts';
 

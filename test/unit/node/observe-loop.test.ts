@@ -2,7 +2,7 @@ import { VirtualTimeScheduler } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import { createObservers } from '../../../src/node/observers.ts';
-import type { NodeResources } from '../../../src/node/resources.ts';
+import type { NodeResources } from '../../../src/runtime/resources.ts';
 
 /** Watches a loop for ten seconds, in which it stands still after the fifth for this long. */
 function observeStandstill(standstillMs: number) {

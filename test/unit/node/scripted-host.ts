@@ -1,6 +1,6 @@
 import type { Identity } from '../../../machines/facts.ts';
-import type { EtcdProcess, Host } from '../../../src/node/host.ts';
-import type { NodeResources } from '../../../src/node/resources.ts';
+import type { EtcdProcess, Host } from '../../../src/runtime/host.ts';
+import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { hostSurvey } from '../../support/builders.ts';
 import { load } from '../config/machine.ts';
 

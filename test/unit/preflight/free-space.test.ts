@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { checkRestore } from '../../../machines/preflight/restore.ts';
-import { readRestoreDisk } from '../../../src/node/restore/restore-disk.ts';
+import { readRestoreDisk } from '../../../src/backup/restore/restore-disk.ts';
 import { probeDiskSpace } from '../../../src/preflight/disk-space.ts';
 
 vi.mock('node:fs/promises', async (original) => ({

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
-import type { DriverEntry } from '../../../src/node/driver.ts';
+import type { DriverEntry } from '../../../src/runtime/driver.ts';
 import { keepersIn } from '../../../src/simulation/change-faults.ts';
 import type { Life } from '../../../src/simulation/life.ts';
 import { changingWorld } from './changing-world.ts';

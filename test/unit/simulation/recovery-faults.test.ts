@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import { dataKey } from '../../../src/backup/catalogue/layout.ts';
 import { type Fault, type FaultKind, inject } from '../../../src/simulation/faults.ts';
 import type { World } from '../../../src/simulation/world.ts';
-import { dataKey } from '../../../src/snapshots/catalogue/layout.ts';
 import { securedWorld } from './checkers/restored-world.ts';
 import { loseAll, machineAt, settledWorld, storeOf, withStore } from './checkers/run-world.ts';
 

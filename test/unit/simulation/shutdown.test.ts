@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { dataKey } from '../../../src/backup/catalogue/layout.ts';
 import { Shutdowns } from '../../../src/simulation/checkers/shutdowns.ts';
 import type { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
-import { dataKey } from '../../../src/snapshots/catalogue/layout.ts';
 import { clientOf, machineAt } from './checkers/run-world.ts';
 import { contextOf, runsEtcd, serves, shutdownWorld, timeoutMs } from './shutdown-world.ts';
 

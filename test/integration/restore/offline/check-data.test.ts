@@ -2,9 +2,9 @@ import { cp, mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { collectSurvivingData } from '../../../../src/backup/restore/offline/surviving-data.ts';
 import { checkData } from '../../../../src/etcd/data-dir/check-data.ts';
 import { readDatabaseEnd } from '../../../../src/etcd/data-dir/database-end.ts';
-import { collectSurvivingData } from '../../../../src/node/restore/offline/surviving-data.ts';
 import { flipWalByte, zeroLeafPages, zeroWalPage } from '../../../support/damage.ts';
 import { EtcdGateway } from '../../../support/etcd-gateway.ts';
 import { startEtcdCluster } from '../../../support/etcd-launcher.ts';

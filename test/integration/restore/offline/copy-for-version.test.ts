@@ -2,19 +2,19 @@ import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { locateEtcd } from '../../../../src/etcd/binaries/locate.ts';
-import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
-import { copyForVersion } from '../../../../src/node/restore/offline/copy-for-version.ts';
-import { copyKeys } from '../../../../src/node/restore/offline/copy-keys.ts';
+import { copyForVersion } from '../../../../src/backup/restore/offline/copy-for-version.ts';
+import { copyKeys } from '../../../../src/backup/restore/offline/copy-keys.ts';
 import {
   restoreScratch,
   type ScratchEtcd,
   scratchDatabase,
   startScratchEtcd,
-} from '../../../../src/node/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
-import { snapshotTool } from '../../../../src/node/restore/offline/snapshot-tool.ts';
-import { refuseWrittenOn } from '../../../../src/node/restore/version-copy.ts';
+} from '../../../../src/backup/restore/offline/scratch-etcd.ts';
+import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
+import { snapshotTool } from '../../../../src/backup/restore/offline/snapshot-tool.ts';
+import { refuseWrittenOn } from '../../../../src/backup/restore/version-copy.ts';
+import { locateEtcd } from '../../../../src/etcd/binaries/locate.ts';
+import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { binaries, keyCount, type Snapshot, takeSnapshot } from './snapshots.ts';
 

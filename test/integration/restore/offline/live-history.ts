@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
-import type { EtcdBinaries } from '../../../../src/etcd/binaries/etcd-binaries.ts';
-import type { KeyspaceHash } from '../../../../src/etcd/client/endpoint.ts';
-import type { ReplayRequest } from '../../../../src/node/restore/offline/replay.ts';
-import { replayChanges } from '../../../../src/node/restore/offline/replay-changes.ts';
+import type { ReplayRequest } from '../../../../src/backup/restore/offline/replay.ts';
+import { replayChanges } from '../../../../src/backup/restore/offline/replay-changes.ts';
 import {
   restoreScratch,
   type ScratchEtcd,
   startScratchEtcd,
-} from '../../../../src/node/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
+} from '../../../../src/backup/restore/offline/scratch-etcd.ts';
+import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
+import type { EtcdBinaries } from '../../../../src/etcd/binaries/etcd-binaries.ts';
+import type { KeyspaceHash } from '../../../../src/etcd/client/endpoint.ts';
 import { startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { RandomHistory } from '../../../support/random-history.ts';
 import { asPreRelease } from './pre-release.ts';

@@ -1,11 +1,11 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { compareVersions } from '../../../../src/etcd/binaries/etcd-version.ts';
 import {
   type ProofRequest,
   proveSnapshot,
-} from '../../../../src/node/restore/offline/prove-snapshot.ts';
+} from '../../../../src/backup/restore/offline/prove-snapshot.ts';
+import { compareVersions } from '../../../../src/etcd/binaries/etcd-version.ts';
 import { processesIn } from '../../../../src/playground/processes.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import {

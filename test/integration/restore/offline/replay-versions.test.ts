@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { walVersions } from '../../../../src/backup/restore/offline/wal-versions.ts';
 import { locateEtcd } from '../../../../src/etcd/binaries/locate.ts';
 import { readKeysAt } from '../../../../src/etcd/data-dir/database-keys.ts';
 import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
-import { walVersions } from '../../../../src/node/restore/offline/wal-versions.ts';
 import { cacheDir, etcdVersions } from '../../../support/etcd-versions.ts';
 import type { RandomHistory } from '../../../support/random-history.ts';
 import {

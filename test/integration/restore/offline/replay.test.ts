@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
+import { BrokenChain } from '../../../../src/backup/chain/broken-chain.ts';
+import { TransactionClient } from '../../../../src/backup/restore/offline/transaction-client.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
 import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
-import { TransactionClient } from '../../../../src/node/restore/offline/transaction-client.ts';
-import { BrokenChain } from '../../../../src/snapshots/chain/broken-chain.ts';
 import type { RandomHistory } from '../../../support/random-history.ts';
 import { randomRuns } from '../../../support/samples.ts';
 import {

@@ -4,22 +4,22 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { defectOf, outcomeTold } from '../../../../machines/backup/defects.ts';
+import { dataKey, isProofFile } from '../../../../src/backup/catalogue/layout.ts';
+import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
+import { transactionOf } from '../../../../src/backup/restore/offline/change-transaction.ts';
+import { proveSnapshot } from '../../../../src/backup/restore/offline/prove-snapshot.ts';
+import { proveEntry } from '../../../../src/backup/restore/prove-entry.ts';
+import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
-import { transactionOf } from '../../../../src/node/restore/offline/change-transaction.ts';
-import { proveSnapshot } from '../../../../src/node/restore/offline/prove-snapshot.ts';
-import { proveEntry } from '../../../../src/node/restore/prove-entry.ts';
-import { dataKey, isProofFile } from '../../../../src/snapshots/catalogue/layout.ts';
-import { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
-import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
 import { storeChanges } from '../../../support/stored-history.ts';
-import { buildRecord, objectsOf } from '../../../unit/snapshots/catalogue/build-entries.ts';
+import { buildRecord, objectsOf } from '../../../unit/backup/catalogue/build-entries.ts';
 import { changeAt, putOf } from './live-history.ts';
 import { binaries, type Snapshot, takeSnapshot } from './snapshots.ts';
 
 // The real functions run, unless a test makes one throw as a bug would.
-vi.mock('../../../../src/node/restore/offline/change-transaction.ts', { spy: true });
-vi.mock('../../../../src/node/restore/offline/prove-snapshot.ts', { spy: true });
+vi.mock('../../../../src/backup/restore/offline/change-transaction.ts', { spy: true });
+vi.mock('../../../../src/backup/restore/offline/prove-snapshot.ts', { spy: true });
 
 const { signal } = new AbortController();
 let snapshot: Snapshot;

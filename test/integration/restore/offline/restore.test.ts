@@ -3,14 +3,14 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { compareVersions } from '../../../../src/etcd/binaries/etcd-version.ts';
-import { readRestored } from '../../../../src/node/restore/offline/read-restored.ts';
-import { startScratchEtcd } from '../../../../src/node/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
+import { readRestored } from '../../../../src/backup/restore/offline/read-restored.ts';
+import { startScratchEtcd } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
+import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import {
   type RestoreRequest,
   snapshotTool,
-} from '../../../../src/node/restore/offline/snapshot-tool.ts';
+} from '../../../../src/backup/restore/offline/snapshot-tool.ts';
+import { compareVersions } from '../../../../src/etcd/binaries/etcd-version.ts';
 import { processesIn } from '../../../../src/playground/processes.ts';
 import {
   binaries,

@@ -1,8 +1,8 @@
 /** Starts a scratch etcd in the folder that it is told, says its number and stays until killed. */
 import { join } from 'node:path';
-import { startScratchEtcd } from '../../../../src/node/restore/offline/scratch-etcd.ts';
-import { makeScratchFolder } from '../../../../src/node/restore/offline/scratch-folder.ts';
-import { snapshotTool } from '../../../../src/node/restore/offline/snapshot-tool.ts';
+import { startScratchEtcd } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
+import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';
+import { snapshotTool } from '../../../../src/backup/restore/offline/snapshot-tool.ts';
 import { binaries } from './snapshots.ts';
 
 const [file = '', parentDir = '', action] = process.argv.slice(2);

@@ -4,8 +4,8 @@ import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { collectSurvivingData } from '../../../../src/backup/restore/offline/surviving-data.ts';
 import { readDatabaseEnd } from '../../../../src/etcd/data-dir/database-end.ts';
-import { collectSurvivingData } from '../../../../src/node/restore/offline/surviving-data.ts';
 import { startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { binaries } from './snapshots.ts';
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
+import { listChain } from '../../../../src/backup/chain/stored-chain.ts';
+import { losesDeletions } from '../../../../src/backup/change-log/lost-deletions.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import { losesDeletions } from '../../../../src/node/changes/lost-deletions.ts';
-import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { FollowedEtcd, key } from './followed.ts';
 

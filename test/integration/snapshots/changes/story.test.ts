@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
-import { readChain } from '../../../../src/snapshots/chain/read-chain.ts';
-import { listChain } from '../../../../src/snapshots/chain/stored-chain.ts';
-import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
+import { readChain } from '../../../../src/backup/chain/read-chain.ts';
+import { listChain } from '../../../../src/backup/chain/stored-chain.ts';
+import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { type FileShelf, fileShelf } from '../../../support/shelf.ts';

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { packSnapshot } from '../../../../src/snapshots/formats/pack-snapshot.ts';
-import { keyFromCaKey } from '../../../../src/snapshots/formats/snapshot-key.ts';
-import { unpackSnapshot } from '../../../../src/snapshots/formats/unpack-snapshot.ts';
+import { packSnapshot } from '../../../../src/backup/formats/pack-snapshot.ts';
+import { keyFromCaKey } from '../../../../src/backup/formats/snapshot-key.ts';
+import { unpackSnapshot } from '../../../../src/backup/formats/unpack-snapshot.ts';
 import { emptyEtcdCluster, healthy, startEtcdCluster } from '../../../support/etcd-launcher.ts';
 
 const run = promisify(execFile);

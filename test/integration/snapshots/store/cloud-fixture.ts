@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import { openStore } from '../../../../src/snapshots/store/open-store.ts';
+import { openStore } from '../../../../src/backup/store/open-store.ts';
 import { startAzureServer } from '../../../support/cloud-server/azure-server.ts';
 import {
   startGoogleServer,

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { openStore } from '../../../../src/snapshots/store/open-store.ts';
+import { openStore } from '../../../../src/backup/store/open-store.ts';
 import type { CloudServer } from '../../../support/cloud-server/cloud-server.ts';
 import { anyTime, describeStoreContract, readText } from '../../../support/store-contract.ts';
 import { clouds, startAzure } from './cloud-fixture.ts';

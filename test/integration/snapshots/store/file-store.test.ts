@@ -17,9 +17,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { makeFileRoot } from '../../../../src/snapshots/store/file-root.ts';
-import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
-import { openStore } from '../../../../src/snapshots/store/open-store.ts';
+import { makeFileRoot } from '../../../../src/backup/store/file-root.ts';
+import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openStore } from '../../../../src/backup/store/open-store.ts';
 import {
   anyTime,
   blocks,

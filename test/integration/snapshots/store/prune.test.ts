@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { StoreManager } from '../../../../src/backup/snapshots/manager.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
-import { StoreManager } from '../../../../src/node/snapshots/manager.ts';
 import { bounds, KEY, noSettings, startServer } from './s3-fixture.ts';
 
 test('S19: pruning does not fail where unfinished uploads may not be listed', async () => {

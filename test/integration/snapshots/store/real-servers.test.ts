@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { lastRevisionIn } from '../../../../src/snapshots/chain/chain-folders.ts';
-import { openStore } from '../../../../src/snapshots/store/open-store.ts';
+import { lastRevisionIn } from '../../../../src/backup/chain/chain-folders.ts';
+import { openStore } from '../../../../src/backup/store/open-store.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { anyTime, describeStoreContract, textOf } from '../../../support/store-contract.ts';
 import {

@@ -226,7 +226,7 @@ test.each([
   ['of the URL', null, undefined, 'fra1', 'fra1'],
   ['the customary one at another service', null, undefined, null, 'us-east-1'],
 ])('the region to sign for is %s', async (_, region, environment, regionHint, expected) => {
-  const { regionOf } = await import('../../../../src/snapshots/store/s3-region.ts');
+  const { regionOf } = await import('../../../../src/backup/store/s3-region.ts');
   const { location, noSettings } = await import('./s3-fixture.ts');
   vi.stubEnv('AWS_REGION', environment);
   vi.stubEnv('AWS_CONFIG_FILE', '/nowhere');
@@ -236,7 +236,7 @@ test.each([
 });
 
 test('the region of AWS is that of the instance, or must be set', async () => {
-  const { regionOf } = await import('../../../../src/snapshots/store/s3-region.ts');
+  const { regionOf } = await import('../../../../src/backup/store/s3-region.ts');
   const { location, noSettings } = await import('./s3-fixture.ts');
   await startInstance('allowed');
   vi.stubEnv('AWS_REGION', undefined);

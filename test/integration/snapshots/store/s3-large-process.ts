@@ -1,5 +1,5 @@
 /** Run by a test in a process of its own, so that its memory is the store's and nobody else's. */
-import { openS3Store } from '../../../../src/snapshots/store/s3-store.ts';
+import { openS3Store } from '../../../../src/backup/store/s3-store.ts';
 import { bounds, KEY, location, mebibytes, noSettings } from './s3-fixture.ts';
 
 const [endpoint = '', sizeText = ''] = process.argv.slice(2);

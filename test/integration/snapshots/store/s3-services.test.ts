@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hasConditionalWrites } from '../../../../src/snapshots/store/conditional-writes.ts';
+import { hasConditionalWrites } from '../../../../src/backup/store/conditional-writes.ts';
 import { readText } from '../../../support/store-contract.ts';
 import { bodyOf, bounds, mebibytes, openStore, start } from './s3-fixture.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { makeSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
-import { dataKey } from '../../../../src/snapshots/catalogue/layout.ts';
+import { dataKey } from '../../../../src/backup/catalogue/layout.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import {
   bodyOf,

@@ -2,12 +2,12 @@ import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { markPathOf, readMark } from '../../../../src/node/disk/machine-mark.ts';
-import { recogniser, rememberNewest } from '../../../../src/node/snapshots/recognise-store.ts';
-import { dataKey, metaKey } from '../../../../src/snapshots/catalogue/layout.ts';
-import { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
-import { MARK_FILE, markStore } from '../../../../src/snapshots/catalogue/store-mark.ts';
-import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
+import { dataKey, metaKey } from '../../../../src/backup/catalogue/layout.ts';
+import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
+import { MARK_FILE, markStore } from '../../../../src/backup/catalogue/store-mark.ts';
+import { recogniser, rememberNewest } from '../../../../src/backup/snapshots/recognise-store.ts';
+import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { markPathOf, readMark } from '../../../../src/disk/machine-mark.ts';
 import { bodyOf, bounds } from './s3-fixture.ts';
 
 async function temporary(): Promise<string> {

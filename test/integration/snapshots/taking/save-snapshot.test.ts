@@ -8,20 +8,20 @@ import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
-import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import { sourceOf } from '../../../../src/node/snapshots/source-of.ts';
-import { dataKey } from '../../../../src/snapshots/catalogue/layout.ts';
-import { Catalogue } from '../../../../src/snapshots/catalogue/read-catalogue.ts';
-import { SnapshotKey } from '../../../../src/snapshots/formats/snapshot-key.ts';
-import { unpackSnapshot } from '../../../../src/snapshots/formats/unpack-snapshot.ts';
-import { openFileStore } from '../../../../src/snapshots/store/file-store.ts';
-import type { Bounds, OpenStore } from '../../../../src/snapshots/store/object-store.ts';
+import { dataKey } from '../../../../src/backup/catalogue/layout.ts';
+import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
+import { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
+import { unpackSnapshot } from '../../../../src/backup/formats/unpack-snapshot.ts';
+import { sourceOf } from '../../../../src/backup/snapshots/source-of.ts';
+import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import type { Bounds, OpenStore } from '../../../../src/backup/store/object-store.ts';
 import {
   type SaveSnapshotOptions,
   saveSnapshot,
-} from '../../../../src/snapshots/taking/save-snapshot.ts';
-import { saveToFile } from '../../../../src/snapshots/taking/save-to-file.ts';
+} from '../../../../src/backup/taking/save-snapshot.ts';
+import { saveToFile } from '../../../../src/backup/taking/save-to-file.ts';
+import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
+import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { clouds } from '../store/cloud-fixture.ts';
 

@@ -3,6 +3,7 @@ import { revisionReached } from '../../../../machines/backup/past.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
 import { rankSources } from '../../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../../machines/status-report.ts';
+import type { RestoreReceipt } from '../../../../src/backup/restore/receipt.ts';
 import {
   leftBehindOf,
   renderApproval,
@@ -11,7 +12,6 @@ import {
 import { renderReceipt } from '../../../../src/cli/restore/receipt.ts';
 import { renderIntent, renderRemains } from '../../../../src/cli/restore/render-recovery.ts';
 import { sourcesOf } from '../../../../src/cli/restore/stored-sources.ts';
-import type { RestoreReceipt } from '../../../../src/node/restore/receipt.ts';
 import { narrowTo } from '../../../support/narrow-terminal.ts';
 import { entry, record } from '../restore-example.ts';
 import { degraded, surveying } from '../status-example.ts';

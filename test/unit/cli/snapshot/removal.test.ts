@@ -4,12 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { narrowTo } from '../../../support/narrow-terminal.ts';
-import {
-  buildRecord,
-  DAY_MS,
-  HOUR_MS,
-  objectsOf,
-} from '../../snapshots/catalogue/build-entries.ts';
+import { buildRecord, DAY_MS, HOUR_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
 
 /** A store with six snapshots of the last hours, which their policy keeps for a year. */
 async function storeOfSix() {

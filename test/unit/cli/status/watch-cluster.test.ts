@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { serveControl } from '../../../../src/control/control-server.ts';
-import { splitsIn } from '../../../../src/node/reports/compare-members.ts';
+import { splitsIn } from '../../../../src/member/compare-members.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 
 const view = (name: string, leader: string | null, clusterId: string | null = 'c1') => ({

@@ -8,7 +8,7 @@ import {
   etcdManagerEntry,
   NOW_MS,
   singleEntry,
-} from '../../snapshots/catalogue/build-entries.ts';
+} from '../../backup/catalogue/build-entries.ts';
 
 function ask(entries: readonly SnapshotEntry[], given: Partial<CandidatesRequest> = {}) {
   const nobody = { unknown: [], lineage: null, etcdVersion: '3.6.14', keyIds: [] };

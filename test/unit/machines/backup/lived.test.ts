@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { livedBy, placeOf, rivalsAt } from '../../../../machines/backup/lived.ts';
 import type { Moment } from '../../../../machines/backup/moment.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { buildEntry, NOW_MS } from '../../snapshots/catalogue/build-entries.ts';
+import { buildEntry, NOW_MS } from '../../backup/catalogue/build-entries.ts';
 
 const at = (hour: number): Moment => ({ kind: 'time', timeMs: NOW_MS + hour * 3_600_000 });
 

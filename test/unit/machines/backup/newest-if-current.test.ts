@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { newestIfCurrent, newestToContinue } from '../../../../machines/backup/past.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
-import { buildEntry, buildProof } from '../../snapshots/catalogue/build-entries.ts';
+import { buildEntry, buildProof } from '../../backup/catalogue/build-entries.ts';
 
 const entry = buildEntry({ revision: 100 }) as E2dEntry;
 const { revision, raftTerm, raftIndex, members, encryptionKeyId } = entry.record;

@@ -11,7 +11,7 @@ import {
   HOUR_MS,
   NOW_MS,
   singleEntry,
-} from '../../snapshots/catalogue/build-entries.ts';
+} from '../../backup/catalogue/build-entries.ts';
 
 const RUNS = { numRuns: 400 };
 

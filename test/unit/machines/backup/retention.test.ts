@@ -10,7 +10,7 @@ import {
   NOW_MS,
   singleEntry,
   usualPolicy,
-} from '../../snapshots/catalogue/build-entries.ts';
+} from '../../backup/catalogue/build-entries.ts';
 
 const MINUTE_MS = 60_000;
 

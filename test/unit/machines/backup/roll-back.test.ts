@@ -8,7 +8,7 @@ import {
   DAY_MS,
   HOUR_MS,
   NOW_MS,
-} from '../../snapshots/catalogue/build-entries.ts';
+} from '../../backup/catalogue/build-entries.ts';
 
 const abandoned = buildEntry({ takenAtMs: NOW_MS - 2 * HOUR_MS, revision: 900 });
 const first = buildEntry({ takenAtMs: NOW_MS - HOUR_MS, revision: 500, ordinal: 1 });

@@ -3,8 +3,8 @@ import { recentReplacements, replacementPauseMs } from '../../../../machines/bac
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { snapshotIsDue } from '../../../../machines/backup/taking-snapshots.ts';
 import { takeProofs } from '../../../../machines/node/backup-updates.ts';
+import { changesWarning } from '../../../../src/backup/reports/snapshot-status.ts';
 import { newsTeller } from '../../../../src/node/reports/cluster-news.ts';
-import { changesWarning } from '../../../../src/node/reports/snapshot-status.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
 

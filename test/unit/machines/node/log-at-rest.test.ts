@@ -6,7 +6,7 @@ import { refuseOrder } from '../../../../machines/restore-requests/refuse-reques
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../../../src/node/peers/announcement-codec.ts';
+} from '../../../../src/peers/announcement-codec.ts';
 import { hostSurvey, identity } from '../../../support/builders.ts';
 import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 

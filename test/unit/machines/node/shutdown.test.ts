@@ -5,7 +5,7 @@ import { refuseOrder } from '../../../../machines/restore-requests/refuse-reques
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../../../src/node/peers/announcement-codec.ts';
+} from '../../../../src/peers/announcement-codec.ts';
 import {
   checked,
   newMachine,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import { newsTeller } from '../../../../src/node/reports/cluster-news.ts';
-import type { News } from '../../../../src/node/reports/news.ts';
+import type { News } from '../../../../src/runtime/news.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 

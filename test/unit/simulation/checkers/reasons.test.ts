@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import type { StepEffect } from '../../../../machines/runtime/step.ts';
-import type { DriverEntry } from '../../../../src/node/driver.ts';
+import type { DriverEntry } from '../../../../src/runtime/driver.ts';
 import { Reasons } from '../../../../src/simulation/checkers/reasons.ts';
 import type { Life } from '../../../../src/simulation/life.ts';
 import { machineAt, settledWorld } from './run-world.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { dataKey, metaKey, recordKey } from '../../../../src/backup/catalogue/layout.ts';
 import { StoreKept } from '../../../../src/simulation/checkers/store-kept.ts';
 import { sealed } from '../../../../src/simulation/etcd/keyspace.ts';
 import type { StoredBody } from '../../../../src/simulation/store/stored-snapshot.ts';
-import { dataKey, metaKey, recordKey } from '../../../../src/snapshots/catalogue/layout.ts';
 import { securedWorld } from './restored-world.ts';
 import { storeOf, withStore } from './run-world.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { dataKey } from '../../../../src/backup/catalogue/layout.ts';
 import { withChanges } from '../../../../src/simulation/store/make-again.ts';
-import { dataKey } from '../../../../src/snapshots/catalogue/layout.ts';
 import { changingWorld } from '../changing-world.ts';
 import { storeOf } from './run-world.ts';
 

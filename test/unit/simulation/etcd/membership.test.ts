@@ -26,7 +26,7 @@ import {
   writeUnderLock,
 } from '../../../../src/etcd/membership/membership-lock.ts';
 import { beginPause, endPause } from '../../../../src/etcd/membership/pause.ts';
-import { takeTurn, yieldTurn } from '../../../../src/etcd/membership/restart-turn.ts';
+import { takeTurn, yieldTurn } from '../../../../src/rolling-restart/restart-turn.ts';
 import type { ConfigChangeEvent } from '../../../../src/simulation/etcd/events.ts';
 import { peer, policy } from '../../../support/builders.ts';
 import { peerUrlOf, TestCluster } from './etcd-world.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import { dataKey, metaKey } from '../../../../src/backup/catalogue/layout.ts';
 import { SeededRandom } from '../../../../src/simulation/seeded-random.ts';
 import {
   SimulatedStore,
   type StoreChange,
 } from '../../../../src/simulation/store/simulated-store.ts';
-import { dataKey, metaKey } from '../../../../src/snapshots/catalogue/layout.ts';
 import { securedWorld } from '../checkers/restored-world.ts';
 import { storeOf } from '../checkers/run-world.ts';
 

@@ -1,0 +1,314 @@
+import { setMaxListeners } from 'node:events';
+import type { ChainPoint, StoredEvent } from '../../../machines/backup/chain.ts';
+import type { Clock } from '../../clock/clock.ts';
+import { anySignal } from '../../clock/deadline.ts';
+import { pause } from '../../clock/pause.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { CompactedFault } from '../../etcd/client/etcd-fault.ts';
+import type { WatchAnswer, WatchedEvent } from '../../etcd/client/watch-messages.ts';
+import { eventLine } from '../chain/event-lines.ts';
+import { RunningHash } from '../chain/running-hash.ts';
+import { ChainAbandoned, ChainEnd } from './chain-end.ts';
+import type { ChangeSpool } from './change-spool.ts';
+import { CommitTimes, type RevisionRead } from './commit-times.ts';
+import { LeaseTimes } from './lease-times.ts';
+import { LiveHashes } from './live-hashes.ts';
+import type { Anchor, LogStart } from './log-start.ts';
+import { losesDeletions, requireUncompacted } from './lost-deletions.ts';
+import type { OpenFile } from './segment-files.ts';
+
+/** The size at which a segment is closed at once, before compression. */
+const fullBytes = 8 * 1024 * 1024;
+
+export interface FollowerParts {
+  readonly endpoint: EtcdEndpoint;
+  readonly clock: Clock;
+  readonly spool: ChangeSpool;
+  /** Throws `ChainEnd` once the changes end for a reason that no watch of etcd tells. */
+  readonly watchForEnd: (signal: AbortSignal) => Promise<never>;
+  readonly delayMs: number;
+  /**
+   * Called when a watch has begun, and when a segment lies ready for the store, with the last
+   * revision of all that do, and the size of that segment.
+   */
+  readonly onProgress: (revision: number, sizeBytes: number) => void;
+}
+
+/** The segment that is being written. */
+interface OpenSegment {
+  readonly writer: OpenFile;
+  readonly before: Anchor['before'];
+}
+
+type FollowedLog = Pick<LogStart, 'start' | 'key' | 'anchor' | 'coveredMs'>;
+
+/** Follows all changes of etcd by a watch, and writes them into segments. */
+export class ChangeFollower {
+  readonly #parts: FollowerParts;
+  readonly #log: FollowedLog;
+  readonly #times: CommitTimes;
+  readonly #leases: LeaseTimes;
+  readonly #hashes: LiveHashes;
+  #anchor: Anchor;
+  #hash: RunningHash;
+  #open: OpenSegment | null = null;
+  /** True once the segment is to be closed as soon as its last revision is whole. */
+  #isDue = false;
+  /** True while more events of the last revision may come. */
+  #isPartial = false;
+  /** The last revision of which an event has come. */
+  #last = 0;
+  /** The newest revision that an answer of the watch has named: events up to it arrive late. */
+  #past = 0;
+  /** True once this watch has shown that etcd's history is the stored one. */
+  #isVerified = false;
+  #losesDeletions = false;
+  /** The first revision that may lack deletions, until that has been ruled out. */
+  #suspect: number | null = null;
+  /** The work on the segment: one thing at a time. */
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: FollowerParts, log: FollowedLog) {
+    const { anchor, coveredMs } = log;
+    this.#parts = parts;
+    this.#log = log;
+    this.#anchor = anchor;
+    this.#hash = new RunningHash(anchor.before);
+    this.#times = new CommitTimes({ revision: anchor.after.revision, atMs: coveredMs });
+    this.#leases = new LeaseTimes(parts.endpoint);
+    this.#hashes = new LiveHashes(parts.endpoint, parts.clock);
+  }
+
+  /** The end of the last complete segment, and when its last revision was seen. */
+  get end(): { readonly point: ChainPoint; readonly seenMs: number } {
+    return { point: this.#anchor.after, seenMs: this.#anchor.seenMs };
+  }
+
+  /** Tells whether the backup store has etcd's history up to this point, which is the end. */
+  isStoredUpTo({ revision }: ChainPoint): boolean {
+    const isEnd = this.#isVerified && revision === this.#anchor.after.revision;
+    return isEnd && this.#parts.spool.isStored(this.#log.start.snapshotId);
+  }
+
+  /** Takes a linearizable read of etcd's revision. Throws if the change log cannot be continued. */
+  async noteRead(read: RevisionRead, signal: AbortSignal): Promise<void> {
+    const isStalled = this.#times.newest > this.#last;
+    if (read.revision >= this.#anchor.after.revision) this.#times.note(read);
+    this.#requireNoneLost();
+    // If all events of the newest revision were dropped, the watch sends nothing at all.
+    if (!isStalled || !this.#losesDeletions) return;
+    await requireUncompacted(this.#parts.endpoint, this.#last + 1, signal).catch((problem) => {
+      if (problem instanceof CompactedFault) throw problem;
+    });
+  }
+
+  /**
+   * Follows until the spool is full, or until something fails, and throws then. It can be called
+   * again, unless it has thrown what `whyEnded` knows.
+   */
+  async follow(signal: AbortSignal): Promise<void> {
+    // A member that is behind the others would seem to have been rolled back.
+    await this.#parts.endpoint.linearizableRead({ signal });
+    return this.#followUpTo(Number.POSITIVE_INFINITY, signal);
+  }
+
+  /** Follows up to what its member has now, which takes no quorum. Throws as `follow` does. */
+  async catchUp(signal: AbortSignal): Promise<void> {
+    const { revision } = await this.#parts.endpoint.status({ signal });
+    if (revision > this.#anchor.after.revision) await this.#followUpTo(revision, signal);
+  }
+
+  async #followUpTo(revision: number, signal: AbortSignal): Promise<void> {
+    this.#hash = new RunningHash(this.#anchor.before);
+    this.#last = this.#hash.revision;
+    [this.#isVerified, this.#suspect] = [false, null];
+    this.#losesDeletions = losesDeletions((await this.#parts.endpoint.status({ signal })).version);
+    // What was told of some may have been in a segment that was given up.
+    this.#leases.forget();
+    const ending = new AbortController();
+    const until = anySignal([signal, ending.signal]);
+    // Each segment waits for its time, and some are full before.
+    setMaxListeners(0, until);
+    const end = (problem: unknown) => ending.abort(problem);
+    this.#parts.watchForEnd(until).catch(end);
+    try {
+      await this.#watch(revision, until, end);
+    } catch (problem) {
+      ending.signal.throwIfAborted();
+      throw problem;
+    } finally {
+      ending.abort();
+      await this.#inTurn(() => this.#leave());
+    }
+  }
+
+  async #watch(upTo: number, signal: AbortSignal, end: (problem: unknown) => void): Promise<void> {
+    const { endpoint, spool } = this.#parts;
+    const answers = await endpoint.watch({ from: this.#last + 1, signal });
+    let hasBegun = false;
+    for await (const answer of answers) {
+      if (!hasBegun) this.#begin(answer);
+      hasBegun = true;
+      await this.#inTurn(() => this.#take(answer, signal, end));
+      if (spool.isFull || (this.#last >= upTo && !this.#isPartial)) return;
+    }
+  }
+
+  /** S6: what is stored must not be followed by another history. */
+  #begin({ revision }: WatchAnswer): void {
+    const { after } = this.#anchor;
+    this.#past = revision;
+    if (revision < after.revision) {
+      const now = `etcd is at revision ${revision}, and ${after.revision} is stored`;
+      throw new ChainAbandoned(`the cluster was rolled back: ${now}`);
+    }
+    this.#parts.onProgress(after.revision, 0);
+  }
+
+  async #take(
+    answer: WatchAnswer,
+    signal: AbortSignal,
+    end: (problem: unknown) => void,
+  ): Promise<void> {
+    if (answer.events.length > 0 && !this.#isPartial) await this.#checkAnswer(answer, signal);
+    for (const { revision, events } of byRevision(answer.events)) {
+      if (revision !== this.#last) this.#isPartial = false;
+      if (revision !== this.#last && revision !== this.#last + 1) {
+        throw new ChainEnd(`revision ${revision} came after ${this.#last}: changes were missed`);
+      }
+      this.#last = revision;
+      this.#isPartial = true;
+      if (revision <= this.#anchor.after.revision) this.#repeat(revision, events);
+      else {
+        this.#open ??= await this.#begun(signal, end);
+        await this.#write(this.#open, { revision, events }, signal);
+      }
+    }
+    this.#isPartial = answer.isPartial;
+    this.#past = Math.max(this.#past, answer.revision);
+    if (answer.isPartial) return;
+    if (this.#last === this.#anchor.after.revision && !this.#isVerified) this.#verify();
+    if (this.#isDue || (this.#open?.writer.bytes ?? 0) >= fullBytes) await this.#close(signal);
+  }
+
+  /**
+   * Events that etcd sends as they happen are complete. Only those that it reads back from its
+   * database can lack deletions. A backlog may be either, and is checked once, at its end.
+   */
+  async #checkAnswer({ revision }: WatchAnswer, signal: AbortSignal): Promise<void> {
+    if (!this.#losesDeletions) return;
+    const next = this.#last + 1;
+    const isReadBack = revision > next || next <= this.#past;
+    if (isReadBack || next <= this.#times.newest) this.#suspect ??= next;
+    if (isReadBack || next >= this.#times.newest) await this.#clearSuspect(signal);
+  }
+
+  async #clearSuspect(signal: AbortSignal): Promise<void> {
+    if (this.#suspect === null) return;
+    await requireUncompacted(this.#parts.endpoint, this.#suspect, signal);
+    this.#suspect = null;
+  }
+
+  #requireNoneLost(): void {
+    if (!this.#parts.spool.lost.has(this.#log.start.snapshotId)) return;
+    throw new ChainEnd('a segment was lost before it could be stored');
+  }
+
+  /** Compares the last segment, which was read again, with the stored one. */
+  #verify(): void {
+    this.#hash.seal();
+    const { after } = this.#anchor;
+    const { revision, mark } = this.#hash.point;
+    if (revision !== after.revision || mark !== after.mark) {
+      throw new ChainAbandoned(`what etcd has as revision ${after.revision} is not what is stored`);
+    }
+    this.#isVerified = true;
+  }
+
+  #repeat(revision: number, events: readonly StoredEvent[]): void {
+    for (const event of events) this.#hash.add(revision, eventLine(event));
+  }
+
+  async #write(
+    { writer }: OpenSegment,
+    { revision, events }: Changes,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const arrival = { toMs: this.#nowMs(), isLate: revision <= this.#past };
+    const seen = this.#times.spanOf(revision, arrival);
+    const leases = await this.#leases.firstSeenIn(events, signal);
+    await writer.add({ revision, seen, leases, ...this.#hashes.take(), events });
+  }
+
+  /** Begins a segment, which is closed after the delay. */
+  async #begun(signal: AbortSignal, end: (problem: unknown) => void): Promise<OpenSegment> {
+    this.#verify();
+    this.#requireNoneLost();
+    const before = { revision: this.#hash.revision, digest: this.#hash.digest };
+    const writer = await this.#parts.spool.files.begin(this.#log.start, this.#hash);
+    const open = { writer, before };
+    this.#closeLater(open, signal).catch(end);
+    return open;
+  }
+
+  /** While the store has yet to take the segments before it, a segment goes on until it is full. */
+  async #closeLater(open: OpenSegment, signal: AbortSignal): Promise<void> {
+    const { clock, delayMs, spool } = this.#parts;
+    await pause(delayMs, clock, signal);
+    await spool.emptied(this.#log.start.snapshotId, { signal });
+    await this.#inTurn(async () => {
+      if (this.#open !== open) return;
+      this.#isDue = true;
+      if (!this.#isPartial) await this.#close(signal);
+    });
+  }
+
+  async #close(signal: AbortSignal): Promise<void> {
+    if (this.#open === null) return;
+    await this.#clearSuspect(signal);
+    const { writer, before } = this.#open;
+    const { spool, onProgress } = this.#parts;
+    const { start, key } = this.#log;
+    const closed = await writer.close();
+    const { last, seenMs } = closed.name;
+    [this.#open, this.#isDue] = [null, false];
+    this.#anchor = { before, after: this.#hash.point, seenMs };
+    spool.put({ ...closed, start, key });
+    this.#hashes.ask(last, signal);
+    onProgress(last, closed.sizeBytes);
+  }
+
+  /** Keeps what has come, unless its last revision is not whole: that is asked for again. */
+  async #leave(): Promise<void> {
+    const ended = AbortSignal.abort();
+    // What cannot be written now is asked for again, too.
+    if (!this.#isPartial) await this.#close(ended).catch(() => undefined);
+    await this.#open?.writer.discard();
+    [this.#open, this.#isDue, this.#isPartial] = [null, false, false];
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#turn.then(work);
+    this.#turn = done.catch(() => undefined);
+    return done;
+  }
+
+  #nowMs(): number {
+    return this.#parts.clock.wallTime().getTime();
+  }
+}
+
+interface Changes {
+  readonly revision: number;
+  readonly events: readonly StoredEvent[];
+}
+
+function byRevision(events: readonly WatchedEvent[]): readonly Changes[] {
+  const changes: { readonly revision: number; readonly events: StoredEvent[] }[] = [];
+  for (const { revision, event } of events) {
+    const latest = changes.at(-1);
+    if (latest?.revision === revision) latest.events.push(event);
+    else changes.push({ revision, events: [event] });
+  }
+  return changes;
+}

@@ -1,0 +1,109 @@
+import { EventEmitter, once } from 'node:events';
+import type { WrittenSegment } from '../chain/store-segment.ts';
+import type { Bounds, ObjectStore } from '../store/object-store.ts';
+import type { SegmentFiles } from './segment-files.ts';
+
+/** The most that waits on the disk: some hours of a busy cluster. */
+const mostBytes = 1024 ** 3;
+/** S19: the spool usually shares its disk with etcd, which exits when that disk is full. */
+const mostBytesOnLowDisk = 32 * 1024 ** 2;
+
+/**
+ * The segments that are complete on this node's disk and not in the store yet. They are scratch: a
+ * later run of e2d asks etcd again.
+ */
+export class ChangeSpool {
+  readonly files: SegmentFiles;
+  /** The snapshots of whose segments one was gone from the disk before it could be stored. */
+  readonly lost = new Set<string>();
+  readonly #taken = new EventEmitter();
+  /** The snapshots that are still being uploaded. Their segments must not be stored yet. */
+  readonly #held = new Set<string>();
+  #segments: readonly WrittenSegment[] = [];
+  #clearing: Promise<void> | null = null;
+
+  constructor(files: SegmentFiles) {
+    this.files = files;
+    this.#taken.setMaxListeners(0);
+  }
+
+  /** Removes, once, what an earlier run has left on the disk. */
+  prepare(): Promise<void> {
+    this.#clearing ??= this.files.clear().catch((problem: unknown) => {
+      this.#clearing = null;
+      throw problem;
+    });
+    return this.#clearing;
+  }
+
+  /** The segments that can be uploaded now. */
+  get waiting(): readonly WrittenSegment[] {
+    return this.#segments.filter(({ start }) => !this.isHeld(start.snapshotId));
+  }
+
+  get isFull(): boolean {
+    const limit = this.files.isDiskLow?.() ? mostBytesOnLowDisk : mostBytes;
+    return this.#segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= limit;
+  }
+
+  put(segment: WrittenSegment): void {
+    this.#segments = [...this.#segments, segment];
+  }
+
+  hold(snapshotId: string): void {
+    this.#held.add(snapshotId);
+  }
+
+  isHeld(snapshotId: string): boolean {
+    return this.#held.has(snapshotId);
+  }
+
+  release(snapshotId: string): void {
+    this.#held.delete(snapshotId);
+    this.#taken.emit('taken');
+  }
+
+  /** Removes the segments of a snapshot without uploading them. */
+  async discard(snapshotId: string): Promise<void> {
+    const gone = this.#segments.filter(({ start }) => start.snapshotId === snapshotId);
+    this.#segments = this.#segments.filter((one) => !gone.includes(one));
+    this.release(snapshotId);
+    // The next start removes what cannot be removed now.
+    for (const { path } of gone) await this.files.remove(path).catch(() => undefined);
+  }
+
+  /** Tells whether this snapshot and all its complete segments are in the backup store. */
+  isStored(snapshotId: string): boolean {
+    return this.#isEmptyFor(snapshotId) && !this.lost.has(snapshotId);
+  }
+
+  /** Resolves once a new segment of this snapshot could be uploaded without waiting. */
+  async emptied(snapshotId: string, { signal }: Bounds): Promise<void> {
+    while (!this.#isEmptyFor(snapshotId)) await once(this.#taken, 'taken', { signal });
+  }
+
+  /** Uploads the first segment and returns it. Returns null if there is none. */
+  async storeFirst(objects: ObjectStore, bounds: Bounds): Promise<WrittenSegment | null> {
+    const [first] = this.waiting;
+    if (first === undefined) return null;
+    try {
+      await this.files.store(objects, first, bounds);
+    } catch (problem) {
+      // The file is gone, or an unusable object has the segment's name in the backup store.
+      const { code } = problem as NodeJS.ErrnoException;
+      if (code !== 'ENOENT' && code !== 'E2D_CHAIN_BROKEN') throw problem;
+      // The later segments of that change log would follow a gap.
+      this.lost.add(first.start.snapshotId);
+      await this.discard(first.start.snapshotId);
+      return this.storeFirst(objects, bounds);
+    }
+    this.#segments = this.#segments.filter((one) => one !== first);
+    await this.files.remove(first.path);
+    this.#taken.emit('taken');
+    return first;
+  }
+
+  #isEmptyFor(snapshotId: string): boolean {
+    return this.waiting.length === 0 && !this.isHeld(snapshotId);
+  }
+}

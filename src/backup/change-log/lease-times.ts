@@ -1,0 +1,50 @@
+import type { StoredEvent, StoredLease } from '../../../machines/backup/chain.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { inParallel } from '../catalogue/in-parallel.ts';
+
+const atMost = 16;
+/** One that was forgotten is only asked for again. */
+const mostRemembered = 100_000;
+
+/** Asks for what a watch does not tell: the time to live of a lease, when its id first appears. */
+export class LeaseTimes {
+  readonly #endpoint: Pick<EtcdEndpoint, 'grantedTime'>;
+  readonly #seen = new Set<string>();
+
+  constructor(endpoint: Pick<EtcdEndpoint, 'grantedTime'>) {
+    this.#endpoint = endpoint;
+  }
+
+  /** All count as new again. */
+  forget(): void {
+    this.#seen.clear();
+  }
+
+  async firstSeenIn(
+    events: readonly StoredEvent[],
+    signal: AbortSignal,
+  ): Promise<readonly StoredLease[]> {
+    const ids = new Set<string>();
+    for (const event of events) {
+      if (event.kind === 'delete' || event.leaseId === undefined) continue;
+      if (!this.#seen.has(event.leaseId)) ids.add(event.leaseId);
+    }
+    return ids.size === 0
+      ? []
+      : inParallel([...ids], (id) => this.#ask(id, signal), { atMost, signal });
+  }
+
+  async #ask(id: string, signal: AbortSignal): Promise<StoredLease> {
+    const grantedSeconds = await this.#endpoint.grantedTime(id, { signal }).catch(() => undefined);
+    signal.throwIfAborted();
+    // Where etcd did not tell, it is asked again with the next event.
+    if (grantedSeconds !== undefined) this.#remember(id);
+    return { id, grantedSeconds: grantedSeconds ?? null };
+  }
+
+  #remember(id: string): void {
+    this.#seen.add(id);
+    const [oldest] = this.#seen;
+    if (this.#seen.size > mostRemembered && oldest !== undefined) this.#seen.delete(oldest);
+  }
+}

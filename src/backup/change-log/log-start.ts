@@ -1,0 +1,105 @@
+import type { ChainPoint } from '../../../machines/backup/chain.ts';
+import { histories } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { Listing } from '../catalogue/read-catalogue.ts';
+import { listChainFolders } from '../chain/chain-folders.ts';
+import { type ChainStart, RunningHash } from '../chain/running-hash.ts';
+import { lineageFolder, listChain } from '../chain/stored-chain.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
+import type { StoreView } from '../snapshots/open-snapshots.ts';
+import type { Bounds, ObjectStore } from '../store/object-store.ts';
+import { ChainEnd, ChainSuperseded } from './chain-end.ts';
+import type { SegmentFiles } from './segment-files.ts';
+import { baseIn } from './watch-chain.ts';
+
+/**
+ * The last complete segment. The follower reads it from etcd again after a restart or a takeover,
+ * which shows whether etcd's history is still the stored one.
+ */
+export interface Anchor {
+  readonly before: { readonly revision: number; readonly digest: string };
+  readonly after: ChainPoint;
+  /** When its last revision was seen, by the wall clock. */
+  readonly seenMs: number;
+}
+
+/** A snapshot whose revision is fixed. Its upload may still be under way. */
+export interface BegunSnapshot {
+  readonly start: ChainStart;
+  readonly key: SnapshotKey | null;
+  readonly usersMark: string | undefined;
+  readonly takenAtMs: number;
+}
+
+/** Where a node starts or continues a change log. */
+export interface LogStart extends Omit<BegunSnapshot, 'takenAtMs'> {
+  readonly anchor: Anchor;
+  /** The last time at which the cluster is known to have had no later revision than the anchor. */
+  readonly coveredMs: number;
+  readonly users: { readonly sameAt: ChainPoint; readonly haveChanged: boolean };
+  readonly storedBytes: number;
+}
+
+export function startOfEmptyLog({ takenAtMs, ...snapshot }: BegunSnapshot): LogStart {
+  const { revision, digest, point } = RunningHash.from(snapshot.start, snapshot.key);
+  return {
+    ...snapshot,
+    anchor: { before: { revision, digest }, after: point, seenMs: takenAtMs },
+    coveredMs: takenAtMs,
+    users: { sameAt: point, haveChanged: false },
+    storedBytes: 0,
+  };
+}
+
+/** Finds the end of a stored change log. Throws `ChainEnd` if it cannot be continued. */
+export async function findLogStart(
+  { catalogue, keys }: StoreView,
+  snapshotId: string,
+  { files, signal }: Bounds & { readonly files: Pick<SegmentFiles, 'pointBefore'> },
+): Promise<LogStart> {
+  const { objects } = catalogue.store;
+  const listing = await catalogue.list({ signal });
+  const record = baseIn(listing, snapshotId);
+  if (await hasNewerLog(record, { listing, objects, signal })) {
+    throw new ChainSuperseded('a newer snapshot has a change log');
+  }
+  const chain = await listChain(objects, record, { keys, signal });
+  if (chain.breaks.some(({ kind }) => kind === 'forked')) {
+    throw new ChainEnd('the backup store has two different histories', chain.end.revision);
+  }
+  // Refilling a gap from etcd would leave the later segments looking like another history.
+  if (chain.breaks.length > 0)
+    throw new ChainEnd('a segment is missing from the backup store', chain.end.revision);
+  const { start, key, end, coverage, storedBytes } = chain;
+  const { usersMark, takenAt } = record;
+  const empty = startOfEmptyLog({ start, key, usersMark, takenAtMs: Date.parse(takenAt) });
+  const last = chain.segments.at(-1);
+  const before = last && (await files.pointBefore(last, { objects, keys, signal }));
+  const anchor = last && before ? { before, after: end, seenMs: last.seenMs } : empty.anchor;
+  const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
+  const idle = coverage
+    .filter(({ kind, revision, mark }) => kind === 'idle' && marks.get(revision) === mark)
+    .filter(({ revision }) => revision <= end.revision)
+    .sort((a, b) => a.revision - b.revision || a.atMs - b.atMs)
+    .at(-1);
+  const users = {
+    // Users are checked before each idle record.
+    sameAt: idle ? { revision: idle.revision, mark: idle.mark } : empty.users.sameAt,
+    haveChanged: coverage.some(({ kind }) => kind === 'users'),
+  };
+  const coveredMs = Math.max(anchor.seenMs, idle?.atMs ?? 0);
+  return { ...empty, anchor, coveredMs, users, storedBytes };
+}
+
+async function hasNewerLog(
+  { id, lineage }: SnapshotRecord,
+  { listing, objects, signal }: Bounds & { listing: Listing; objects: ObjectStore },
+): Promise<boolean> {
+  const ids = (histories(listing.entries).get(lineage) ?? []).map((entry) => entry.id);
+  const newer = ids.slice(0, Math.max(0, ids.indexOf(id)));
+  if (newer.length === 0) return false;
+  // "~" sorts after every name in the snapshot's own directory.
+  const after = `${lineageFolder(lineage)}${id}/~`;
+  const logs = await listChainFolders(objects, lineage, { signal, after });
+  return newer.some((one) => logs.has(one));
+}

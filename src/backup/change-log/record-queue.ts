@@ -1,0 +1,81 @@
+import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { ChainStart } from '../chain/running-hash.ts';
+import { coverageRecordKey } from '../chain/stored-chain.ts';
+import type { ObjectStore } from '../store/object-store.ts';
+
+interface QueueParts {
+  readonly objects: () => Promise<ObjectStore>;
+  /** Tells whether this snapshot is still being uploaded. */
+  readonly isHeld: (snapshotId: string) => boolean;
+  readonly onStored: (sizeBytes: number) => void;
+}
+
+interface Queued {
+  readonly start: ChainStart;
+  readonly record: CoverageRecord;
+}
+
+/** Writes coverage records to the backup store, in order. */
+export class RecordQueue {
+  readonly #parts: QueueParts;
+  #queued: readonly Queued[] = [];
+  #flushing: Promise<void> | null = null;
+
+  constructor(parts: QueueParts) {
+    this.#parts = parts;
+  }
+
+  /** True while a `users` or `gap` record waits. */
+  get hasWarning(): boolean {
+    return this.#queued.some(({ record }) => record.kind !== 'idle');
+  }
+
+  /** A new record replaces a waiting `idle` record, so an outage does not make the queue grow. */
+  add(start: ChainStart, record: CoverageRecord): void {
+    this.#queued = [...this.#queued.filter((one) => one.record.kind !== 'idle'), { start, record }];
+  }
+
+  discard(snapshotId: string): void {
+    this.#queued = this.#queued.filter(({ start }) => start.snapshotId !== snapshotId);
+  }
+
+  /**
+   * Never rejects: what fails stays queued. A missing record only makes restores refuse a time, and
+   * the next segment or snapshot reports a broken backup store.
+   */
+  async flush(signal: AbortSignal): Promise<void> {
+    // The upload that is under way may be cancelled by its own signal.
+    while (this.#flushing !== null) await this.#flushing;
+    this.startFlush(signal);
+    await this.#flushing;
+  }
+
+  /** Does not wait, and does nothing while an upload is under way. */
+  startFlush(signal: AbortSignal): void {
+    this.#flushing ??= this.#storeAll(signal)
+      .catch(() => undefined)
+      .finally(() => {
+        this.#flushing = null;
+      });
+  }
+
+  async #storeAll(signal: AbortSignal): Promise<void> {
+    const { objects, isHeld, onStored } = this.#parts;
+    for (;;) {
+      const next = this.#queued.find(({ start }) => !isHeld(start.snapshotId));
+      if (next === undefined) return;
+      const body = Buffer.from(`${next.record.kind}\n`);
+      const key = coverageRecordKey(next.start, next.record);
+      await (await objects()).create(key, once(body), { signal }).catch((problem: unknown) => {
+        if (!(problem instanceof E2dError) || problem.code !== 'E2D_STORE_EXISTS') throw problem;
+      });
+      this.#queued = this.#queued.filter((one) => one !== next);
+      onStored(body.length);
+    }
+  }
+}
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}

@@ -1,0 +1,47 @@
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
+import { freeBytesIn } from '../../preflight/free-space.ts';
+import { pointBefore } from '../chain/read-chain.ts';
+import type { ChainStart, RunningHash } from '../chain/running-hash.ts';
+import { SegmentWriter } from '../chain/segment-writer.ts';
+import { storeSegment, type WrittenSegment } from '../chain/store-segment.ts';
+import type { Bounds, ObjectStore } from '../store/object-store.ts';
+
+export type OpenFile = Pick<SegmentWriter, 'bytes' | 'add' | 'close' | 'discard'>;
+
+/** All that a node does with the bytes of segments. */
+export interface SegmentFiles {
+  /** Removes what an earlier run has left. */
+  clear(): Promise<void>;
+  /** Begins the segment that follows `hash`, which goes along with all that is added. */
+  begin(start: ChainStart, hash: RunningHash): Promise<OpenFile>;
+  store(objects: ObjectStore, segment: WrittenSegment, bounds: Bounds): Promise<void>;
+  remove(path: string): Promise<void>;
+  /** Tells whether disk space was low when the latest segment began. */
+  isDiskLow?(): boolean;
+  readonly pointBefore: typeof pointBefore;
+}
+
+export function segmentFilesIn(stateDir: string): SegmentFiles {
+  const folder = join(stateDir, 'changes');
+  let count = 0;
+  let isDiskLow = false;
+  return {
+    isDiskLow: () => isDiskLow,
+    clear: () => rm(folder, { recursive: true, force: true }),
+    async begin(start, hash) {
+      // Not its parent: a state dir that is gone may be a disk that is not mounted.
+      await mkdir(folder, { mode: 0o700 }).catch((problem: NodeJS.ErrnoException) => {
+        if (problem.code !== 'EEXIST') throw problem;
+      });
+      const freeBytes = await freeBytesIn(folder).catch(() => null);
+      isDiskLow = freeBytes !== null && freeBytes < neededFreeBytes(0);
+      count += 1;
+      return SegmentWriter.create(join(folder, `${count}.gz`), start, hash);
+    },
+    store: storeSegment,
+    remove: (path) => rm(path, { force: true }),
+    pointBefore,
+  };
+}

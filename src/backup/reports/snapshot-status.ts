@@ -1,0 +1,183 @@
+import { changesSuffice, endOfChain, olderMates } from '../../../machines/backup/change-log.ts';
+import type { BackupFacts } from '../../../machines/backup/context.ts';
+import { timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import type { NodeContext } from '../../../machines/node/context.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type {
+  BackupHealthReport,
+  ProofReport,
+  SnapshotReport,
+} from '../../../machines/status-report.ts';
+import type { Clock } from '../../clock/clock.ts';
+import { formatDuration } from '../../config/durations.ts';
+import type { StoringReport } from '../change-log/change-keeper.ts';
+import { failedProof } from '../snapshots/proof-status.ts';
+
+type AgeClock = Pick<Clock, 'nowMs' | 'wallTime'>;
+
+const states = ['resting', 'taking', 'taken', 'thinning', 'failing'] as const;
+
+export function snapshotState(snapshot: NodeSnapshot): SnapshotReport['state'] {
+  const isIn = (backup: (typeof states)[number] | 'replacing') =>
+    snapshot.matches({ active: { running: { backup } } });
+  return isIn('replacing') ? 'resting' : (states.find(isIn) ?? 'idle');
+}
+
+/** What the chart does not know of the backup. */
+export interface BackupInputs {
+  readonly storing?: StoringReport | undefined;
+  readonly backupHealth?: BackupHealthReport | undefined;
+}
+
+/**
+ * Returns the present state of snapshots, as the chart knows it; null when no store is configured.
+ */
+export function snapshotReport(
+  snapshot: NodeSnapshot,
+  clock: AgeClock,
+  inputs: BackupInputs = {},
+): SnapshotReport | null {
+  const { settings, backup } = snapshot.context;
+  if (settings.snapshots === null) return null;
+  const { fullIntervalMs, verifyIntervalMs, url: storeUrl = null } = settings.snapshots;
+  const { intervalMs } = settings.snapshots;
+  const { last, failures, fault, thinning, proofFault } = backup;
+  const state = snapshotState(snapshot);
+  const ageMs = (atMs: number) => Math.max(0, clock.nowMs() - atMs);
+  const proof = proofReport(backup, clock);
+  return {
+    storeUrl,
+    state,
+    last: last && {
+      id: last.id,
+      revision: last.revision,
+      storedBytes: last.storedBytes,
+      ageMs: ageMs(last.atMs),
+    },
+    failures,
+    fault: fault?.message ?? null,
+    retention: thinning && {
+      kept: thinning.kept,
+      removed: thinning.removed,
+      refusal: thinning.refusal,
+      ageMs: ageMs(thinning.atMs),
+    },
+    proof,
+    proofFault: proofFault?.message ?? null,
+    intervalMs: changesSuffice(snapshot.context) ? (fullIntervalMs ?? intervalMs) : intervalMs,
+    verifyIntervalMs,
+    // Only who leads keeps its knowledge of proofs fresh.
+    proofOverdue:
+      state !== 'idle' &&
+      proof !== null &&
+      verifyIntervalMs !== null &&
+      proof.ageMs > 2 * verifyIntervalMs,
+    ...(state === 'idle' ? {} : changesReport(snapshot.context, inputs)),
+    ...(inputs.backupHealth && { health: inputs.backupHealth }),
+  };
+}
+
+function changesReport(
+  context: NodeContext,
+  { storing, backupHealth }: BackupInputs,
+): Pick<SnapshotReport, 'changes'> {
+  const { settings, changes, backup } = context;
+  if (settings.snapshots?.backupDelayMs === undefined || storing === undefined) return {};
+  const ended = endOfChain(context);
+  // Until they are followed, the snapshots are all that there is to tell of.
+  if (changes?.followed === undefined && ended === null) return {};
+  return {
+    changes: {
+      ...storing,
+      behindMs: backupHealth?.behindMs ?? 0,
+      revision: changes?.stored?.revision ?? null,
+      failures: changes?.failures ?? 0,
+      fault: changes?.fault?.message ?? null,
+      ended,
+      reachableFrom: backup.thinning?.reachableFrom ?? followedFrom(context),
+    },
+  };
+}
+
+/** Retention tells of changes only once it has seen some: until then, these are the first. */
+function followedFrom({ changes }: NodeContext): string | null {
+  const takenAtMs = timeOfName(changes?.followed?.snapshotId ?? '');
+  return takenAtMs === null ? null : utcSeconds(takenAtMs);
+}
+
+function proofReport({ proof }: BackupFacts, clock: AgeClock): ProofReport | null {
+  if (proof === null) return null;
+  const { snapshotId, outcome, sentence, provenAt, rtoMs } = proof;
+  const ageMs = Math.max(0, clock.wallTime().getTime() - Date.parse(provenAt));
+  const rtoSeconds = rtoMs === null ? null : rtoMs / 1000;
+  return { snapshotId, outcome, sentence, provenAt, ageMs, rtoSeconds };
+}
+
+/** Returns warnings for an operator. A node that does not write backups has only one. */
+export function snapshotWarnings(report: SnapshotReport | null): readonly string[] {
+  if (report === null) return [];
+  const behind = report.health === undefined ? null : behindWarning(report.health);
+  if (report.state === 'idle') return behind === null ? [] : [behind];
+  const { failures, fault, proof, proofFault, retention, verifyIntervalMs } = report;
+  const warnings: string[] = [...changesWarnings(report)];
+  if (failures > 0) {
+    const times = failures === 1 ? 'the latest snapshot' : `the latest ${failures} snapshots`;
+    warnings.push(`${times} failed; the cluster goes on without (rule S19): ${fault ?? 'unknown'}`);
+  }
+  if (behind !== null) warnings.push(behind);
+  const failed = failedProof(proof);
+  if (failed !== null) warnings.push(failed);
+  if (report.proofOverdue && proof !== null && verifyIntervalMs !== null) {
+    warnings.push(
+      `the latest proof of a snapshot is ${wholeSeconds(proof.ageMs)} old, more than twice the ` +
+        `${formatDuration(verifyIntervalMs)} of --snapshot-verify-interval`,
+    );
+  }
+  if (proofFault !== null) warnings.push(`no snapshot could be put to the proof: ${proofFault}`);
+  if (retention !== null && retention.refusal !== null) {
+    warnings.push(`retention removed no snapshot: ${retention.refusal}`);
+  }
+  return warnings;
+}
+
+function changesWarnings({ changes }: SnapshotReport): readonly string[] {
+  if (changes === undefined) return [];
+  const { failures, fault, ended } = changes;
+  return [
+    ...(failures > 0 ? [`changes cannot be uploaded (rule S19): ${fault ?? 'unknown'}`] : []),
+    ...(ended === null ? [] : [endedWarning(ended)]),
+  ];
+}
+
+/** Returns null while the backup is within its limit. */
+export function behindWarning(health: BackupHealthReport): string | null {
+  const { behindMs, limitMs, restorableRevision } = health;
+  if (behindMs === null || behindMs <= limitMs) return null;
+  const lost =
+    restorableRevision === null
+      ? 'nothing is known to be restorable'
+      : `writes after revision ${restorableRevision} cannot be restored`;
+  return `the backup is ${wholeSeconds(behindMs)} behind (limit ${wholeSeconds(limitMs)}): ${lost} from the backup store`;
+}
+
+/** Says why changes are not stored though they are wanted; null while they are. */
+export function changesWarning(context: NodeContext): string | null {
+  const ended = endOfChain(context);
+  if (ended !== null) return endedWarning(ended);
+  const usersChanged = context.changes?.followed?.usersChanged === true;
+  return usersChanged ? endedWarning('users or roles have changed') : olderMatesWarning(context);
+}
+
+export function olderMatesWarning(context: NodeContext): string | null {
+  const older = olderMates(context);
+  if (older.length === 0 || context.settings.snapshots?.backupDelayMs === undefined) return null;
+  return `snapshots are taken in place of changes: the e2d of ${older.join(', ')} is too old to restore those`;
+}
+
+function endedWarning(ended: string): string {
+  return `the change log restarts from a new snapshot: ${ended}`;
+}
+
+export function wholeSeconds(durationMs: number): string {
+  return formatDuration(Math.floor(durationMs / 1000) * 1000);
+}

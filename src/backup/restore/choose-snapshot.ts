@@ -1,0 +1,153 @@
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { jumpsBeyond } from '../../../machines/backup/past.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { ownDataId } from '../../../machines/backup/snapshot-id.ts';
+import type { BootstrapPlan, RestoreOrder } from '../../../machines/facts.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
+import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
+import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
+import type { ChosenSnapshot } from '../../runtime/host.ts';
+import { PassingBytes } from '../formats/passing-bytes.ts';
+import { BackupReader, type Seeker } from '../snapshots/backup-reader.ts';
+import { followPlan } from '../snapshots/follow-plan.ts';
+import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import type { Chosen } from '../snapshots/read-store.ts';
+import { chooseFromListing, findFit, queryForPinned } from './choose-from-listing.ts';
+import { type FetchingParts, fetchInto } from './fetch-into-staging.ts';
+import { refuseWhileMembersAnswer } from './living-mates.ts';
+import type { RestoreStaging } from './staging.ts';
+import { blamingOnlySteadyFaults } from './steady-fault.ts';
+
+export interface ChoosingParts {
+  readonly dataDir: string;
+  readonly staging: RestoreStaging;
+  readonly snapshots: OpenSnapshots;
+  readonly seeker: Seeker;
+  readonly endpoints: EndpointPool;
+  /** The client URL of this node: others have the same port, where nothing says another. */
+  readonly clientUrl: string;
+  /** See `refuseUnconfirmed`. */
+  readonly foundFit: Chosen['foundFit'];
+  readonly newestSeen: Chosen['newestSeen'];
+  readonly signal: AbortSignal;
+}
+
+/**
+ * S4: fetches the newest snapshot that is whole, sound and of this cluster, into the staging
+ * folder; with an order, the one that the operator named and no other. Nothing else changes.
+ */
+export async function chooseFromStore(
+  order: RestoreOrder | null,
+  parts: ChoosingParts,
+): Promise<ChosenSnapshot> {
+  const { dataDir, staging, snapshots, signal } = parts;
+  const end = await readDataEnd(join(dataDir, 'member')).catch(() => null);
+  const backup = await BackupReader.open(snapshots, { signal });
+  return chooseFromListing(order, {
+    ...parts,
+    backup,
+    ownRevision: end?.revision ?? 0,
+    failure: staging.failure,
+    admit: (plan) => admit(plan, backup, parts),
+    membersIn: (admitted) => staging.membersIn(admitted),
+    refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, parts),
+  });
+}
+
+/** Fetches in advance the snapshot that another node is likely to choose: see `findFit`. */
+export async function fetchAhead(
+  parts: FetchingParts & Pick<ChoosingParts, 'seeker' | 'newestSeen'>,
+): Promise<string | null> {
+  const backup = await BackupReader.open(parts.snapshots, parts);
+  return findFit({ ...parts, backup, admit: (plan) => admit(plan, backup, parts) });
+}
+
+function admit(
+  plan: RestorePlan,
+  backup: BackupReader,
+  parts: FetchingParts,
+): Promise<ChosenSnapshot> {
+  const { staging, signal } = parts;
+  const fetchAndOpen = async () => {
+    const { sha256, warnings } = await fetchInto(parts, backup, plan);
+    const choice = await staging.admit({ id: plan.entry.id, sha256 }, { signal });
+    return { choice, passedOver: warnings };
+  };
+  return blamingOnlySteadyFaults(fetchAndOpen, { signal });
+}
+
+/** S15: makes a snapshot of this node's own data, from which the cluster is rebuilt. */
+export async function chooseOwnData({
+  dataDir,
+  memberId,
+  binaries,
+  staging,
+  revisionsSeen,
+  signal,
+}: OwnDataParts): Promise<ChosenSnapshot> {
+  const member = join(dataDir, 'member');
+  // A damaged WAL may no longer name its member.
+  const owner = await readOwner(join(member, 'wal')).catch(() => null);
+  const { size } = await stat(join(member, 'snap', 'db')).catch(noData);
+  await staging.requireRoom(2 * size);
+  const file = join(staging.folder, 'survived');
+  const { collectSurvivingData } = await import('./offline/surviving-data.ts');
+  await collectSurvivingData({ member, file, workDir: staging.folder, binaries, signal });
+  const sha256 = await hashOf(file, signal);
+  await staging.keep(file, sha256);
+  const choice = await staging.admit(
+    { id: ownDataId(owner?.memberId ?? memberId ?? '0'), sha256 },
+    { signal },
+  );
+  const raised = jumpsBeyond(await revisionsSeen(), choice);
+  return { choice: { ...choice, ...raised }, passedOver: [] };
+}
+
+interface OwnDataParts extends Pick<ChoosingParts, 'staging' | 'signal'> {
+  readonly dataDir: string;
+  /** The member id in this node's identity. */
+  readonly memberId: string | null;
+  readonly binaries: EtcdBinaries;
+  /** The data may be of before an earlier restore: returns what is known of later revisions. */
+  readonly revisionsSeen: () => Promise<readonly number[]>;
+}
+
+function noData(cause: unknown): never {
+  throw new E2dError(`The data of this node cannot be taken: ${textOf(cause)}.`, {
+    code: 'E2D_RESTORE_FAILED',
+    remedy: 'Rebuild from another survivor or from a snapshot; nothing was changed.',
+    cause,
+  });
+}
+
+async function hashOf(path: string, signal: AbortSignal): Promise<string> {
+  const passed = new PassingBytes();
+  for await (const _ of passed.of(createReadStream(path))) signal.throwIfAborted();
+  return passed.sha256();
+}
+
+/**
+ * S4: fetches the very snapshot that a plan names, or makes of it and the changes after it what the
+ * plan names, and refuses any other content.
+ */
+export async function fetchPlanned(
+  { snapshot }: BootstrapPlan,
+  parts: FetchingParts,
+): Promise<void> {
+  const { staging, snapshots, signal } = parts;
+  if (snapshot === undefined || (await staging.hasContent(snapshot.sha256))) return;
+  const backup = await BackupReader.open(snapshots, { signal });
+  const { sha256 } = await followPlan(backup, queryForPinned(snapshot, backup), (plan) =>
+    fetchInto(parts, backup, plan),
+  );
+  if (sha256 !== snapshot.sha256) {
+    throw new E2dError(`Snapshot ${snapshot.id} has another content than the plan names.`, {
+      code: 'E2D_SNAPSHOT_CORRUPT',
+      remedy: 'Nothing was changed; look at "e2d snapshot show".',
+    });
+  }
+}

@@ -1,0 +1,115 @@
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import type { SeenSpan } from '../../../machines/backup/chain.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import type { PinnedSnapshot } from '../../../machines/facts.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
+import { unpackSnapshot } from '../formats/unpack-snapshot.ts';
+import type { BackupReader } from '../snapshots/backup-reader.ts';
+import { followPlan, type Query } from '../snapshots/follow-plan.ts';
+import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import { contentBytesOf, roomForChanges } from './disk-room.ts';
+import { fetchPlan, type PlanFetch } from './fetch-plan.ts';
+import type { Mate } from './living-mates.ts';
+import type { SnapshotStatus } from './offline/snapshot-tool.ts';
+import type { SnapshotFacts } from './receipt.ts';
+import { refuseNewer } from './refuse-newer.ts';
+
+/** Where the data comes from: the backup store, or a file. */
+export type HandSource =
+  | {
+      readonly kind: 'store';
+      readonly snapshots: OpenSnapshots;
+      readonly backup: BackupReader;
+      readonly query: Query;
+      readonly plan: RestorePlan;
+    }
+  /** A file in any form: plain, gzip, encrypted, or as the first e2d wrote it. */
+  | { readonly kind: 'file'; readonly path: string; readonly keys: readonly SnapshotKey[] };
+
+export interface TakingProgress {
+  readonly onProgress: (storedBytes: number) => void;
+  readonly onReplay: (revision: number) => void;
+}
+
+interface Taking extends TakingProgress, Pick<PlanFetch, 'to' | 'workDir' | 'signal'> {
+  readonly binaries: EtcdBinaries;
+}
+
+interface Taken {
+  /** The source, with the plan that was carried out. */
+  readonly source: HandSource;
+  readonly sha256: string;
+  readonly changesUpTo: SeenSpan | null;
+  readonly warnings: readonly string[];
+}
+
+/** Returns the disk space that a restore from a source needs. */
+export async function roomFor(source: HandSource): Promise<number> {
+  if (source.kind === 'file') return 2 * (await bytesOf(source.path));
+  const bytes = contentBytesOf(source.plan.entry);
+  return source.plan.legs.length === 0 ? 2 * bytes : roomForChanges(bytes);
+}
+
+/** Writes the database of a source to a file, and checks it. */
+export async function takeIn(source: HandSource, request: Taking): Promise<Taken> {
+  const scratch = { ...request, isScratch: true };
+  if (source.kind === 'file') {
+    // The first e2d wrote shorter snapshots over longer ones.
+    const options = { ...scratch, keys: source.keys, trailing: 'ignore' as const };
+    const content = createReadStream(source.path, { highWaterMark: 2 ** 20 });
+    const { contentSha256: sha256 } = await unpackSnapshot(content, options);
+    return { source, sha256, changesUpTo: null, warnings: [] };
+  }
+  const { snapshots, backup, query } = source;
+  return followPlan(backup, query, async (plan) => {
+    refuseNewer(plan.entry, request.binaries);
+    const binaries = async () => request.binaries;
+    const fetched = await fetchPlan(plan, { ...scratch, snapshots, backup, binaries });
+    const warnings = [...plan.warnings, ...fetched.warnings];
+    return {
+      source: { ...source, plan },
+      sha256: fetched.sha256,
+      changesUpTo: fetched.seen,
+      warnings,
+    };
+  });
+}
+
+async function bytesOf(path: string): Promise<number> {
+  return (await stat(path).catch((cause) => unreadable(path, cause))).size;
+}
+
+function unreadable(path: string, cause: unknown): never {
+  throw new E2dError(`The snapshot ${path} cannot be read: ${textOf(cause)}.`, {
+    code: 'E2D_RESTORE_FAILED',
+    remedy: 'Name a file that this user can read.',
+    cause,
+  });
+}
+
+/** Returns the members that the record of a snapshot names; null where it has none. */
+export function recordedMembers(source: HandSource): readonly Mate[] | null {
+  const entry = source.kind === 'store' ? source.plan.entry : null;
+  return entry?.kind === 'e2d' ? entry.record.members : null;
+}
+
+export function factsOf(
+  source: HandSource,
+  { id, sha256, revision }: PinnedSnapshot,
+  { keys: rows, sizeBytes }: SnapshotStatus,
+): SnapshotFacts {
+  const facts = { id, sha256, revision, rows, sizeBytes };
+  if (source.kind === 'file') {
+    return { ...facts, takenAt: null, lineage: null, etcdVersion: null, members: [] };
+  }
+  const { entry } = source.plan;
+  if (entry.kind !== 'e2d') {
+    const etcdVersion = entry.kind === 'etcd-manager' ? entry.etcdVersion : null;
+    return { ...facts, takenAt: entry.takenAt, lineage: null, etcdVersion, members: [] };
+  }
+  const { lineage, etcdVersion, members, takenAt } = entry.record;
+  return { ...facts, takenAt, lineage, etcdVersion, members: members.map(({ name }) => name) };
+}

@@ -1,0 +1,48 @@
+import type { HostSurvey } from '../../../machines/disk-facts.ts';
+import type { PinnedSnapshot } from '../../../machines/facts.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { ChoiceRequest, ChosenSnapshot, Host } from '../../runtime/host.ts';
+
+/**
+ * S15: chooses what a cluster is rebuilt from, and notes where the log here ended before: an
+ * operator gives up nothing that is written later.
+ */
+export async function chooseAsOfNow(
+  host: Host,
+  request: ChoiceRequest,
+  signal: AbortSignal,
+): Promise<ChosenSnapshot> {
+  const logEnd = logEndIn(await host.surveyData());
+  const { choice, passedOver } = await host.chooseSnapshot(request, signal);
+  return { choice: logEnd === undefined ? choice : { ...choice, logEnd }, passedOver };
+}
+
+/**
+ * S2: throws `E2D_DATA_AT_STAKE` when the log here has moved on since that choice: the cluster had
+ * quorum meanwhile, and may have acknowledged writes. Its etcd must have ended.
+ */
+export function refuseLaterWrites(survey: HostSurvey, { logEnd }: PinnedSnapshot): void {
+  const now = logEndIn(survey);
+  // A first attempt has moved the data aside.
+  if (survey.data.kind === 'none') return;
+  if (now?.term === logEnd?.term && now?.index === logEnd?.index) return;
+  throw new E2dError(
+    'The cluster has written on since the rebuild began, and nothing is rebuilt.',
+    {
+      code: 'E2D_DATA_AT_STAKE',
+      remedy:
+        'If quorum is lost again, run "e2d recover" once more: it begins with the latest data.',
+    },
+  );
+}
+
+/** S1: throws `E2D_DISK` when the data cannot be looked at now. */
+function logEndIn({ data }: HostSurvey) {
+  if (data.kind === 'unknown') {
+    throw new E2dError(`Where the log of this node ends cannot be seen: ${data.problem}.`, {
+      code: 'E2D_DISK',
+      remedy: data.remedy ?? 'It is looked at again.',
+    });
+  }
+  return data.kind === 'readable' ? data.logEnd : undefined;
+}

@@ -1,0 +1,170 @@
+import { randomBytes } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { BootstrapPlan, RestoreOrder } from '../../../machines/facts.ts';
+import { largest } from '../../../machines/largest.ts';
+import type { Clock } from '../../clock/clock.ts';
+import { e2dVersion } from '../../config/e2d-version.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
+import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
+import { obstacleToCopy, readmitClients, shutClientsOut } from '../../etcd/membership/shut-out.ts';
+import type { ChosenEtcd } from '../../member/chosen-etcd.ts';
+import type { ChosenSnapshot } from '../../runtime/host.ts';
+import { ContentCheck } from '../formats/content-check.ts';
+import type { StoreManager } from '../snapshots/manager.ts';
+import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import { sourceOf } from '../snapshots/source-of.ts';
+import { writtenOn } from '../snapshots/take-snapshot.ts';
+import { saveSnapshot } from '../taking/save-snapshot.ts';
+import { saveToFile } from '../taking/save-to-file.ts';
+import type { SnapshotSource } from '../taking/snapshot-source.ts';
+import { type ChoosingParts, chooseFromStore } from './choose-snapshot.ts';
+import type { CopiedDatabase } from './offline/copy-for-version.ts';
+
+interface VersionParts extends ChoosingParts {
+  readonly etcd: Pick<ChosenEtcd, 'programs' | 'fetch'>;
+  readonly manager: Pick<StoreManager, 'revisionsSeen'>;
+  readonly clock: Pick<Clock, 'wallTime'>;
+}
+
+interface CopyingParts extends VersionParts {
+  /** This node's own etcd. */
+  readonly own: EtcdEndpoint;
+  readonly from: EtcdBinaries;
+  readonly to: EtcdBinaries;
+}
+
+/** A moment in which etcd does not answer must not keep clients out. */
+const readmittedWithinMs = 5_000;
+
+/** Chooses what an order names, or the newest; see `chooseFromStore` and `chooseVersionCopy`. */
+export function chooseByOrder(
+  order: RestoreOrder | null,
+  parts: VersionParts,
+): Promise<ChosenSnapshot> {
+  return order?.etcdVersion === undefined
+    ? chooseFromStore(order, parts)
+    : chooseVersionCopy(order, parts);
+}
+
+/**
+ * S2: shuts clients out, copies all that the cluster holds for another version of etcd, and puts
+ * the copy into the store, for all nodes to restore. Clients stay out until the copy has taken the
+ * cluster's place. Where that fails they are let in again: here or, if this e2d is killed, by the
+ * node that tends the cluster.
+ */
+async function chooseVersionCopy(
+  order: RestoreOrder,
+  parts: VersionParts,
+): Promise<ChosenSnapshot> {
+  const { etcd, endpoints, clientUrl, signal } = parts;
+  const own = endpoints.at(clientUrl);
+  const from = await etcd.programs(signal);
+  const to = await etcd.fetch(order.etcdVersion ?? '', signal);
+  const obstacle = await obstacleToCopy(own, { signal });
+  if (obstacle !== null) {
+    const remedy = 'Everything stays as it is. Order the version again after that.';
+    throw new E2dError(`${obstacle}.`, { code: 'E2D_RESTORE_REFUSED', remedy });
+  }
+  try {
+    await shutClientsOut(own, { signal });
+    const { id, ofRevision } = await storeCopy(order.lineage ?? '', { ...parts, own, from, to });
+    const chosen = await chooseFromStore({ ...order, snapshotId: id }, parts);
+    const copy = { etcdVersion: to.version, ofRevision };
+    return { ...chosen, choice: { ...chosen.choice, jumps: 0, copy } };
+  } catch (problem) {
+    // Whoever tends the cluster does it otherwise.
+    await readmitClients(own, { timeoutMs: readmittedWithinMs }).catch(() => null);
+    throw problem;
+  }
+}
+
+async function storeCopy(lineage: string, parts: CopyingParts) {
+  const { own, staging, manager, signal } = parts;
+  const { sizeBytes } = await own.room({ signal });
+  await staging.requireRoom(5 * sizeBytes);
+  const path = join(staging.folder, 'last');
+  const last = await saveToFile({ source: sourceOf(own), path, compression: 'none', signal });
+  const seenRevision = largest(await manager.revisionsSeen(signal), last.revision);
+  const request = { ...parts, file: path, seenRevision, workDir: staging.folder };
+  const { copyForVersion } = await import('./offline/copy-for-version.ts');
+  const id = await copyForVersion(request, (copy) => upload(copy, lineage, parts));
+  return { id, ofRevision: last.revision };
+}
+
+/**
+ * Puts a copy into the store under the lineage of its cluster, as the oldest of its history: only a
+ * plan that names it restores it.
+ */
+async function upload(
+  copy: CopiedDatabase,
+  lineage: string,
+  { own, snapshots, to, clock, signal }: CopyingParts,
+): Promise<string> {
+  const { config, catalogue, encryptionKey }: OpenSnapshots = snapshots;
+  const cluster = await readClusterRecord(own, { signal });
+  const { id } = await saveSnapshot({
+    source: sourceOfCopy(copy, to.version, own),
+    store: catalogue.store,
+    describe: {
+      lineage,
+      parent: cluster?.parent ?? null,
+      requiredSize: cluster?.requiredSize ?? 1,
+      e2dVersion: e2dVersion(),
+      retention: config.retention,
+      trigger: 'before-change',
+    },
+    past: { newest: null, isInDoubt: false },
+    compression: config.compression ? 'gzip' : 'none',
+    key: encryptionKey,
+    withHashKv: false,
+    signal,
+    wallTime: () => clock.wallTime(),
+    drawSuffix: () => randomBytes(3).toString('hex'),
+  });
+  return id;
+}
+
+function sourceOfCopy(
+  { file, revision }: CopiedDatabase,
+  version: string,
+  own: EtcdEndpoint,
+): SnapshotSource {
+  return {
+    ...sourceOf(own),
+    status: async () => ({ revision, raftTerm: 0, raftAppliedIndex: 0, version }),
+    stream: async () => {
+      const { size } = await stat(file);
+      return { totalBytes: size + trailerBytes, chunks: withTrailer(file) };
+    },
+    isSilent: async () => false,
+  };
+}
+
+/** The SHA-256 that etcd puts behind a database that it streams. */
+const trailerBytes = 32;
+
+async function* withTrailer(file: string): AsyncGenerator<Uint8Array> {
+  const check = new ContentCheck();
+  for await (const chunk of createReadStream(file, { highWaterMark: 2 ** 20 })) {
+    check.add(chunk);
+    yield chunk;
+  }
+  yield Buffer.from(check.finish().contentSha256, 'hex');
+}
+
+/**
+ * S2: throws `E2D_DATA_AT_STAKE` where the database here has writes that the copy lacks: clients
+ * were let in again. Every write is in most databases, and the copy serves only once most nodes
+ * have it in place. The log tells less, for it also has the writes that etcd refused.
+ */
+export async function refuseWrittenOn({ snapshot }: BootstrapPlan, dataDir: string): Promise<void> {
+  if (snapshot?.copy === undefined) return;
+  const { ofRevision } = snapshot.copy;
+  const end = await readDatabaseEnd(join(dataDir, 'member', 'snap', 'db')).catch(() => null);
+  if (end !== null && end.revision > ofRevision) throw writtenOn(ofRevision);
+}

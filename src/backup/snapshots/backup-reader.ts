@@ -1,0 +1,164 @@
+import type { SeenSpan, StoredRevision } from '../../../machines/backup/chain.ts';
+import { planRestore } from '../../../machines/backup/planner/plan-restore.ts';
+import type {
+  Leg,
+  Refusal,
+  Requester,
+  RestorePlan,
+  RestoreRequest,
+  StoreContents,
+  Unread,
+} from '../../../machines/backup/planner/types.ts';
+import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
+import { type E2dEntry, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { Listing } from '../catalogue/read-catalogue.ts';
+import { BrokenChain } from '../chain/broken-chain.ts';
+import { listChainFolders } from '../chain/chain-folders.ts';
+import { readChain } from '../chain/read-chain.ts';
+import { RunningHash } from '../chain/running-hash.ts';
+import { chainOf, lineageFolder, type StoredChain } from '../chain/stored-chain.ts';
+import type { Bounds, StoredObject } from '../store/object-store.ts';
+import type { StoreView } from './open-snapshots.ts';
+
+/** A requester without its keys, which the reader adds. */
+export type Seeker = Omit<Requester, 'keyIds'>;
+
+/** The etcd version of a requester that reads any snapshot, or checks the version itself. */
+export const anyEtcd = '3.9999.0';
+
+type LogOwner = Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>;
+
+/** Reads the backup store for the restore planner, and reads the changes that a plan names. */
+export class BackupReader {
+  readonly #store: StoreView;
+  readonly #signal: AbortSignal;
+  #listing: Listing;
+  readonly #logs = new Map<string, StoredChain>();
+  /** Every log that was ever listed, so that a plan stays readable after a new listing. */
+  readonly #planned = new Map<string, StoredChain>();
+  readonly #listedFrom = new Map<string, string>();
+  readonly #times = new Map<string, readonly SeenSpan[]>();
+
+  private constructor(store: StoreView, listing: Listing, signal: AbortSignal) {
+    this.#store = store;
+    this.#listing = listing;
+    this.#signal = signal;
+  }
+
+  static async open(store: StoreView, { signal }: Bounds): Promise<BackupReader> {
+    return new BackupReader(store, await store.catalogue.list({ signal, withHeirs: true }), signal);
+  }
+
+  get listing(): Listing {
+    return this.#listing;
+  }
+
+  get contents(): StoreContents {
+    const { entries, unknown } = this.#listing;
+    return { entries, unknown, logs: this.#logs, listedFrom: this.#listedFrom, times: this.#times };
+  }
+
+  requester(seeker: Seeker): Requester {
+    return { ...seeker, keyIds: this.#store.keys.map(({ id }) => id) };
+  }
+
+  async plan(request: RestoreRequest, seeker: Seeker): Promise<RestorePlan | Refusal> {
+    const outcome = await this.#plan(request, seeker);
+    if (outcome.kind === 'plan' || outcome.reason !== 'gap') return outcome;
+    // A running cluster can store a snapshot between two listings, which looks like a gap.
+    this.#listing = await this.#store.catalogue.list({ signal: this.#signal, withHeirs: true });
+    this.#logs.clear();
+    this.#listedFrom.clear();
+    return this.#plan(request, seeker);
+  }
+
+  async #plan(request: RestoreRequest, seeker: Seeker): Promise<RestorePlan | Refusal> {
+    for (;;) {
+      const outcome = planRestore(this.contents, request, this.requester(seeker));
+      if (outcome.kind !== 'unread') return outcome;
+      await this.#read(outcome);
+    }
+  }
+
+  async #read(unread: Unread): Promise<void> {
+    if ('logsFrom' in unread) await this.listLogs(unread.lineage, unread.logsFrom);
+    else if ('logsOf' in unread) for (const entry of unread.logsOf) await this.logOf(entry);
+    else for (const { key, leg } of unread.timesOf) this.#times.set(key, await this.#timesOf(leg));
+  }
+
+  /** Lists the change logs of a lineage, from a snapshot id on. */
+  async listLogs(lineage: string, from = ''): Promise<void> {
+    const listedFrom = this.#listedFrom.get(lineage);
+    if (listedFrom !== undefined && listedFrom <= from) return;
+    const after = from === '' ? {} : { after: `${lineageFolder(lineage)}${from}/` };
+    const found = await listChainFolders(this.#objects, lineage, {
+      signal: this.#signal,
+      ...after,
+    });
+    const records = this.#listing.entries.filter(isE2dEntry).map(({ record }) => record);
+    const owners = new Map<string, LogOwner>();
+    for (const id of found.keys()) {
+      const revision = parseSnapshotId(id)?.revision;
+      if (revision !== undefined) owners.set(id, { id, lineage, revision, encryptionKeyId: null });
+    }
+    for (const record of records) {
+      if (record.lineage === lineage && record.id >= from) owners.set(record.id, record);
+    }
+    for (const owner of owners.values()) this.#join(owner, found.get(owner.id) ?? []);
+    this.#listedFrom.set(lineage, from);
+  }
+
+  async logOf({ id, record }: E2dEntry): Promise<StoredChain> {
+    const known = this.#logs.get(id);
+    if (known !== undefined) return known;
+    const prefix = `${lineageFolder(record.lineage)}${id}/`;
+    return this.#join(record, await this.#objects.list(prefix, { signal: this.#signal }));
+  }
+
+  /** Without its key a log cannot be read, but its names still show how far it goes. */
+  #join(owner: LogOwner, found: readonly StoredObject[]): StoredChain {
+    const { keys } = this.#store;
+    const hasKey = keys.some(({ id }) => id === owner.encryptionKeyId);
+    const log = chainOf(hasKey ? owner : { ...owner, encryptionKeyId: null }, found, keys);
+    this.#logs.set(owner.id, log);
+    this.#planned.set(owner.id, log);
+    return log;
+  }
+
+  async #timesOf(leg: Leg): Promise<readonly SeenSpan[]> {
+    const times: SeenSpan[] = [];
+    try {
+      for await (const { seen } of this.changes([leg])) times.push(seen);
+      return times;
+    } catch (problem) {
+      if (problem instanceof BrokenChain) return [];
+      throw problem;
+    }
+  }
+
+  /** Yields the revisions of these legs in order. `onDigest` gets the running hash after each. */
+  async *changes(
+    legs: readonly Leg[],
+    onDigest?: (leg: Leg, digest: string) => void,
+  ): AsyncGenerator<StoredRevision> {
+    for (const leg of legs) {
+      const log = this.#planned.get(leg.snapshotId);
+      const from = leg.chain.segments.find(({ last }) => last >= leg.first);
+      if (log === undefined || from === undefined) throw new Error('The leg was never listed.');
+      // A log is checked from its snapshot on. A later part can only be checked against its names.
+      const isFromStart = from.first === log.start.revision + 1;
+      const hash = isFromStart ? RunningHash.from(log.start, log.key) : undefined;
+      const mark = leg.chain.segments.find(({ last }) => last >= leg.last)?.after ?? '';
+      const wanted = { signal: this.#signal, from, to: leg.last, ...(hash && { hash }) };
+      for await (const change of readChain(this.#objects, { ...log, ...leg.chain }, wanted)) {
+        onDigest?.(leg, hash?.digest ?? mark);
+        if (change.revision >= leg.first) yield change;
+      }
+    }
+  }
+
+  get #objects() {
+    return this.#store.catalogue.store.objects;
+  }
+}

@@ -1,0 +1,67 @@
+import type { StoredRevision } from '../../../machines/backup/chain.ts';
+import type { History } from '../../../machines/backup/lived.ts';
+import { isBefore, type Moment } from '../../../machines/backup/moment.ts';
+import { changesAfter, type Gap } from '../../../machines/backup/planner/changes.ts';
+import { newestIn } from '../../../machines/backup/planner/runs.ts';
+import {
+  fewestLogs,
+  hasKeyFor,
+  lowestId,
+  windowSizes,
+} from '../../../machines/backup/planner/view.ts';
+import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
+import { noKeyFits } from '../formats/format-errors.ts';
+import type { BackupReader, Seeker } from './backup-reader.ts';
+
+type Step = { readonly kind: 'change'; readonly change: StoredRevision } | Gap;
+
+/**
+ * Yields the changes of one history after a point, in order, and the gaps between them. `latest`
+ * means after the newest snapshot. A point before the history means all of it.
+ */
+export async function* changesSince(
+  since: Moment,
+  history: History,
+  { backup, seeker }: { readonly backup: BackupReader; readonly seeker: Seeker },
+): AsyncGenerator<Step> {
+  const { snapshots, lineage, heir } = history;
+  const start = snapshots.find((entry) => isBefore(entry, since)) ?? snapshots.at(-1);
+  if (start === undefined) return;
+  // An older snapshot's log can continue past `start`.
+  const place = snapshots.indexOf(start);
+  for (const size of windowSizes(snapshots.length - place)) {
+    await backup.listLogs(lineage, lowestId(snapshots.slice(0, place + size)));
+    const logs = snapshots.slice(place).flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
+    if (logs.filter((log) => newestIn(log) > 0).length >= fewestLogs) break;
+  }
+  const requester = backup.requester(seeker);
+  const { contents } = backup;
+  const after = Math.max(start.record.revision, since.kind === 'revision' ? since.revision : 0);
+  const sinceMs = since.kind === 'time' ? since.timeMs : -Infinity;
+  for (const step of changesAfter(after, history, contents, requester)) {
+    if ('kind' in step) {
+      const locked = snapshots.find(
+        (entry) =>
+          !hasKeyFor(entry, requester) &&
+          contents.logs
+            .get(entry.id)
+            ?.listed.some(({ first, last }) => first <= step.to && last >= step.from),
+      );
+      if (locked === undefined) yield step;
+      else
+        throw noKeyFits(
+          `The changes after snapshot ${locked.id} are encrypted with the key ${locked.record.encryptionKeyId}, which was not given.`,
+        );
+      continue;
+    }
+    // A segment's name has whole seconds.
+    const wanted = step.chain.segments.find(({ seenMs }) => seenMs + 1_000 > sinceMs);
+    if (wanted === undefined || wanted.first > step.last) continue;
+    const leg = { ...step, first: Math.max(step.first, wanted.first) };
+    for await (const change of backup.changes([leg])) {
+      // The next history may be a copy, whose original kept writing here.
+      if (heir !== undefined && change.seen.fromMs >= takenAtMs(heir) + 1_000) return;
+      if (change.seen.toMs > sinceMs) yield { kind: 'change', change };
+    }
+  }
+}

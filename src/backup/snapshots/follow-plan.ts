@@ -1,0 +1,163 @@
+import type {
+  Refusal,
+  RestorePlan,
+  RestorePoint,
+  RestoreRequest,
+} from '../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { nameOfMoment, parseMomentName } from '../../../machines/backup/snapshot-id.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { findEntry } from '../catalogue/find.ts';
+import { BrokenChain, DamagedSegment } from '../chain/broken-chain.ts';
+import type { BackupReader, Seeker } from './backup-reader.ts';
+
+/** A request to the restore planner. */
+export interface Query {
+  readonly request: RestoreRequest;
+  readonly seeker: Seeker;
+  /** Tells the user how to ask for a nearby point; by default with the flags of a restore. */
+  readonly optionFor?: (point: RestorePoint) => string;
+}
+
+/** Reads `latest`, `ID`, `ID@REVISION` or `ID@latest`. Throws `E2D_SNAPSHOT_UNKNOWN`. */
+export function requestNamed(name: string, entries: readonly SnapshotEntry[]): RestoreRequest {
+  const [, ofHistory] = /^(.+)@latest$/.exec(name) ?? [];
+  if (ofHistory !== undefined) return { kind: 'latest', from: findEntry(entries, ofHistory).id };
+  const { id, revision } = parseMomentName(name);
+  if (id === 'latest')
+    return revision === null ? { kind: 'latest' } : { kind: 'revision', revision };
+  const from = findEntry(entries, id).id;
+  return revision === null ? { kind: 'snapshot', id: from } : { kind: 'revision', revision, from };
+}
+
+/** Returns the name that `requestNamed` reads as this point. */
+export function nameOfPoint({ entry, revision }: RestorePoint): string {
+  return revision === entry.record.revision ? entry.id : nameOfMoment(entry.id, revision);
+}
+
+/** Returns a name that means this plan's state, whatever is stored later. */
+export function nameOfPlan({ entry, revision, legs, isPinned }: RestorePlan): string {
+  const isAlone = revision === null || (legs.length === 0 && !isPinned);
+  return isAlone ? entry.id : nameOfMoment(entry.id, revision);
+}
+
+/** Returns the plan for a query, or throws the planner's refusal. */
+export async function requirePlan(backup: BackupReader, query: Query): Promise<RestorePlan> {
+  const outcome = await backup.plan(query.request, query.seeker);
+  if (outcome.kind === 'refusal') throw errorOf(outcome, query);
+  return outcome;
+}
+
+/** These errors rule out one snapshot. An error of the backup store ends the restore (S1). */
+const unusableCodes = new Set([
+  'E2D_SNAPSHOT_CORRUPT',
+  'E2D_SNAPSHOT_EMPTY',
+  'E2D_SNAPSHOT_KEY',
+  'E2D_SNAPSHOT_NEWER',
+]);
+
+/** A snapshot's database can hold a few more revisions than its record says. */
+export class SnapshotTooNew extends E2dError {
+  constructor(revision: number) {
+    super(`Its database is already at revision ${revision}.`, { code: 'E2D_CHAIN_BROKEN' });
+  }
+}
+
+function rulesOutSnapshot(problem: unknown): problem is E2dError {
+  if (problem instanceof SnapshotTooNew) return true;
+  return problem instanceof E2dError && unusableCodes.has(problem.code);
+}
+
+/**
+ * Runs `work` with the plan for a query. If a snapshot or a segment turns out to be damaged, asks
+ * the planner for another way.
+ */
+export async function followPlan<T>(
+  backup: BackupReader,
+  query: Query,
+  work: (plan: RestorePlan) => Promise<T>,
+): Promise<T> {
+  const unusable = new Map<string, string>();
+  const brokenSegments = new Set<string>();
+  let failure: E2dError | undefined;
+  for (;;) {
+    const plan = await backup.plan(query.request, { ...query.seeker, unusable, brokenSegments });
+    if (plan.kind === 'refusal') throw finalError(plan, query, failure);
+    try {
+      return await work(plan);
+    } catch (problem) {
+      if (query.request.kind === 'snapshot') throw problem;
+      if (problem instanceof BrokenChain) {
+        const key = segmentAfter(problem.lastGoodRevision, plan);
+        if (key === undefined) throw problem;
+        brokenSegments.add(key);
+      } else if (rulesOutSnapshot(problem)) unusable.set(plan.entry.id, problem.message);
+      else throw problem;
+      failure = problem;
+    }
+  }
+}
+
+/**
+ * S28: a listing does not show damage inside a segment, so only this error can tell the operator
+ * which point to restore instead. A failed replay already names its own revision.
+ */
+function finalError(refusal: Refusal, query: Query, failure: E2dError | undefined): E2dError {
+  if (!(failure instanceof BrokenChain)) return errorOf(refusal, query, failure);
+  if (!(failure instanceof DamagedSegment) || refusal.nearest.length === 0) return failure;
+  return new DamagedSegment(failure.message, {
+    lastGoodRevision: failure.lastGoodRevision,
+    remedy: `${nearestInWords(refusal.nearest)} ${errorOf(refusal, query).remedy}`,
+    cause: failure.cause,
+  });
+}
+
+function segmentAfter(revision: number, { legs }: RestorePlan): string | undefined {
+  const leg = legs.find(({ last }) => last > revision);
+  return leg?.chain.segments.find(({ last }) => last > revision && last >= leg.first)?.key;
+}
+
+const listThem =
+  'To see what can be restored, run snapshot list --ranges with the same store options.';
+const answers: Readonly<Record<Refusal['reason'], { code: string; remedy: string }>> = {
+  gap: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
+  notCovered: { code: 'E2D_CHAIN_BROKEN', remedy: listThem },
+  noSnapshot: { code: 'E2D_SNAPSHOT_UNKNOWN', remedy: listThem },
+  damaged: { code: 'E2D_SNAPSHOT_CORRUPT', remedy: listThem },
+  ambiguous: {
+    code: 'E2D_SNAPSHOT_UNKNOWN',
+    remedy:
+      "Take the ID of the right lineage's newest snapshot from snapshot list. Then give ID@latest for its newest revision, or ID with --to-time or --to-revision.",
+  },
+  key: {
+    code: 'E2D_SNAPSHOT_KEY',
+    remedy: 'Pass that key with --snapshot-decryption-key-file.',
+  },
+  newer: { code: 'E2D_SNAPSHOT_NEWER', remedy: 'Use an etcd that is as new as the snapshot.' },
+};
+
+export function errorOf(
+  { reason, message, nearest }: Refusal,
+  { request, optionFor }: Partial<Query> = {},
+  cause?: E2dError,
+): E2dError {
+  const { code, remedy } = answers[reason];
+  const options = { code: cause?.code ?? code, cause };
+  if (nearest.length === 0) return new E2dError(message, { ...options, remedy });
+  // A bare revision could mean another history than the one that the request named.
+  const isNamed = request !== undefined && 'from' in request;
+  const choices = nearest.map(optionFor ?? (isNamed ? nameOfPoint : restoreOption)).join(' or ');
+  return new E2dError(`${message} ${nearestInWords(nearest)}`, {
+    ...options,
+    remedy: remedy === listThem ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
+  });
+}
+
+function nearestInWords(nearest: readonly RestorePoint[]): string {
+  const points = nearest.map(({ revision }) => `revision ${revision}`).join(' and ');
+  return `The nearest restorable ${nearest.length === 1 ? 'point is' : 'points are'} ${points}.`;
+}
+
+function restoreOption({ entry, revision }: RestorePoint): string {
+  return revision === entry.record.revision ? `snapshot ${entry.id}` : `--to-revision ${revision}`;
+}

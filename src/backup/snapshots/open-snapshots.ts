@@ -1,0 +1,63 @@
+import { readFile } from 'node:fs/promises';
+import type { SnapshotConfig, SnapshotKeyFile } from '../../config/node-config.ts';
+import { Catalogue, type Recognise } from '../catalogue/read-catalogue.ts';
+import { keyFromCaKey, keyFromFile, type SnapshotKey } from '../formats/snapshot-key.ts';
+import type { OpenStore } from '../store/object-store.ts';
+import { openStore } from '../store/open-store.ts';
+
+/** An open snapshot store, with its catalogue and its keys. */
+export interface OpenSnapshots {
+  readonly config: SnapshotConfig;
+  readonly catalogue: Catalogue;
+  /** Every key that may be needed for reading. */
+  readonly keys: readonly SnapshotKey[];
+  /** The key for new snapshots; null when they are not encrypted. */
+  readonly encryptionKey: SnapshotKey | null;
+  close(): void;
+}
+
+/** As much of an open store as it takes to find the changes behind its snapshots. */
+export interface StoreView extends Pick<OpenSnapshots, 'keys'> {
+  readonly catalogue: Pick<Catalogue, 'list'> & { readonly store: Pick<OpenStore, 'objects'> };
+}
+
+/**
+ * Opens the configured store. Rejects as the store does, and with `E2D_SNAPSHOT_KEY` for a key that
+ * cannot be used.
+ */
+export async function openSnapshots(
+  config: SnapshotConfig,
+  recognise?: (place: string) => Recognise,
+): Promise<OpenSnapshots> {
+  const [keys, encryptionKey] = await Promise.all([
+    readKeys(config.readKeyFiles),
+    config.encryptionKeyFile === null ? null : readKey(config.encryptionKeyFile),
+  ]);
+  const store = await openStore(config.url, config.store);
+  return {
+    config,
+    catalogue: new Catalogue(store, recognise?.(store.objects.place)),
+    keys,
+    encryptionKey,
+    close: () => store.objects.close(),
+  };
+}
+
+/** Reads these key files, each key once. Rejects with `E2D_SNAPSHOT_KEY` for an unusable key. */
+export async function readKeys(files: readonly SnapshotKeyFile[]): Promise<readonly SnapshotKey[]> {
+  const keys = await Promise.all(files.map(readKey));
+  return [...new Map(keys.map((key) => [key.id, key])).values()];
+}
+
+async function readKey({ kind, path }: SnapshotKeyFile): Promise<SnapshotKey> {
+  if (kind === 'ca-key') return keyFromCaKey(await readFile(path));
+  if (kind === 'key-file') return keyFromFile(path);
+  return keyFromFile(path).catch(async (problem) => {
+    try {
+      return keyFromCaKey(await readFile(path));
+    } catch {
+      // The first error names the file, and its remedy covers both forms.
+      throw problem;
+    }
+  });
+}

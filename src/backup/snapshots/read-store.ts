@@ -1,0 +1,140 @@
+import type { Candidates, PassedOver } from '../../../machines/backup/candidates.ts';
+import { revisionJump } from '../../../machines/backup/past.ts';
+import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
+import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
+import type { StoreReading } from '../../../machines/backup/snapshot-facts.ts';
+import { isOwnData } from '../../../machines/backup/snapshot-id.ts';
+import { digestOf } from '../../../machines/digest.ts';
+import type { BootstrapPlan } from '../../../machines/facts.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { Listing } from '../catalogue/read-catalogue.ts';
+import type { Seeker } from './backup-reader.ts';
+import type { OpenSnapshots } from './open-snapshots.ts';
+
+/** Returns what a machine remembers of a restore by this plan; null where it used no store. */
+export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
+  if (snapshot === undefined || isOwnData(snapshot.id)) return null;
+  const { id, isOrdered, jumps = 1 } = snapshot;
+  const revision = snapshot.revision + jumps * revisionJump;
+  return { id, lineage, revision, ...(isOrdered ? { isChosen: true as const } : {}) };
+}
+
+export function candidatesIn(
+  listing: Pick<Listing, 'entries' | 'unknown'>,
+  { keys }: Pick<OpenSnapshots, 'keys'>,
+  seeker: Seeker,
+): Candidates {
+  return candidatesOf(listing, { ...seeker, keyIds: keys.map(({ id }) => id) });
+}
+
+/**
+ * Concludes from a listing what a cluster without data can be restored from. It is `empty` only
+ * when there is nothing at all: a store with snapshots that cannot be used counts as one that could
+ * not be read (S1).
+ */
+export function readingOf(listing: Listing, candidates: Candidates): StoreReading {
+  return {
+    ...conclusionOf(listing, candidates),
+    content: digestOf(listing.names.join()).slice(-8),
+  };
+}
+
+function conclusionOf(
+  { names, entries, problems, unfinished }: Listing,
+  candidates: Candidates,
+): StoreReading {
+  if (candidates.ambiguous !== null) {
+    const lineages = candidates.ambiguous.join(', ');
+    return { fact: 'ambiguous', sentence: `the store holds snapshots of lineages ${lineages}` };
+  }
+  const [first] = candidates.candidates;
+  if (first !== undefined && candidates.inDoubt.length > 0) {
+    return { fact: 'inDoubt', sentence: doubtOf(candidates.inDoubt, first) };
+  }
+  if (first !== undefined) {
+    const reason = candidates.reasons.get(first.id);
+    const sentence = reason ?? `the newest snapshot is ${first.id}`;
+    return { fact: 'snapshot', sentence, ...originOf(first) };
+  }
+  if (entries.length === 0 && problems.length === 0) {
+    const [begun] = unfinished;
+    if (begun === undefined) return { fact: 'empty', sentence: 'the store holds no snapshot' };
+    // Whoever began it had a cluster; or somebody copies the store here just now (S1).
+    return {
+      fact: 'unreadable',
+      sentence: `the store holds only the beginning of snapshot ${begun.id}; if nothing of that cluster is wanted any more, remove that folder`,
+    };
+  }
+  const why = [
+    ...candidates.passedOver.map(({ id, sentence }) => `${id}: ${sentence}`),
+    ...problems,
+  ];
+  const found =
+    names.length === 0
+      ? 'the store is empty, and should not be'
+      : `none of the store's ${entries.length + problems.length} snapshots can be used`;
+  return { fact: 'unreadable', sentence: `${found}: ${why.slice(0, 3).join('; ')}` };
+}
+
+/** Returns the reason why the newest readable snapshot is not restored automatically. */
+function doubtOf(inDoubt: readonly UnknownSnapshot[], { id }: SnapshotEntry): string {
+  const [one, ...others] = inDoubt;
+  const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
+  return (
+    `a snapshot that may be newer than ${id} cannot be read${more}: ` +
+    `${one?.problem.replace(/\.$/, '')}`
+  );
+}
+
+export interface Chosen {
+  readonly id: string;
+  /** The snapshot with the changes to replay on it, as an operator would name it. */
+  readonly name?: string;
+  /** The snapshots that would have been chosen before it, and the reasons why they were not. */
+  readonly insteadOf: readonly PassedOver[];
+  /**
+   * The snapshots that other nodes found to be the newest that can be opened; null when there are
+   * no other nodes.
+   */
+  readonly foundFit: readonly string[] | null;
+  /**
+   * The newest snapshot that this node has seen in the store, and that was whole then; null for
+   * none.
+   */
+  readonly newestSeen: string | null;
+}
+
+/**
+ * S4: throws `E2D_SNAPSHOT_UNCONFIRMED` when a newer snapshot would be passed over, unless another
+ * node has come to the same choice: the fault may lie with this node, its keys or its way to the
+ * store. Two nodes that read a store which is still being copied agree, and are wrong: a snapshot
+ * that was whole once is waited for (S1).
+ */
+export function refuseUnconfirmed({
+  id,
+  name = id,
+  insteadOf,
+  foundFit,
+  newestSeen,
+}: Chosen): void {
+  const [newer] = insteadOf;
+  if (newer === undefined) return;
+  const whole = insteadOf.find((one) => one.id === newestSeen || foundFit?.includes(one.id));
+  if (whole === undefined && (foundFit === null || foundFit.includes(id))) return;
+  const why =
+    whole === undefined
+      ? `only this node found that the newer ${newer.id} cannot be: ${newer.sentence}`
+      : `the newer ${whole.id} was whole when a node last saw it, and the store may still be being copied: ${whole.sentence}`;
+  throw new E2dError(`Snapshot ${id} is not restored yet, for ${why}`, {
+    code: 'E2D_SNAPSHOT_UNCONFIRMED',
+    remedy: `e2d keeps trying. To restore from the older snapshot now, run "e2d restore ${name}".`,
+  });
+}
+
+function originOf(entry: SnapshotEntry): Pick<StoreReading, 'origin'> {
+  if (entry.kind !== 'e2d') return {};
+  const { requiredSize, settings, lineage, raftIndex, members } = entry.record;
+  const voters = members.filter(({ learner }) => !learner);
+  const size = { requiredSize, ...(settings && { settings }) };
+  return { origin: { ...size, lineage, raftIndex, voters } };
+}

@@ -1,0 +1,135 @@
+import type { UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
+import {
+  type MachineMark,
+  type MarkPlace,
+  markPathOf,
+  readMark,
+  type SeenSnapshot,
+  writeMark,
+} from '../../disk/machine-mark.ts';
+import { missingMount, readMounts, realPathOf } from '../../disk/mounts.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import type { Recognise } from '../catalogue/read-catalogue.ts';
+import { fileFault } from '../store/file-fault.ts';
+import { limited } from '../store/limited-files.ts';
+
+/** A store as it is configured, and the node that uses it. */
+export interface StoreUse {
+  /** The URL of the store, without a secret. */
+  readonly url: string;
+  readonly node: MarkPlace;
+  /**
+   * True for a command: it reads what the node remembers, if it may, and remembers nothing itself.
+   */
+  readonly isVisitor?: boolean;
+  readonly onProblem: (sentence: string) => void;
+}
+
+/**
+ * S1: records the newest snapshot that was seen in the store. A store that lacks it later is not
+ * complete.
+ */
+export async function rememberNewest(
+  { url, node }: Pick<StoreUse, 'url' | 'node'>,
+  newest: SeenSnapshot,
+): Promise<void> {
+  const store = (await readMark(node))?.store ?? null;
+  if (store?.url === url) await writeMark(node, { store: { ...store, newest } });
+}
+
+/** Returns what this machine remembers of the store; null for another store, or for none. */
+export async function storeKnown({
+  url,
+  node,
+}: Pick<StoreUse, 'url' | 'node'>): Promise<MachineMark['store']> {
+  const store = (await readMark(node))?.store ?? null;
+  return store?.url === url ? store : null;
+}
+
+/**
+ * S1: refuses a place that does not have the mark of the store that this node has used there. It
+ * tells nothing of that store: nothing is decided by what is seen there, and nothing is written to
+ * it. A place with the newest snapshot that was seen there is accepted all the same, and its mark
+ * is written anew: the mark is the oldest file of a store, the first one that a rule for old files
+ * removes.
+ */
+export function recogniser({ url, node, onProblem, isVisitor = false }: StoreUse): Recognise {
+  return async (mark, holds) => {
+    const remembered = isVisitor ? readMark(node).catch(() => null) : readMark(node);
+    const used = (await remembered)?.store ?? null;
+    const known = used?.url === url ? used.id : null;
+    const newest = newestKnown(used, url, isVisitor);
+    if (known === null && mark === null) {
+      await refuseBareMountPoint(url);
+      return newest && missed(newest, await markPathOf(node));
+    }
+    const isMarked = mark !== null && (known === null || [null, known].includes(mark.id));
+    if (!isMarked && !(newest !== null && (await holds(newest.id)))) {
+      const found = mark === null ? 'has no mark of the' : 'is another';
+      throw strange(
+        `What is at ${url} ${found} snapshot store that this node has used there: is its disk ` +
+          `or share mounted? If that store is gone for good, remove ${await markPathOf(node)}.`,
+      );
+    }
+    const id = mark?.id ?? null;
+    if (id !== null && id !== known && !isVisitor) {
+      const store = { url, id, ...(newest === null ? {} : { newest }) };
+      await writeMark(node, { store }).catch((problem) => onProblem(forgets(problem)));
+    }
+    return newest && missed(newest, await markPathOf(node));
+  };
+}
+
+/**
+ * Returns the newest snapshot that this machine knows of. A node that is given another store goes
+ * on to miss what it has seen in the one before, until something newer is there. A command may look
+ * into any store.
+ */
+function newestKnown(
+  used: MachineMark['store'],
+  url: string,
+  isVisitor: boolean,
+): SeenSnapshot | null {
+  const newest = used?.newest ?? null;
+  if (used === null || newest === null || used.url === url) return newest;
+  return isVisitor ? null : { ...newest, seenAt: newest.seenAt ?? used.url };
+}
+
+function missed({ id, lineage, seenAt }: SeenSnapshot, file: string | null): UnknownSnapshot {
+  const problem =
+    seenAt === undefined
+      ? `Snapshot ${id}, the newest that this node has seen there, is gone or cut short: the store ` +
+        `is an older copy of itself, or still being copied (if it is lost for good, remove ${file}).`
+      : `Snapshot ${id}, the newest that this node has seen, was in ${seenAt}, and is not in this ` +
+        `store: is --snapshot-backup-url the right one? (If it is lost for good, remove ${file}.)`;
+  return { id, isOwn: true, lineage, isBroken: false, problem };
+}
+
+/**
+ * Refuses a store that was never used, when it is known to belong on a disk that is not mounted
+ * yet.
+ */
+async function refuseBareMountPoint(url: string): Promise<void> {
+  const [, path] = /^file:\/\/(\/.*)$/s.exec(url) ?? [];
+  if (path === undefined) return;
+  const real = await limited(realPathOf)(path).catch((problem: unknown) => {
+    throw fileFault(problem, url, 'be found');
+  });
+  const missing = missingMount(real, await readMounts());
+  if (missing === null) return;
+  throw strange(`The snapshot store ${url} belongs on ${missing}, which is not mounted.`);
+}
+
+function strange(message: string): E2dError {
+  return new E2dError(message, {
+    code: 'E2D_STORE_STRANGE',
+    remedy: 'Nothing is decided by what is seen there, and nothing written to it.',
+  });
+}
+
+function forgets(problem: unknown): string {
+  return (
+    `This machine cannot remember its snapshot store (${textOf(problem)}): an empty mount point ` +
+    'could be taken for an empty store. Name a folder for that in $STATE_DIRECTORY.'
+  );
+}

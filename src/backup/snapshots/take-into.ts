@@ -1,0 +1,123 @@
+import { randomBytes } from 'node:crypto';
+import { type Past, pastOf, wasRolledBack } from '../../../machines/backup/past.ts';
+import { histories, latestHistory } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { Clock } from '../../clock/clock.ts';
+import { e2dVersion } from '../../config/e2d-version.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
+import type { SnapshotRequest } from '../../runtime/host.ts';
+import type { Listing } from '../catalogue/read-catalogue.ts';
+import { lastRevisionIn, listLatestChains } from '../chain/chain-folders.ts';
+import type { BegunSnapshot } from '../change-log/log-start.ts';
+import { saveSnapshot } from '../taking/save-snapshot.ts';
+import type { OnProgress } from '../taking/snapshot-source.ts';
+import type { OpenSnapshots, StoreView } from './open-snapshots.ts';
+import { sourceOf } from './source-of.ts';
+
+export interface TakeRequest
+  extends Pick<SnapshotRequest, 'trigger' | 'lineage' | 'requiredSize' | 'endpoint' | 'machines'> {
+  readonly clock: Pick<Clock, 'wallTime'>;
+  readonly withHashKv: boolean;
+  readonly seen: Pick<Listing, 'entries' | 'unknown'>;
+  /** The snapshot whose stored changes etcd is known not to go on from; absent or null for none. */
+  readonly abandonedId?: string | null;
+  readonly signal: AbortSignal;
+  readonly onProblem: (sentence: string) => void;
+  readonly onProgress?: OnProgress;
+  readonly onBegun?: (snapshot: BegunSnapshot) => void;
+}
+
+/**
+ * S6: takes a snapshot into the store, under the lineage that the cluster itself reports. Throws
+ * `E2D_WRONG_LINEAGE` when the caller names another one.
+ */
+export async function takeInto(
+  snapshots: OpenSnapshots,
+  request: TakeRequest,
+): Promise<SnapshotRecord> {
+  const { config, catalogue, encryptionKey } = snapshots;
+  const { endpoint, lineage, clock, signal, onProblem, seen } = request;
+  const past = { ...pastOf(seen, lineage), ...(await changesIn(snapshots, request)) };
+  const cluster = await readClusterRecord(endpoint, { signal });
+  if (cluster?.lineage !== lineage) throw wrongLineage(lineage, cluster?.lineage ?? null);
+  // Before the data: a change of users that is not in it shows later.
+  const usersMark =
+    config.backupDelayMs === null ? null : await endpoint.usersMark({ signal }).catch(() => null);
+  const record = await saveSnapshot({
+    source: sourceOf(endpoint),
+    store: catalogue.store,
+    describe: {
+      lineage,
+      parent: cluster.parent ?? null,
+      requiredSize: request.requiredSize,
+      ...(usersMark === null ? {} : { usersMark }),
+      ...(cluster.settings && { settings: { flags: cluster.settings.flags } }),
+      e2dVersion: e2dVersion(),
+      retention: config.retention,
+      ...(request.machines && { machines: request.machines }),
+      trigger:
+        past.newest === null && cluster.parent !== undefined ? 'after-restore' : request.trigger,
+    },
+    past,
+    compression: config.compression ? 'gzip' : 'none',
+    key: encryptionKey,
+    withHashKv: request.withHashKv,
+    onBegun: ({ id: snapshotId, revision, takenAtMs }) =>
+      request.onBegun?.({
+        start: { lineage, snapshotId, revision },
+        key: encryptionKey,
+        takenAtMs,
+        usersMark: usersMark ?? undefined,
+      }),
+    onHashMissed: (problem) => onProblem(`${hashMissed} ${textOf(problem)}`),
+    signal,
+    onLeftBehind: (key) => onProblem(`${key} is left of an upload that failed.`),
+    wallTime: () => clock.wallTime(),
+    drawSuffix: () => randomBytes(3).toString('hex'),
+    ...(request.onProgress === undefined ? {} : { onProgress: request.onProgress }),
+  });
+  if (wasRolledBack(past, record)) onProblem(rolledBack(past, record));
+  return record;
+}
+
+/** Looks how far changes are stored, before etcd is asked: one that is behind was rolled back. */
+export async function changesIn(
+  { config, catalogue }: StoreView & Pick<OpenSnapshots, 'config'>,
+  {
+    seen,
+    lineage,
+    trigger,
+    abandonedId,
+    signal,
+  }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
+): Promise<Pick<Past, 'changes'>> {
+  // What a person calls does not know whether the nodes store changes.
+  if (config.backupDelayMs === null && trigger !== 'request') return {};
+  const latest = latestHistory(histories(seen.entries).get(lineage) ?? []);
+  const records = latest.map(({ record }) => record);
+  const chains = await listLatestChains(catalogue.store.objects, records, { signal });
+  const upTo = lastRevisionIn([...chains.values()].flat());
+  const differ = latest.some(({ id }) => id === abandonedId);
+  return upTo === 0 ? {} : { changes: { upTo, differ } };
+}
+
+const hashMissed =
+  'The snapshot is taken without a hash of all keys, so its proof cannot compare them:';
+
+function rolledBack({ newest, changes }: Past, { id, revision }: SnapshotRecord): string {
+  const before = newest?.record;
+  const more = changes === undefined ? '' : ` and changes up to revision ${changes.upTo}`;
+  return (
+    `The cluster was rolled back: it is at revision ${revision}, and the store has its snapshot ` +
+    `${before?.id} of revision ${before?.revision}${more}. What it wrote after the point that it ` +
+    `went back to is there only; from now on ${id} counts as the newest.`
+  );
+}
+
+function wrongLineage(known: string, found: string | null): E2dError {
+  return new E2dError(
+    `The cluster says that it is of lineage ${found ?? 'none'}, and this node knows it as ${known}.`,
+    { code: 'E2D_WRONG_LINEAGE', remedy: 'Nothing was written to the store (S6).' },
+  );
+}

@@ -1,0 +1,34 @@
+import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
+import type { NodeEffects } from '../../../machines/node/effects.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { firstWithQuorum } from '../../etcd/client/quorum-of.ts';
+import type { NodeResources } from '../../runtime/resources.ts';
+import { storeOf } from './store-of.ts';
+
+/**
+ * Takes a snapshot from the first of the endpoints that reaches a quorum. Throws
+ * `E2D_DATA_AT_STAKE` where the cluster has written on after the revision that it was to end at.
+ */
+export async function takeSnapshot(
+  { host, endpoints }: Pick<NodeResources, 'host' | 'endpoints'>,
+  { endpoints: urls, clusterId, endsAt, ...request }: NodeEffects['takeSnapshot']['input'],
+  signal: AbortSignal,
+): Promise<TakenSnapshot> {
+  const manager = storeOf(host);
+  const among = urls.map((url) => endpoints.at(url));
+  const endpoint = await firstWithQuorum(clusterId, among, { signal, timeoutMs: 1_000 });
+  const taken = await manager.take({ ...request, endpoint }, signal);
+  if (endsAt !== undefined && taken.revision > endsAt) throw writtenOn(endsAt);
+  return taken;
+}
+
+/** S2: the error for a copy of a cluster that does not hold all of its writes. */
+export function writtenOn(revision: number): E2dError {
+  return new E2dError(
+    `The cluster has written on after revision ${revision}, to which its keys were copied.`,
+    {
+      code: 'E2D_DATA_AT_STAKE',
+      remedy: 'It goes on as it is. Give the order again: somebody let clients in meanwhile.',
+    },
+  );
+}

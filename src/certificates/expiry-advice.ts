@@ -1,0 +1,74 @@
+import { shellWord } from '../errors/shown.ts';
+import { expiryOf, inSeconds } from '../pki/expiry.ts';
+import type { Certificate } from '../pki/read-certificates.ts';
+
+/** A file that runs out, and what e2d knows of its renewal. */
+interface Expiring {
+  readonly path: string;
+  readonly certificates: readonly Certificate[];
+  /** The authorities of the certificate, with their file; null for a file of authorities. */
+  readonly signedBy: Pick<Expiring, 'path' | 'certificates'> | null;
+  /** The time from which on this node renews it by itself; null where it does not. */
+  readonly renewedFrom: Date | null;
+  readonly caKeyFile: string | null;
+}
+
+/** Returns what comes of a certificate that runs out, or the command that a person can paste. */
+export function expiryAdvice(expiring: Expiring, now: Date): string {
+  const { path, certificates, signedBy, renewedFrom, caKeyFile } = expiring;
+  if (signedBy === null) {
+    return certificates.some((one) => expiryOf([one], now)?.stage === null)
+      ? 'the file has one that lasts longer, too; take the old one out once no certificate needs it'
+      : newAuthority(expiring, certificates, now);
+  }
+  if (renewedFrom !== null && !certificates.some((one) => hasEnded(one, now))) {
+    return `it is renewed by itself from ${inSeconds(renewedFrom)} on`;
+  }
+  const [leaf] = certificates;
+  const mayLastLonger = signedBy.certificates.some(
+    ({ notAfter }) => leaf === undefined || notAfter > leaf.notAfter,
+  );
+  if (!mayLastLonger) {
+    return `its authority lasts no longer: ${newAuthority(expiring, signedBy.certificates, now)}`;
+  }
+  const command = `e2d pki renew ${shellWord(path)} --ca-cert ${shellWord(signedBy.path)} --ca-key`;
+  return renewedFrom !== null && caKeyFile !== null
+    ? `renew it with "${command} ${shellWord(caKeyFile)}"`
+    : `renew it with "${command} ca.key", where ca.key is the private key of that authority`;
+}
+
+/**
+ * Returns how to replace the authorities. Once all have run out, etcd lets nobody in who could
+ * carry out a change: then the files are replaced by hand.
+ */
+function newAuthority(
+  { caKeyFile }: Pick<Expiring, 'caKeyFile'>,
+  present: readonly Certificate[],
+  now: Date,
+): string {
+  const files = '--ca-cert new.crt --ca-key new.key';
+  const made = `make a new authority with "e2d pki init --name ${freeName(present)} ${files}"`;
+  if (present.every((one) => hasEnded(one, now))) {
+    return (
+      `${made}, issue certificates for each node with "e2d pki gencerts ${files} --output-dir ` +
+      'NODE --hosts HOST", and replace the files of all nodes by these and new.crt'
+    );
+  }
+  const rotate = 'e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key';
+  const change = `${made}, and change to it with "${rotate}`;
+  return caKeyFile === null
+    ? `${change} --old-ca-key ca.key", where ca.key is the private key of the present one`
+    : `${change}"`;
+}
+
+/** Clients look for an authority by its name, so that two must not share one. */
+function freeName(present: readonly Certificate[]): string {
+  const taken = present.map(({ subject }) => subject);
+  let count = 2;
+  while (taken.includes(`CN=e2d-ca-${count}`)) count += 1;
+  return `e2d-ca-${count}`;
+}
+
+function hasEnded({ notAfter }: Certificate, now: Date): boolean {
+  return notAfter <= now;
+}

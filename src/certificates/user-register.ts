@@ -1,0 +1,101 @@
+import { X509Certificate } from 'node:crypto';
+import type { Clock } from '../clock/clock.ts';
+import { keepLooking } from '../clock/keep-looking.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import type { EndpointTls } from '../etcd/client/connection.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import { EtcdFault, isForUsers } from '../etcd/client/etcd-fault.ts';
+import { registerE2dUser } from '../etcd/users/e2d-users.ts';
+import type { Log } from '../log/create-log.ts';
+import type { OwnMember } from '../runtime/host.ts';
+
+/**
+ * Returns the etcd user that a certificate (PEM) stands for: its CN. Empty when it has no CN or
+ * more than one, or is no certificate.
+ */
+export function userOf(certificate: Buffer | undefined): string {
+  try {
+    const { subject } = new X509Certificate(certificate ?? '').toLegacyObject();
+    return typeof subject.CN === 'string' ? subject.CN : '';
+  } catch {
+    return '';
+  }
+}
+
+export interface UserParts {
+  readonly shown: () => EndpointTls;
+  /** The private key (PEM) of our own etcd's server, which proves that the entry is genuine. */
+  readonly serverKey: () => Promise<Buffer>;
+  /** Our own member. */
+  readonly own: EtcdEndpoint;
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimeout' | 'clearTimeout'>;
+  readonly log: Pick<Log, 'info' | 'warn'>;
+}
+
+const lookEveryMs = 10_000;
+/**
+ * The time after which the entry is checked again: others may write there, and the server's key may
+ * have changed.
+ */
+const lookAgainAfterMs = 60_000;
+const timeoutMs = 2_000;
+
+/**
+ * Registers in the cluster the etcd user of this node's e2d, and again when the certificate or the
+ * entry has changed: "e2d etcd auth enable" then locks nobody out. Also logs when e2d is locked
+ * out, which shows here first.
+ */
+export function keepUserKnown(
+  { shown, serverKey, own, clock, log }: UserParts,
+  member: OwnMember,
+  signal: AbortSignal,
+): Promise<never> {
+  let registered: string | null = null;
+  let lookedAtMs = 0;
+  let warned = '';
+  const look = async () => {
+    const user = userOf(shown().certificate);
+    if (user !== registered || clock.nowMs() - lookedAtMs >= lookAgainAfterMs) {
+      try {
+        const request = { user, node: member.name, bounds: { signal, timeoutMs } };
+        const key = { serverKey: await serverKey() };
+        const isNew = await registerE2dUser(own, member.id, { ...request, ...key });
+        if (isNew || user !== registered) {
+          log.info({ user }, 'e2d is known to the cluster by the CN of its certificate.');
+        }
+        [registered, lookedAtMs, warned] = [user, clock.nowMs(), ''];
+      } catch (problem) {
+        // Whether etcd answers at all is looked after elsewhere.
+        const isRefused = problem instanceof EtcdFault && isForUsers(problem);
+        if (isRefused && textOf(problem) !== warned) {
+          warned = textOf(problem);
+          log.warn({ user, fault: warned }, 'e2d cannot write to the cluster as its user.');
+        }
+      }
+    }
+    return lookEveryMs;
+  };
+  return keepLooking(look, clock, signal);
+}
+
+const tellEveryMs = 60_000;
+
+/**
+ * Returns a function that logs when etcd refuses this node's e2d as a user: at once, and again now
+ * and then while it lasts.
+ */
+export function tellRefusals({
+  clock,
+  log,
+}: {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Pick<Log, 'warn'>;
+}): (fault: EtcdFault) => void {
+  let toldAtMs: number | null = null;
+  return (fault) => {
+    const nowMs = clock.nowMs();
+    if (!isForUsers(fault) || (toldAtMs !== null && nowMs - toldAtMs < tellEveryMs)) return;
+    toldAtMs = nowMs;
+    log.warn({ fault: fault.message }, 'etcd is well, and does not let e2d in.');
+  };
+}

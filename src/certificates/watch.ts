@@ -1,0 +1,232 @@
+import { readFile } from 'node:fs/promises';
+import { type Observable, ReplaySubject } from 'rxjs';
+import type { CertificateReport } from '../../machines/status-report.ts';
+import type { Clock } from '../clock/clock.ts';
+import { startLooking } from '../clock/keep-looking.ts';
+import type { EtcdUrls, TlsFiles } from '../config/node-config.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import type { EndpointTls } from '../etcd/client/connection.ts';
+import type { Log } from '../log/create-log.ts';
+import { expiryOf, expirySentence } from '../pki/expiry.ts';
+import { type Certificate, readCertificates } from '../pki/read-certificates.ts';
+import { checkClientTls, isLasting, tlsFlaws } from './check-tls.ts';
+import { expiryAdvice } from './expiry-advice.ts';
+import { renewalTimes } from './renewal.ts';
+import { endpointTls } from './tls.ts';
+
+/**
+ * The number of looks in the life of the certificate that lives the shortest. `lookEveryMs` bounds
+ * the pause between them.
+ */
+const looksInALife = 60;
+const lookEveryMs = { least: 500, most: 10_000 };
+
+export interface WatchParts {
+  /** The key with which this node renews its certificates; null where it does not. */
+  readonly caKeyFile: string | null;
+  /** The URLs that the certificates of this node's etcd must be good for. */
+  readonly urls: EtcdUrls;
+  readonly clock: Pick<Clock, 'wallTime' | 'setTimeout' | 'clearTimeout'>;
+  readonly log: Pick<Log, 'warn' | 'info'>;
+}
+
+interface WatchedFile {
+  readonly role: string;
+  readonly path: string;
+  /** The file with its authorities; null for such a file. */
+  readonly caFile: string | null;
+}
+
+interface Seen extends WatchedFile {
+  readonly certificates: readonly Certificate[];
+  /** The reason why the file could not be read, as a sentence; null when it could. */
+  readonly problem: string | null;
+}
+
+/**
+ * Checks the certificates of this node now and then: warns before one runs out, and has e2d use a
+ * renewed one for its next connection. etcd reads its own files at every handshake.
+ */
+export class CertificateWatch {
+  readonly #files: readonly WatchedFile[];
+  readonly #tls: TlsFiles;
+  readonly #parts: WatchParts;
+  #shown: EndpointTls = {};
+  #seen: readonly Seen[] = [];
+  /** The times from which on this node renews files by itself; null while none runs out. */
+  #renewals: ReadonlyMap<string, Date> | null = null;
+  #stages = new Map<string, number | null>();
+  /** What is wrong with the files as they are since they were changed; null when nothing is. */
+  #unfit: string | null = null;
+  #looking: { readonly stop: () => void } | null = null;
+  readonly #looks = new ReplaySubject<void>(1);
+
+  private constructor(tls: TlsFiles, parts: WatchParts) {
+    this.#tls = tls;
+    this.#parts = parts;
+    const roles = [
+      ['ca', tls.caCertFile, null],
+      ['server', tls.server.certFile, tls.caCertFile],
+      ['peer', tls.peer.certFile, tls.peerCaCertFile],
+      ['client', tls.client.certFile, tls.caCertFile],
+      ...(tls.peerCaCertFile === tls.caCertFile
+        ? []
+        : [['peer-ca', tls.peerCaCertFile, null] as const]),
+    ] as const;
+    this.#files = roles.map(([role, path, caFile]) => ({ role, path, caFile }));
+  }
+
+  /**
+   * Reads the files and starts to watch them. Throws `E2D_TLS_FILE` when a file cannot be read now;
+   * later that is a warning.
+   */
+  static async start(tls: TlsFiles, parts: WatchParts): Promise<CertificateWatch> {
+    const watch = new CertificateWatch(tls, parts);
+    watch.#shown = (await endpointTls(tls)).tls ?? {};
+    await watch.look();
+    const lookAgain = async () => {
+      await watch.look();
+      return pauseAfter(watch.#seen);
+    };
+    const { clock } = parts;
+    watch.#looking = startLooking(lookAgain, { clock, firstAfterMs: pauseAfter(watch.#seen) });
+    return watch;
+  }
+
+  /** Emits after every look. A later subscriber gets the latest one at once. */
+  get looks$(): Observable<void> {
+    return this.#looks;
+  }
+
+  /** Returns the authority, certificate and key for a connection that e2d makes now. */
+  readonly shown = (): EndpointTls => this.#shown;
+
+  report(): readonly CertificateReport[] {
+    const now = this.#parts.clock.wallTime();
+    return this.#seen.flatMap(({ role, path, certificates }) => {
+      const expiry = expiryOf(certificates, now);
+      const leaf = certificates[0];
+      if (expiry === null || leaf === undefined) return [];
+      const { notAfter, leftMs } = expiry;
+      return [{ role, path, subject: leaf.subject, notAfter: notAfter.toISOString(), leftMs }];
+    });
+  }
+
+  warnings(): readonly string[] {
+    const now = this.#parts.clock.wallTime();
+    // Nobody has to do anything about a file that is renewed by itself.
+    const sentences = this.#seen
+      .filter((seen) => !this.#isCaredFor(seen, now))
+      .map((seen) => this.#trouble(seen, now));
+    return [...new Set([this.#unfit, ...sentences].filter((sentence) => sentence !== null))];
+  }
+
+  stop(): void {
+    this.#looking?.stop();
+    this.#looks.complete();
+  }
+
+  /** Checks the files now, and uses changed certificates from then on. */
+  async look(): Promise<void> {
+    const before = fingerprintsOf(this.#seen);
+    this.#seen = await Promise.all(this.#files.map(read));
+    const isChanged = before !== '' && before !== fingerprintsOf(this.#seen);
+    if (isChanged || this.#unfit !== null) await this.#show();
+    if (isChanged) this.#renewals = null;
+    await this.#readRenewals();
+    this.#tellStages();
+    this.#looks.next();
+  }
+
+  async #show(): Promise<void> {
+    const { log } = this.#parts;
+    const unfit = await this.#takeUp();
+    if (unfit === null) log.info('The certificates were renewed; they are shown from now on.');
+    else if (unfit !== this.#unfit) log.warn(unfit);
+    this.#unfit = unfit;
+  }
+
+  /**
+   * Takes up changed files, unless they do not fit together: files that are being replaced do so
+   * after a moment, and those of before are shown until then. Returns what is wrong with them; null
+   * when nothing is. etcd shows its own at once: they may be those of another host.
+   */
+  async #takeUp(): Promise<string | null> {
+    const { urls, clock } = this.#parts;
+    try {
+      await checkClientTls(this.#tls, clock.wallTime());
+      this.#shown = (await endpointTls(this.#tls)).tls ?? {};
+      const flaw = (await tlsFlaws(this.#tls, urls, clock.wallTime())).find(isLasting);
+      if (flaw === undefined) return null;
+      return `etcd shows changed certificates that others refuse: ${flaw.sentence} ${flaw.remedy}`;
+    } catch (problem) {
+      return `the changed certificates are not used yet: ${textOf(problem)}`;
+    }
+  }
+
+  /** Warns once at each stage of a certificate's way to its end. */
+  #tellStages(): void {
+    const now = this.#parts.clock.wallTime();
+    for (const seen of this.#seen) {
+      const { path, certificates, problem } = seen;
+      const expiry = expiryOf(certificates, now);
+      const stage = problem !== null ? -1 : (expiry?.stage ?? null);
+      if (this.#stages.get(path) === stage) continue;
+      this.#stages.set(path, stage);
+      const sentence = this.#trouble(seen, now);
+      const level = this.#isCaredFor(seen, now) ? 'info' : 'warn';
+      if (sentence !== null) this.#parts.log[level](`${sentence}.`);
+    }
+  }
+
+  /** Opening an authority takes code that a node should not load before it needs it. */
+  async #readRenewals(): Promise<void> {
+    const now = this.#parts.clock.wallTime();
+    const isAny = this.#seen.some(({ certificates }) => isRunningOut(certificates, now));
+    if (!isAny || this.#renewals !== null) return;
+    const { caKeyFile } = this.#parts;
+    this.#renewals = await renewalTimes({ tls: this.#tls, caKeyFile }).catch(() => new Map());
+  }
+
+  #isCaredFor({ path, certificates, problem }: Seen, now: Date): boolean {
+    const isOver = expiryOf(certificates, now)?.stage === 0;
+    return problem === null && !isOver && this.#renewals?.has(path) === true;
+  }
+
+  /** Returns what is wrong with a file, and what to do about it; null when nothing is. */
+  #trouble({ path, certificates, caFile, problem }: Seen, now: Date): string | null {
+    const expiry = expiryOf(certificates, now);
+    if (problem !== null || expiry === null) return problem;
+    const signedBy = this.#seen.find((one) => one.path === caFile) ?? null;
+    const renewedFrom = this.#renewals?.get(path) ?? null;
+    const { caKeyFile } = this.#parts;
+    const expiring = { path, certificates, signedBy, renewedFrom, caKeyFile };
+    return expirySentence(path, expiry, expiryAdvice(expiring, now));
+  }
+}
+
+function isRunningOut(certificates: readonly Certificate[], now: Date): boolean {
+  return (expiryOf(certificates, now)?.stage ?? null) !== null;
+}
+
+function pauseAfter(seen: readonly Seen[]): number {
+  const lives = seen
+    .flatMap(({ certificates }) => certificates.slice(0, 1))
+    .map(({ notBefore, notAfter }) => notAfter.getTime() - notBefore.getTime());
+  const wishedMs = Math.min(...lives) / looksInALife;
+  return Math.max(lookEveryMs.least, Math.min(lookEveryMs.most, wishedMs));
+}
+
+async function read(file: WatchedFile): Promise<Seen> {
+  const { path } = file;
+  try {
+    return { ...file, certificates: readCertificates(await readFile(path)), problem: null };
+  } catch (cause) {
+    const problem = `the certificate ${path} cannot be read (${textOf(cause)})`;
+    return { ...file, certificates: [], problem };
+  }
+}
+
+function fingerprintsOf(seen: readonly Seen[]): string {
+  return seen.flatMap(({ certificates }) => certificates.map((one) => one.fingerprint)).join();
+}

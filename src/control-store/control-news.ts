@@ -1,0 +1,39 @@
+import type { ControlStep } from '../../machines/control-store/next-step.ts';
+import type { NodeContext } from '../../machines/node/context.ts';
+import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { DriverEntry } from '../runtime/driver.ts';
+import type { News } from '../runtime/news.ts';
+
+/** Returns the warning that something in the control files is not done, and why; null for none. */
+export function controlWarning({ control }: NodeContext): string | null {
+  if (control === undefined || control.problem === null) return null;
+  return `the control files of the store are not heeded: ${control.problem}`;
+}
+
+/** Tells what was taken from the control files: whoever wrote them is not here. */
+export function controlNews({ effects }: Pick<DriverEntry, 'effects'>): readonly News[] {
+  const effect = effects.find(({ id }) => id === 'followControl');
+  if (effect?.kind !== 'start') return [];
+  const { step } = effect.input as NodeEffects['followControl']['input'];
+  const sentence = inWords(step);
+  return sentence === null ? [] : [{ level: 'warn', news: 'control.order', sentence }];
+}
+
+function inWords(step: ControlStep): string | null {
+  switch (step.kind) {
+    case 'order': {
+      const { memberCount, etcdVersion } = step.wanted;
+      const wanted = [
+        ...(memberCount === undefined ? [] : [`${memberCount} members`]),
+        ...(etcdVersion === undefined ? [] : [`etcd ${etcdVersion}`]),
+      ];
+      return `the control store orders ${wanted.join(' and ')}`;
+    }
+    case 'restore':
+      return `the control store has the cluster go back to ${step.command.backup}`;
+    case 'refuse':
+      return `the control store wants ${step.command.backup} restored, and nothing is done: ${step.why}`;
+    default:
+      return null;
+  }
+}

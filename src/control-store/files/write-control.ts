@@ -1,0 +1,80 @@
+import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
+import type { Bounds, ObjectStore } from '../../backup/store/object-store.ts';
+import { isAlreadyThere } from '../../backup/store/store-error.ts';
+import { type Answer, renderCommand, renderSpec } from './control-messages.ts';
+import {
+  answerKey,
+  commandFile,
+  controlFolder,
+  createdKey,
+  ownerKey,
+  specKey,
+  wordKeyOf,
+} from './read-control.ts';
+
+export function writeSpec(objects: ObjectStore, spec: ClusterSpec, bounds: Bounds): Promise<void> {
+  return objects.replace(specKey, renderSpec(spec), bounds);
+}
+
+/** Says which cluster heeds the control files. */
+export function writeOwner(objects: ObjectStore, lineage: string, bounds: Bounds): Promise<void> {
+  return objects.replace(ownerKey, ownFile({ lineage }), bounds);
+}
+
+function ownFile(content: object): string {
+  return JSON.stringify({ version: 1, ...content });
+}
+
+/** Marks the cluster as created: without the mark, an etcd-manager would create it anew. */
+export function markCreated(objects: ObjectStore, now: Date, bounds: Bounds): Promise<void> {
+  return objects.replace(createdKey, `{"timestamp":${nanosecondsOf(now)}}`, bounds);
+}
+
+/** Puts a command behind those that wait, and returns it. */
+export async function addCommand(
+  objects: ObjectStore,
+  given: Omit<ControlCommand, 'key' | 'timestamp'> & { readonly now: Date },
+  bounds: Bounds,
+): Promise<ControlCommand> {
+  const { now, ...command } = given;
+  const timestamp = nanosecondsOf(now);
+  const second = `${now.toISOString().slice(0, 19)}Z`;
+  for (let sequence = 0; ; sequence += 1) {
+    const key = `${controlFolder}${second}-${String(sequence).padStart(6, '0')}/${commandFile}`;
+    try {
+      const { lineage, backup } = command;
+      // First: whoever sees the command must see what belongs to it.
+      if (lineage !== null) {
+        await objects.create(wordKeyOf(key), bodyOf(ownFile({ lineage, backup })), bounds);
+      }
+      await objects.create(key, bodyOf(renderCommand({ ...command, timestamp })), bounds);
+      return { ...command, key, timestamp };
+    } catch (problem) {
+      if (!isAlreadyThere(problem)) throw problem;
+    }
+  }
+}
+
+/** Removes a command, with what e2d has put beside it. */
+export async function removeCommand(
+  objects: ObjectStore,
+  { key }: Pick<ControlCommand, 'key'>,
+  bounds: Bounds,
+): Promise<void> {
+  await objects.remove(key, bounds);
+  await objects.remove(wordKeyOf(key), bounds);
+}
+
+/** Leaves word of what became of a command, for whoever has nothing but the store. */
+export function writeAnswer(objects: ObjectStore, answer: Answer, bounds: Bounds): Promise<void> {
+  const content = JSON.stringify({ version: 1, ...answer }, null, 2);
+  return objects.replace(answerKey, `${content}\n`, bounds);
+}
+
+function nanosecondsOf(now: Date): string {
+  return `${now.getTime()}000000`;
+}
+
+async function* bodyOf(text: string): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(text);
+}

@@ -1,0 +1,108 @@
+import type { ClusterSpec, ControlCommand } from '../../machines/control-store/control-files.ts';
+import type { NodeEffects } from '../../machines/node/effects.ts';
+import { settingsOrdered } from '../../machines/rolling-restart/next-settings.ts';
+import { storeOf } from '../backup/snapshots/store-of.ts';
+import { writeAgreed } from '../etcd/membership/agreed-spec.ts';
+import { orderSettings, orderSize, readOrders } from '../etcd/membership/member-orders.ts';
+import { enforcePreflight } from '../preflight/enforce.ts';
+import { changeToVersion, planVersion } from '../rolling-restart/plan-version.ts';
+import { checkRestarts, checkSize } from '../rolling-restart/preflight/check-request.ts';
+import { versionRefused } from '../rolling-restart/version-refused.ts';
+import type { LaunchPlan } from '../runtime/host.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import {
+  markCreated,
+  removeCommand,
+  writeAnswer,
+  writeOwner,
+  writeSpec,
+} from './files/write-control.ts';
+
+type Request = NodeEffects['followControl']['input'];
+
+const timeoutMs = 5_000;
+
+/**
+ * Does one step between the control files and the cluster. What both agree on is written down last:
+ * cut short before that, the next look finds them alike, or asks a person.
+ */
+export async function followControl(
+  resources: NodeResources,
+  { step, lineage }: Request,
+  signal: AbortSignal,
+): Promise<null> {
+  const { own, clock, host } = resources;
+  const objects = await storeOf(host).openControl(signal);
+  const bounds = { signal, timeoutMs };
+  const agree = (spec: ClusterSpec | null) => writeAgreed(own, { lineage, spec }, bounds);
+  /** The answer comes first: whoever misses his command is to find it. */
+  const answer = async (command: ControlCommand, sentence: string) => {
+    const answeredAt = clock.wallTime().toISOString();
+    await writeAnswer(objects, { backup: command.backup, sentence, answeredAt }, { signal });
+    await removeCommand(objects, command, { signal });
+  };
+  switch (step.kind) {
+    case 'claim':
+      await writeOwner(objects, lineage, { signal });
+      break;
+    case 'begin':
+      for (const command of step.commands) {
+        const isDone = command.backup === step.restoredFrom;
+        const old = `nothing was done, for it is older than lineage ${lineage} of the cluster`;
+        await answer(command, isDone ? 'the cluster was restored from it' : old);
+      }
+      await agree(null);
+      break;
+    case 'mark':
+      await markCreated(objects, clock.wallTime(), { signal });
+      break;
+    case 'write':
+      await writeSpec(objects, step.spec, { signal });
+      await agree(step.spec);
+      break;
+    case 'agree':
+      await agree(step.spec);
+      break;
+    case 'order':
+      await order(resources, step.wanted, signal);
+      await agree(step.spec);
+      break;
+    case 'refuse':
+      await answer(step.command, `nothing was done, for ${step.why}`);
+      break;
+    case 'restore':
+      await answer(
+        step.command,
+        'the cluster was told to go back: "e2d status" shows how far it is',
+      );
+      break;
+  }
+  return null;
+}
+
+const by = 'the control store';
+
+/** Gives the orders that "e2d cluster set" would give. */
+async function order(
+  { own, endpoints, clock, config, host }: NodeResources,
+  { memberCount, etcdVersion }: Partial<ClusterSpec>,
+  signal: AbortSignal,
+): Promise<void> {
+  const bounds = { signal, timeoutMs };
+  const at = clock.wallTime();
+  const parts = { own, endpoints, signal };
+  const { record } = await readOrders(own, bounds);
+  if (memberCount !== undefined) enforcePreflight(await checkSize(memberCount, record, parts));
+  if (etcdVersion !== undefined) {
+    const { cacheDir } = config.etcd;
+    const plan = await planVersion(etcdVersion, { etcd: own, endpoints, cacheDir, bounds });
+    // Whoever writes to the store has not been told what is lost, and gives no word for it.
+    if ('why' in plan) throw versionRefused(plan.why);
+    const change = { what: `etcd ${plan.to}`, changed: changeToVersion(plan), since: plan.from };
+    const after = { ...record, wantedSettings: change.changed(settingsOrdered(record)) };
+    const checkNode = async (launches: LaunchPlan) => host.preflight?.(launches, signal) ?? [];
+    enforcePreflight(await checkRestarts({ before: record, after }, parts, checkNode));
+    await orderSettings(own, { by, at, ...change }, bounds);
+  }
+  if (memberCount !== undefined) await orderSize(own, { by, at, size: memberCount }, bounds);
+}

@@ -1,0 +1,60 @@
+import { isDeepStrictEqual } from 'node:util';
+import { catchError, distinctUntilChanged, map, type Observable, of } from 'rxjs';
+import type { ControlReading } from '../../machines/control-store/control-files.ts';
+import { seatsOf } from '../../machines/membership/size.ts';
+import type { NodeEvent } from '../../machines/node/events.ts';
+import type { NodeObservers } from '../../machines/node/observers.ts';
+import { settingsOrdered } from '../../machines/rolling-restart/next-settings.ts';
+import { storeOf } from '../backup/snapshots/store-of.ts';
+import { readAgreed } from '../etcd/membership/agreed-spec.ts';
+import { readOrders } from '../etcd/membership/member-orders.ts';
+import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
+import type { NodeSight } from '../runtime/resources.ts';
+import { toFault } from '../runtime/to-fault.ts';
+import { readControl } from './files/read-control.ts';
+
+/** Whoever has left a command there is to see within a minute that it is heeded. */
+const longestPauseMs = 30_000;
+const timeoutMs = 5_000;
+
+/**
+ * Reads the control files, and what the cluster says itself: every half minute, or as often as
+ * snapshots are taken where that is more often.
+ */
+export function observeControl(
+  resources: NodeSight,
+  { lineage }: NodeObservers['observeControl'],
+): Observable<NodeEvent> {
+  const { clock, config, scheduler } = resources;
+  const everyMs = Math.min(config.snapshots?.intervalMs ?? longestPauseMs, longestPauseMs);
+  const read = () =>
+    abortable$((signal) => readBoth(resources, lineage, signal)).pipe(
+      catchError((problem) => of(toFault(problem))),
+    );
+  return repeatProbe$({ everyMs$: of(everyMs), scheduler }, read).pipe(
+    distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),
+    map((reading) => ({ type: 'control.read', atMs: clock.nowMs(), reading })),
+  );
+}
+
+async function readBoth(
+  { own, host }: NodeSight,
+  lineage: string,
+  signal: AbortSignal,
+): Promise<ControlReading> {
+  const bounds = { signal, timeoutMs };
+  const agreed = await readAgreed(own, lineage, bounds);
+  const { record } = await readOrders(own, bounds);
+  const ordered = {
+    memberCount: seatsOf(record),
+    etcdVersion: settingsOrdered(record).version ?? '',
+  };
+  const objects = await storeOf(host).openControl(signal);
+  const restoredFrom = record.parent?.snapshotId;
+  return {
+    files: await readControl(objects, { signal }),
+    agreed,
+    ordered,
+    ...(restoredFrom === undefined ? {} : { restoredFrom }),
+  };
+}

@@ -1,0 +1,164 @@
+import type { PrefixUse, SpaceOutcome } from '../../machines/defrag/outcomes.ts';
+import { isComfortable, scarceRoom, writesAreRefused } from '../../machines/defrag/quota.ts';
+import { inSeries } from '../../machines/in-series.ts';
+import { mebibytes } from '../../machines/mebibytes.ts';
+import { ownStatus } from '../../machines/member/status.ts';
+import type { NodeContext } from '../../machines/node/context.ts';
+import type { OwnProbe } from '../../machines/probe-facts.ts';
+import { type Advice, advise, takeAction } from '../../machines/remedy.ts';
+import type { RoomReport } from '../../machines/status-report.ts';
+import { wholeSeconds } from '../backup/reports/snapshot-status.ts';
+import { shortened } from '../errors/shown.ts';
+import { memberReports, namesOf } from '../membership/member-reports.ts';
+import type { DriverEntry } from '../runtime/driver.ts';
+import type { News } from '../runtime/news.ts';
+
+/** Any client may have written any key. */
+const longestPrefix = 100;
+
+type Step = Pick<DriverEntry, 'atMs' | 'event' | 'snapshot'>;
+
+/** Tells when etcd refuses every write, and when it takes writes again. Every node tells it. */
+export function databaseNews(): (step: Step) => readonly News[] {
+  let seen: OwnProbe | null = null;
+  let fullAtMs: number | null = null;
+  /** Set once this e2d has seen room: only then does it know since when the database was full. */
+  let hadRoom = false;
+  /**
+   * The time of the first look without the alarm. A second look must agree, since the alarm is gone
+   * for a moment whenever freed space is counted.
+   */
+  let roomyAtMs: number | null = null;
+  return ({ atMs, snapshot: { context } }) => {
+    // An etcd that does not answer says nothing about its alarms (S1).
+    if (context.probe === seen || ownStatus(context) === null) return [];
+    seen = context.probe;
+    if (writesAreRefused(context)) {
+      const isNew = fullAtMs === null;
+      [fullAtMs, roomyAtMs] = [fullAtMs ?? atMs, null];
+      const sentence =
+        'etcd refuses every write: its database has reached the quota; e2d makes room if old versions of keys can go, and "e2d status" says if not';
+      return isNew ? [{ level: 'error', news: 'database.full', rule: 'S14', sentence }] : [];
+    }
+    if (fullAtMs === null) {
+      hadRoom = true;
+      return [];
+    }
+    if (roomyAtMs === null) {
+      roomyAtMs = atMs;
+      return [];
+    }
+    const lasted = wholeSeconds(roomyAtMs - fullAtMs);
+    const sentence = hadRoom
+      ? `etcd takes writes again, after ${lasted} with a full database`
+      : `etcd takes writes again; its database was full when this e2d was started, ${lasted} before`;
+    [fullAtMs, hadRoom] = [null, true];
+    return [{ level: 'warn', news: 'database.back', sentence }];
+  };
+}
+
+/** Tells the result of making room, on the node that did it. A failure is told once. */
+export function roomNews(): (step: Step) => readonly News[] {
+  let isFull = false;
+  return ({ event, snapshot: { context } }) => {
+    const { space } = context;
+    if (event.type !== 'xstate.done.actor.freeSpace' || space === null) return [];
+    const wasFull = isFull;
+    isFull = space.kind === 'full' || (isFull && space.kind !== 'made');
+    if (space.kind === 'made') {
+      const made = `room was made in the database: ${costInWords(space.keptRevisions)}`;
+      const scarce = scarceRoom(context);
+      const sentence = scarce === null ? made : `${made}; but ${fullSoon(scarce)}`;
+      const level = scarce === null ? 'warn' : 'error';
+      return [{ level, news: 'database.freed', rule: 'S14', sentence }];
+    }
+    if (space.kind !== 'full' || wasFull) return [];
+    const { sentence, command } = fullOfLiveData(space);
+    return [
+      { level: 'error', news: 'database.full', rule: 'S14', sentence: `${sentence}. ${command}` },
+    ];
+  };
+}
+
+function costInWords(keptRevisions: number | null): string {
+  if (keptRevisions === null) return 'the members gave back what they did not use';
+  const kept = keptRevisions === 0 ? '' : ` but for the latest ${keptRevisions} revisions`;
+  return `its history was forgotten${kept}, and a watcher that lags further behind has to list anew`;
+}
+
+/** Returns the report on a database that is full of live data. e2d cannot say what to delete. */
+export function fullOfLiveData({
+  inUseBytes,
+  quotaBytes,
+  prefixes = [],
+}: Extract<SpaceOutcome, { readonly kind: 'full' }>): { readonly sentence: string } & Advice {
+  return {
+    sentence: `etcd takes no writes, for its database is full: ${mebibytes(inUseBytes)} of live data fill its quota of ${mebibytes(quotaBytes)}${largestInWords(prefixes)}`,
+    // A full database takes no order for all members either.
+    ...advise(
+      takeAction('delete-keys', 'Delete keys that you do not need.'),
+      takeAction(
+        'change-flags',
+        `Or add --quota-backend-bytes=${2 * quotaBytes} to --etcd-extra-args, and restart every e2d.`,
+      ),
+    ),
+  };
+}
+
+/** `, among them about 15.0 MiB in /registry/events/ (120 keys)`: others may be unseen. */
+export function largestInWords(prefixes: readonly PrefixUse[]): string {
+  const each = prefixes.map(
+    ({ prefix, bytes, keys }) =>
+      `${mebibytes(bytes)} in ${shortened(prefix, longestPrefix)} (${keys === 1 ? '1 key' : `${keys} keys`})`,
+  );
+  return each.length === 0 ? '' : `, among them about ${inSeries(each)}`;
+}
+
+/** Returns what is wrong, and what a person can do, where live data has left little room. */
+function fullSoon(room: RoomReport): string {
+  return `${mebibytes(room.inUseBytes)} of live data take up most of the quota of ${mebibytes(room.quotaBytes)}, and a few large writes fill it again: ${remedy(room)}`;
+}
+
+/** The share of the quota at which the database counts as almost full, as in etcd's own alerts. */
+const fillingShare = 0.95;
+
+/**
+ * Returns the warning of an almost full database, here or on another member: one that is full stops
+ * the writes of all. Null while there is room, and once it is full: then etcd says so.
+ */
+export function fillingUp(room: RoomReport | null, context: NodeContext): string | null {
+  if (room === null) return null;
+  const { quotaBytes } = room;
+  const isFilling = (sizeBytes: number) =>
+    sizeBytes >= fillingShare * quotaBytes && sizeBytes < quotaBytes;
+  const warn = (database: string, use: Omit<RoomReport, 'quotaBytes'>) =>
+    `${database} takes up ${mebibytes(use.sizeBytes)} of its quota of ${mebibytes(quotaBytes)}, and once it is full etcd refuses every write: ${remedy({ ...use, quotaBytes })}`;
+  if (isFilling(room.sizeBytes)) return warn('the database', room);
+  const [fullest] = memberReports(context, 0)
+    .filter(
+      ({ id, dbSizeBytes }) => id !== context.identity.memberId && isFilling(dbSizeBytes ?? 0),
+    )
+    .sort((a, b) => (b.dbSizeBytes ?? 0) - (a.dbSizeBytes ?? 0));
+  if (fullest === undefined) return null;
+  const sizeBytes = fullest.dbSizeBytes ?? 0;
+  const inUseBytes = fullest.dbInUseBytes ?? sizeBytes;
+  return warn(`the database of ${namesOf([fullest])}`, { sizeBytes, inUseBytes });
+}
+
+/**
+ * Returns the warning of a database that is no larger than it may be, but mostly in use. Every node
+ * tells it of its own, whichever made room in it before.
+ */
+export function mostlyInUse(room: RoomReport | null): string | null {
+  if (room === null || isComfortable(room)) return null;
+  const { inUseBytes, quotaBytes } = room;
+  return `${mebibytes(inUseBytes)} of the database’s quota of ${mebibytes(quotaBytes)} are in use, and once it is full etcd refuses every write: ${remedy(room)}`;
+}
+
+/** What is free counts, too, until it is given back. */
+function remedy({ sizeBytes, inUseBytes, quotaBytes }: RoomReport): string {
+  if (isComfortable({ sizeBytes, inUseBytes, quotaBytes })) {
+    return `"e2d defrag" gives back ${mebibytes(sizeBytes - inUseBytes)} of it, which are free`;
+  }
+  return `delete keys that nobody needs, or raise the quota by "e2d cluster set --etcd quota-backend-bytes=${2 * quotaBytes}"`;
+}

@@ -1,0 +1,215 @@
+import {
+  type Defragmented,
+  databasesOf,
+  isWorthAStall,
+  type MemberDatabase,
+} from '../../machines/defrag/defragmentation.ts';
+import { checkDefragmentationSpace, type NodeDisk } from '../../machines/defrag/disk-space.ts';
+import type { DefragmentationOutcome, Obstacle } from '../../machines/defrag/outcomes.ts';
+import type { MemberId } from '../../machines/facts.ts';
+import {
+  checkDefragmentation,
+  refuseDefragmentationNow,
+} from '../../machines/preflight/defragmentation.ts';
+import { type Finding, findingText } from '../../machines/preflight/finding.ts';
+import { startLooking } from '../clock/keep-looking.ts';
+import { pause } from '../clock/pause.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import { faultOf } from '../etcd/client/etcd-fault.ts';
+import { type EtcdCluster, lookAtCluster } from '../etcd/membership/hand-over.ts';
+import { attemptLock, boundsOf, type ClusterDeps } from '../etcd/membership/locked-work.ts';
+import { type MembershipLock, releaseLock } from '../etcd/membership/membership-lock.ts';
+import { wantedReader } from '../etcd/membership/pause.ts';
+import { type Clear, giveBack, lookAtVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
+import { readLatest, writeLatest } from './latest-defragmentation.ts';
+
+/** The time by which the lock outlasts the longest stall, if whoever holds it dies. */
+const spareSeconds = 30;
+const renewEveryMs = 5_000;
+/** A member that served nobody has writes to make up for; the next one waits for that. */
+const catchUpMs = 60_000;
+const betweenLooksMs = 100;
+
+export interface DefragmentationOrder {
+  readonly memberIds: readonly MemberId[];
+  /** A member that is expected to serve nobody for longer is left as it is. */
+  readonly maxStallMs: number;
+  /** Called as each of them begins. */
+  readonly onBegin?: (database: MemberDatabase) => void;
+  readonly onDone?: (database: Defragmented) => void;
+}
+
+/** Asks every voter for its database, in the order in which they would be defragmented. */
+export async function weighDatabases(
+  cluster: EtcdCluster,
+  signal: AbortSignal,
+): Promise<readonly MemberDatabase[]> {
+  const seen = await lookAtCluster(cluster, signal);
+  return databasesOf(seen, await readLatest(cluster.own, { signal }));
+}
+
+/** Returns the databases that are due for automatic defragmentation, each with its blocker. */
+export async function weighFragmented(
+  cluster: EtcdCluster,
+  disks: readonly NodeDisk[],
+  signal: AbortSignal,
+): Promise<readonly MemberDatabase[]> {
+  const seen = await lookAtCluster(cluster, signal);
+  const databases = databasesOf(seen, await readLatest(cluster.own, { signal }));
+  return databases.filter(isWorthAStall).map((database) => {
+    const member = seen.members.find(({ id }) => id === database.memberId);
+    // Nothing is urgent here, so unknown disk space is also a reason to wait (S1).
+    const [finding] = member ? checkDefragmentationSpace(member, database.inUseBytes, disks) : [];
+    return finding === undefined ? database : { ...database, blocker: findingText(finding) };
+  });
+}
+
+/** S27: runs the checks of `defragment` without taking the lock, and changes nothing. */
+export async function preflightDefragmentation(
+  databases: readonly MemberDatabase[],
+  deps: ClusterDeps,
+): Promise<readonly Finding[]> {
+  const bounds = boundsOf(deps);
+  const { endpoint: own, endpoints, requiredSize } = deps;
+  const { clusterId, members, statuses } = await lookAtCluster({ own, endpoints }, bounds.signal);
+  const paused = await wantedReader(own, () => deps.clock.nowMs())(bounds);
+  const { alarms } = await own.status(bounds);
+  const evidence = {
+    clusterId,
+    members,
+    statuses,
+    requiredSize,
+    peers: deps.peers(),
+    raft: null,
+    isLocked: !alarms.some(({ kind }) => kind === 'nospace'),
+    removedLastHour: [],
+    unfinishedAdditions: [],
+    ...(paused.pause && { pause: paused.pause }),
+  };
+  return checkDefragmentation(databases, evidence, (await deps.disks?.()) ?? []);
+}
+
+/**
+ * Defragments one member after the other, the leader last and after handing over (S14). Before each
+ * of them it takes the cluster's lock, and observes the cluster anew: all others must be well, and
+ * nobody else at work. Ends at the first obstacle. Never rejects.
+ */
+export async function defragment(
+  deps: ClusterDeps,
+  order: DefragmentationOrder,
+): Promise<DefragmentationOutcome> {
+  const members: Defragmented[] = [];
+  let left = order.memberIds;
+  while (left.length > 0) {
+    const step = await defragmentNext(left, order, deps).catch(
+      (problem): Obstacle => ({ kind: 'failed', fault: faultOf(problem) }),
+    );
+    if (step === null) break;
+    if ('kind' in step) return { members, obstacle: step };
+    members.push(step);
+    order.onDone?.(step);
+    left = left.filter((id) => id !== step.memberId);
+  }
+  return { members };
+}
+
+type Step = Defragmented | NonNullable<DefragmentationOutcome['obstacle']>;
+
+/** Resolves to null once none of these is a member any more. */
+async function defragmentNext(
+  left: readonly MemberId[],
+  order: DefragmentationOrder,
+  deps: ClusterDeps,
+): Promise<Step | null> {
+  const bounds = boundsOf(deps);
+  const ttlSeconds = Math.ceil(order.maxStallMs / 1_000) + spareSeconds;
+  const attempt = await attemptLock('defragment', deps, { ...bounds, ttlSeconds });
+  if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
+  const { lock } = attempt;
+  const work: Work = { order, deps, lock, isUnderWay: false };
+  try {
+    const seen = await lookAtVoters({ deps, lock, bounds }, refuseDefragmentationNow);
+    if (seen.kind === 'refused') return seen;
+    const voter = seen.voters.find(({ id }) => left.includes(id));
+    return voter === undefined ? null : await defragmentVoter(voter, seen, work);
+  } catch (problem) {
+    if (!work.isUnderWay) throw problem;
+    return { kind: 'failed', fault: faultOf(problem), wasUnderWay: true };
+  } finally {
+    // A member that may still be at work keeps the lock: its lease ends it.
+    if (!work.isUnderWay) await releaseLock(deps.endpoint, lock).catch(() => undefined);
+  }
+}
+
+interface Work {
+  readonly order: DefragmentationOrder;
+  readonly deps: ClusterDeps;
+  readonly lock: MembershipLock;
+  isUnderWay: boolean;
+}
+
+async function defragmentVoter(voter: Voter, seen: Clear, work: Work): Promise<Step> {
+  const { order, deps, lock } = work;
+  const bounds = boundsOf(deps);
+  const latest = await readLatest(deps.endpoint, bounds);
+  const database = databasesOf(seen, latest).find(({ memberId }) => memberId === voter.id);
+  if (database === undefined) return refused(`member ${voter.id} does not tell its size`);
+  if (database.expectedMs > order.maxStallMs) return { kind: 'tooLong', database };
+  const lowDisk = await refuseOnLowDisk(voter, seen, deps);
+  if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
+  if ((await voter.endpoint.transfers(bounds)) > 0) {
+    return refused(`a copy of ${database.name}’s database is on its way, and would hold it up`);
+  }
+  const onBegin = () => {
+    work.isUnderWay = true;
+    order.onBegin?.(database);
+  };
+  const others = seen.voters.filter(({ id }) => id !== voter.id);
+  const stallMs = await whileRenewed(lock, others[0] ?? voter, deps, () =>
+    giveBack(voter, seen, { ...deps, onBegin }),
+  );
+  work.isUnderWay = false;
+  const status = await caughtUp(voter.endpoint, deps);
+  if (status === null) return refused(`${database.name} is done, and has yet to catch up`);
+  const done = { ...database, laterBytes: status.dbSizeBytes, stallMs };
+  await writeLatest(deps.endpoint, done, bounds);
+  return done;
+}
+
+function refused(sentence: string): Obstacle {
+  return { kind: 'refused', refusal: { rule: 'S14', sentence } };
+}
+
+/**
+ * Runs `work`, and renews the lock meanwhile through a member that is not at work. If that fails,
+ * the lock still lasts for longer than the stall is expected to.
+ */
+async function whileRenewed<T>(
+  { leaseId }: MembershipLock,
+  { endpoint }: Voter,
+  deps: ClusterDeps,
+  work: () => Promise<T>,
+): Promise<T> {
+  const renew = async () => {
+    if (leaseId !== null) await endpoint.renewLease(leaseId, boundsOf(deps)).catch(() => undefined);
+    return renewEveryMs;
+  };
+  const renewals = startLooking(renew, { clock: deps.clock, firstAfterMs: renewEveryMs });
+  return work().finally(() => renewals.stop());
+}
+
+/**
+ * Resolves to the status of a member once it has applied what was committed by now; to null where
+ * that takes too long.
+ */
+async function caughtUp(endpoint: EtcdEndpoint, deps: ClusterDeps) {
+  const bounds = boundsOf(deps);
+  const untilMs = deps.clock.nowMs() + catchUpMs;
+  const { raftIndex } = await deps.endpoint.status(bounds);
+  for (;;) {
+    const status = await endpoint.status(bounds);
+    if (status.raftAppliedIndex >= raftIndex) return status;
+    if (deps.clock.nowMs() >= untilMs) return null;
+    await pause(betweenLooksMs, deps.clock, bounds.signal);
+  }
+}

@@ -1,0 +1,95 @@
+import { refuseWithoutDiskSpace } from '../../machines/defrag/disk-space.ts';
+import type { Obstacle } from '../../machines/defrag/outcomes.ts';
+import type { MemberId, MembersObservation } from '../../machines/facts.ts';
+import type { ClusterEvidence } from '../../machines/membership/evidence.ts';
+import { chooseNextLeader } from '../../machines/membership/switchover.ts';
+import { leaderStatus, votersOf } from '../../machines/quorum.ts';
+import type { Refusal } from '../../machines/rules.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import { observe } from '../etcd/membership/change-membership.ts';
+import { boundsOf, type ClusterDeps, type LockedWork } from '../etcd/membership/locked-work.ts';
+
+/** A voter, and the endpoint at which it was found. */
+export interface Voter {
+  readonly id: MemberId;
+  readonly endpoint: EtcdEndpoint;
+}
+
+/** The cluster while nothing speaks against work on one of its voters. */
+export interface Clear extends Pick<MembersObservation, 'members' | 'statuses'> {
+  readonly kind: 'clear';
+  /** Followers first. */
+  readonly voters: readonly Voter[];
+  readonly leader: EtcdEndpoint | undefined;
+  /** The voter that would lead next; undefined for none. */
+  readonly heir: Voter | undefined;
+  readonly revision: number;
+  /** False while the database is full. */
+  readonly isLocked: boolean;
+}
+
+/** Observes the cluster under its lock, and asks whether one of its members may be at work. */
+export async function lookAtVoters(
+  { deps, lock, bounds }: LockedWork<ClusterDeps>,
+  refuse: (evidence: ClusterEvidence) => Refusal | null,
+): Promise<Clear | Extract<Obstacle, { readonly kind: 'refused' }>> {
+  const { evidence, found, leader } = await observe({ deps, lock, bounds }, { asksRaft: false });
+  const refusal = refuse(evidence);
+  if (refusal !== null) return { kind: 'refused', refusal };
+  const { members, statuses } = evidence;
+  const leaderId = leaderStatus(statuses)?.memberId ?? '';
+  const voters = votersOf(members)
+    .flatMap(({ id }) => {
+      const endpoint = found.get(id);
+      return endpoint === undefined ? [] : [{ id, endpoint }];
+    })
+    .sort((a, b) => Number(a.id === leaderId) - Number(b.id === leaderId));
+  // One that gives space back tells its status, but reads nothing.
+  await Promise.all(voters.map(({ endpoint }) => endpoint.serializableRead(bounds)));
+  const next = chooseNextLeader({ members, statuses }, leaderId);
+  const revisions = Object.values(statuses).map(({ revision }) => revision);
+  return {
+    kind: 'clear',
+    members,
+    statuses,
+    voters,
+    leader,
+    isLocked: evidence.isLocked,
+    heir: voters.find(({ id }) => id === next?.id),
+    revision: Math.max(...revisions),
+  };
+}
+
+/** S27: refuses a member whose disk cannot hold a copy of its live data. */
+export async function refuseOnLowDisk(
+  { id }: Voter,
+  { members, statuses }: Clear,
+  { disks }: ClusterDeps,
+): Promise<Refusal | null> {
+  const member = members.find((one) => one.id === id);
+  const status = statuses[id];
+  if (member === undefined || status === undefined) return null;
+  const inUseBytes = status.dbSizeInUseBytes ?? status.dbSizeBytes;
+  return refuseWithoutDiskSpace(member, inUseBytes, (await disks?.()) ?? []);
+}
+
+/**
+ * Has a member give what is free in its database back to the disk, and returns the time for which
+ * it served nobody. A leader hands over first: at work it would hold up every write.
+ */
+export async function giveBack(
+  { endpoint }: Voter,
+  { leader, heir, isLocked }: Pick<Clear, 'leader' | 'heir' | 'isLocked'>,
+  { onBegin = () => undefined, ...deps }: ClusterDeps & { readonly onBegin?: () => void },
+): Promise<number> {
+  if (endpoint === leader && heir !== undefined) {
+    await leader.moveLeader(heir.id, boundsOf(deps)).catch((problem) => {
+      // While the database is full there are no writes to hold up.
+      if (isLocked) throw problem;
+    });
+  }
+  onBegin();
+  const beganMs = deps.clock.nowMs();
+  await endpoint.defragment({ signal: deps.signal });
+  return deps.clock.nowMs() - beganMs;
+}

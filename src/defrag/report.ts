@@ -1,0 +1,90 @@
+import { databaseUse, isFragmented } from '../../machines/defrag/defragmentation.ts';
+import type { DefragmentationOutcome } from '../../machines/defrag/outcomes.ts';
+import { inSeries } from '../../machines/in-series.ts';
+import { mebibytes } from '../../machines/mebibytes.ts';
+import type { DefragmentationFacts, NodeContext } from '../../machines/node/context.ts';
+import { formatDuration } from '../config/durations.ts';
+import type { DriverEntry } from '../runtime/driver.ts';
+import type { News } from '../runtime/news.ts';
+import { skippedDefragmentations } from './disk-space.ts';
+
+type Step = Pick<DriverEntry, 'event' | 'snapshot' | 'effects'>;
+
+/** Tells of each defragmentation before and after it, on the node that sees to it. */
+export function defragmentationNews(): (step: Step) => readonly News[] {
+  let told: string | null = null;
+  return ({ event, snapshot: { context }, effects }) => {
+    const { defragmentation } = context;
+    if (defragmentation === undefined) return [];
+    if (effects.some(({ kind, id }) => kind === 'start' && id === 'defragment')) {
+      return [{ level: 'info', news: 'database.fragmented', sentence: begun(defragmentation) }];
+    }
+    if (event.type === 'xstate.done.actor.defragment' && defragmentation.outcome) {
+      return [ended(defragmentation.outcome)];
+    }
+    const warning = fragmentedWarning(context) ?? skippedDefragmentations(context)[0] ?? null;
+    const isNew = warning !== null && told === null;
+    told = warning;
+    return isNew ? [{ level: 'warn', news: 'database.fragmented', sentence: warning }] : [];
+  };
+}
+
+function begun({ databases }: DefragmentationFacts): string {
+  const longest = Math.max(...databases.map(({ expectedMs }) => expectedMs));
+  return `${freeIn({ databases })}, and given back to the disk, one member after the other; each is expected to serve nobody for up to ${formatDuration(longest)}`;
+}
+
+function freeIn({ databases }: Pick<DefragmentationFacts, 'databases'>): string {
+  const freeBytes = databases.map(({ sizeBytes, inUseBytes }) => sizeBytes - inUseBytes);
+  const most = mebibytes(Math.max(...freeBytes));
+  const names = inSeries(databases.map(({ name }) => name));
+  return databases.length === 1
+    ? `${most} of the database of ${names} are free`
+    : `up to ${most} of the databases of ${names} are free`;
+}
+
+function ended({ members, obstacle }: DefragmentationOutcome): News {
+  const each = members.map(
+    ({ name, sizeBytes, laterBytes, stallMs, expectedMs }) =>
+      `${name} from ${mebibytes(sizeBytes)} to ${mebibytes(laterBytes)} in ${formatDuration(stallMs)} (expected: ${formatDuration(expectedMs)})`,
+  );
+  const done = each.length === 0 ? [] : [`databases were defragmented: ${inSeries(each)}`];
+  const held = obstacle === undefined ? [] : [`the others wait: ${obstacleInWords(obstacle)}`];
+  const sentence = [...done, ...held].join('; ') || 'no database had to be defragmented any more';
+  return { level: 'info', news: 'database.defragmented', sentence };
+}
+
+/** Completes a sentence on why a defragmentation has not begun, or does not go on. */
+export function obstacleInWords(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): string {
+  switch (obstacle.kind) {
+    case 'busy':
+      return `${obstacle.holder} changes or restarts a member, or is at this very work`;
+    case 'refused':
+      return obstacle.refusal.sentence;
+    case 'failed':
+      return obstacle.fault.message;
+    case 'tooLong': {
+      const { name, expectedMs } = obstacle.database;
+      return `${name} would serve nobody for about ${formatDuration(expectedMs)}`;
+    }
+  }
+}
+
+/**
+ * Returns the warning of databases that are mostly free, and that take too long to be defragmented
+ * without a person; null where there are none.
+ */
+export function fragmentedWarning({
+  defragmentation,
+  observation,
+  settings: { defragMaxStallMs = 0 },
+}: NodeContext): string | null {
+  if (defragmentation === undefined || defragmentation.outcome !== undefined) return null;
+  const databases = defragmentation.databases.filter(({ memberId }) => {
+    const use = databaseUse(observation?.statuses[memberId]);
+    return use !== null && isFragmented(use);
+  });
+  const longest = Math.max(0, ...databases.map(({ expectedMs }) => expectedMs));
+  if (longest <= defragMaxStallMs) return null;
+  return `${freeIn({ databases })}, and are not given back by themselves, for a member would serve nobody for about ${formatDuration(longest)}, longer than --defrag-max-stall: run "e2d defrag" when that suits`;
+}

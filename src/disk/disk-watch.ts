@@ -1,0 +1,48 @@
+import { join } from 'node:path';
+import type { Clock } from '../clock/clock.ts';
+import { startLooking } from '../clock/keep-looking.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import { leftoverRemover } from '../etcd/data-dir/defrag-leftovers.ts';
+import type { Log } from '../log/create-log.ts';
+import { freeBytesIn } from '../preflight/free-space.ts';
+import { tellOnce } from '../runtime/tell-once.ts';
+
+const checkEveryMs = 3_000;
+
+/** Measures the free space on etcd's disk, and removes what a failed defragmentation left there. */
+export class DiskWatch {
+  readonly #dataDir: string;
+  #freeBytes: number | null = null;
+
+  constructor(dataDir: string) {
+    this.#dataDir = dataDir;
+  }
+
+  /** Null before the first check, and while the disk cannot be measured. */
+  freeBytes(): number | null {
+    return this.#freeBytes;
+  }
+
+  start(clock: Clock, log: Pick<Log, 'warn'>): { readonly stop: () => void } {
+    const removeLeftovers = leftoverRemover(this.#dataDir);
+    const warnOnce = tellOnce((message) => log.warn(message), clock);
+    const check = async () => {
+      try {
+        for (const path of await removeLeftovers(clock.wallTime())) {
+          log.warn({ rule: 'S27' }, `Removed ${path}, left behind by a failed defragmentation.`);
+        }
+      } catch (error) {
+        warnOnce(`Cannot remove the files of a failed defragmentation: ${textOf(error)}.`);
+      }
+      this.#freeBytes = await this.#measure();
+      return checkEveryMs;
+    };
+    return startLooking(check, { clock, firstAfterMs: 0 });
+  }
+
+  #measure(): Promise<number | null> {
+    return freeBytesIn(join(this.#dataDir, 'member', 'snap'))
+      .catch(() => freeBytesIn(this.#dataDir))
+      .catch(() => null);
+  }
+}

@@ -1,0 +1,32 @@
+import type { HostSurvey } from '../../machines/disk-facts.ts';
+import { isEverybodys, isSameAddress } from '../../machines/quorum.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
+import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
+
+const answersWithinMs = 1_000;
+
+/**
+ * Adds to a survey where another etcd answers as the very member of the data here (S22). That is
+ * asked of the only member of a cluster, whose machine has another address than its cluster knows:
+ * members of larger ones have others who tell.
+ */
+export async function withTwin(
+  survey: HostSurvey,
+  { urls }: Pick<NodeConfig, 'urls'>,
+  endpoints: Pick<EndpointPool, 'at'>,
+): Promise<HostSurvey> {
+  const { data } = survey;
+  if (data.kind !== 'readable' || data.member === null) return survey;
+  const { listedAt, members = [], member } = data;
+  if (listedAt === undefined || members.length !== 1 || isEverybodys(listedAt)) return survey;
+  if (isSameAddress(listedAt, urls.peerAdvertise)) return survey;
+  const runsAt = clientUrlAt(hostOf(listedAt), urls.clientAdvertise);
+  if (runsAt === urls.clientAdvertise) return survey;
+  const found = await endpoints
+    .at(runsAt)
+    .status({ timeoutMs: answersWithinMs })
+    .catch(() => null);
+  const isIt = found?.memberId === member.memberId && found.clusterId === member.clusterId;
+  return isIt ? { ...survey, data: { ...data, runsAt } } : survey;
+}

@@ -1,0 +1,140 @@
+import { stat } from 'node:fs/promises';
+import { setTimeout as pause } from 'node:timers/promises';
+import { E2dError, textOf } from '../errors/e2d-error.ts';
+import type { Log } from '../log/create-log.ts';
+import {
+  type FoundMark,
+  type MachineMark,
+  type MarkPlace,
+  markPathOf,
+  marksOf,
+  readMark,
+  writeMark,
+} from './machine-mark.ts';
+import { isAtOrAbove, missingMount, mountPointOf, readMounts, realPathOf } from './mounts.ts';
+
+/** What a mark has to say of the disk of a data dir. */
+type DiskMark = Pick<MachineMark, 'dataDir' | 'mountPoint' | 'isApart'>;
+
+export interface MissingDisk {
+  readonly problem: string;
+  readonly remedy: string;
+}
+
+/**
+ * Finds the disk that `path` belongs on and that is not mounted now, by `/etc/fstab` and by the
+ * former mount point of the data dir. Null when nothing is known to be missing. What lies in an
+ * empty mount point is not what e2d left on the disk (S1).
+ */
+export async function findMissingDisk(path: string, place: MarkPlace): Promise<MissingDisk | null> {
+  const mark = await readMark(place);
+  const markPath = mark && (await markPathOf(place));
+  return findDiskMissed(path, mark && markPath ? [{ mark, path: markPath }] : []);
+}
+
+/**
+ * Does the same for whoever knows no more of a node than its state dir, by the marks of all nodes
+ * of this machine.
+ */
+export async function findMissingStateDisk(
+  stateDir: string,
+  env: MarkPlace['env'],
+): Promise<MissingDisk | null> {
+  return findDiskMissed(stateDir, await marksOf(env));
+}
+
+/** Finds the missing disk of a path by `/etc/fstab` and by these marks; null for none. */
+export async function findDiskMissed(
+  path: string,
+  marks: readonly FoundMark<DiskMark>[],
+): Promise<MissingDisk | null> {
+  const [real, mounts] = await Promise.all([realPathOf(path), readMounts()]);
+  const listed = missingMount(real, mounts);
+  if (listed !== null) {
+    return {
+      problem: `${path} belongs on the disk at ${listed}, which /etc/fstab names and which is not mounted`,
+      remedy: `mount ${listed}; if that disk is gone for good, put an empty one there`,
+    };
+  }
+  for (const { mark, path: markPath } of marks) {
+    const remedy = `mount it again; if the disk is gone for good, mount an empty one, or "rm ${markPath}" to go on without`;
+    const known = mark.mountPoint;
+    if (known !== null && !mounts.mounted.includes(known) && isAtOrAbove(known, real)) {
+      const problem = `${path} was on a disk mounted at ${known}, and nothing is mounted there now`;
+      return { problem, remedy };
+    }
+    // In a container something is always mounted there: without the disk, the folder below it.
+    const isOfData = mark.isApart && isAtOrAbove(mark.dataDir, real);
+    if (isOfData && (await areTogether(mark.dataDir, markPath))) {
+      return {
+        problem: `${path} was on a disk of its own, and is on that of ${markPath} now`,
+        remedy,
+      };
+    }
+  }
+  return null;
+}
+
+async function areTogether(path: string, other: string): Promise<boolean> {
+  const [one, two] = await Promise.all([path, other].map((at) => stat(at).catch(() => null)));
+  return one?.dev !== undefined && one.dev === two?.dev;
+}
+
+/** Returns what a mark at `markPath` has to say of the disk that a data dir is on now. */
+export async function diskOf(
+  dataDir: string,
+  markPath: string,
+): Promise<Pick<DiskMark, 'mountPoint' | 'isApart'>> {
+  const { mounted } = await readMounts();
+  const mountPoint = mountPointOf(await realPathOf(dataDir), mounted);
+  if (mountPoint === '/') return { mountPoint: null, isApart: false };
+  return { mountPoint, isApart: !(await areTogether(dataDir, markPath)) };
+}
+
+/** Records where the data dir is mounted, unless it is on the root file system. */
+export async function rememberDisk(place: MarkPlace): Promise<void> {
+  if ((await findMissingDisk(place.dataDir, place)) !== null) return;
+  const { mounted } = await readMounts();
+  const mountPoint = mountPointOf(await realPathOf(place.dataDir), mounted);
+  if (mountPoint === '/') return;
+  const markPath = await writeMark(place, { mountPoint });
+  const isApart = !(await areTogether(place.dataDir, markPath));
+  await writeMark(place, { isApart });
+}
+
+/** Treats a mark that cannot be read as a missing disk, since the mark may name one. */
+function unknownDisk(error: unknown): MissingDisk {
+  const remedy = error instanceof E2dError ? error.remedy : undefined;
+  const readable = 'let the user that e2d runs as read that file';
+  return { problem: textOf(error), remedy: remedy ?? readable };
+}
+
+const lookEveryMs = 1_000;
+
+export interface DiskWait {
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  /** Called after each look that finds the disk missing. */
+  readonly onMissing: (missing: MissingDisk) => Promise<void>;
+}
+
+/**
+ * Waits for the disk that the state dir belongs on: identity, lock and event log must not go where
+ * the disk will hide them. False when `signal` came first.
+ */
+export async function diskIsThere(
+  stateDir: string,
+  place: MarkPlace,
+  { log, signal, onMissing }: DiskWait,
+): Promise<boolean> {
+  let told = '';
+  while (!signal.aborted) {
+    const missing = await findMissingDisk(stateDir, place).catch(unknownDisk);
+    if (missing === null) return true;
+    if (missing.problem !== told) log.warn({ rule: 'S1', ...missing }, 'A disk is missing.');
+    told = missing.problem;
+    await onMissing(missing);
+    await pause(lookEveryMs, null, { signal }).catch(() => null);
+  }
+  return false;
+}

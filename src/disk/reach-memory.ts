@@ -1,0 +1,73 @@
+import { join } from 'node:path';
+import type { DataOwner, LogReach } from '../../machines/disk-facts.ts';
+import { isSameMember } from '../../machines/lifecycle/older-copy.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import { readOwner } from '../etcd/data-dir/wal-owner.ts';
+import type { Log } from '../log/create-log.ts';
+import { type MarkPlace, markPathOf, readMark, writeMark } from './machine-mark.ts';
+import { isAtOrAbove, realPathOf } from './mounts.ts';
+
+type Settings = Pick<NodeConfig, 'requiredSize' | 'stateDir' | 'urls'>;
+
+/**
+ * What the machine remembers, outside of etcd's disk, of the member that it runs: which one it is,
+ * and how far its log has come. An older disk is known by that (S2).
+ */
+export class ReachMemory {
+  readonly #config: Settings;
+  readonly #place: MarkPlace;
+  readonly #log: Pick<Log, 'warn'>;
+  /** The sentence on why the mark could not be written last; null when it could. */
+  #problem: string | null = null;
+
+  constructor(
+    config: Settings,
+    { place, log }: { readonly place: MarkPlace; readonly log: Pick<Log, 'warn'> },
+  ) {
+    this.#config = config;
+    this.#place = place;
+    this.#log = log;
+  }
+
+  /** Rejects when it cannot be written, and warns of that once: nobody else would report it. */
+  async remember(reach: LogReach): Promise<void> {
+    try {
+      const { requiredSize, urls } = this.#config;
+      const peerUrl = urls.peerAdvertise;
+      await writeMark(this.#place, { peerUrl, reach: { requiredSize, ...reach } });
+      this.#problem = null;
+    } catch (error) {
+      const sentence = `an older copy of this disk would not be recognised (S2): ${textOf(error)}`;
+      if (this.#problem === null) this.#log.warn({ rule: 'S2' }, `${sentence}.`);
+      this.#problem = sentence;
+      throw error;
+    }
+  }
+
+  /** Sentences for the status. */
+  warnings(): readonly string[] {
+    return this.#problem === null ? [] : [this.#problem];
+  }
+
+  async rememberMember(owner: DataOwner): Promise<void> {
+    const { reach = null } = (await readMark(this.#place).catch(() => null)) ?? {};
+    if (!isSameMember(reach, owner))
+      await this.remember({ ...owner, index: 0 }).catch(() => undefined);
+  }
+
+  /**
+   * Tells whether this machine remembers that it was last the member whose data is here. A mark
+   * that lies with the data, or with the state dir, was copied with it, and tells nothing (S22).
+   */
+  async hasRunOwnMember(): Promise<boolean> {
+    const { dataDir } = this.#place;
+    const path = await markPathOf(this.#place);
+    const copied = await Promise.all([dataDir, this.#config.stateDir].map(realPathOf));
+    if (path === null) return false;
+    const realPath = await realPathOf(path);
+    if (copied.some((folder) => isAtOrAbove(folder, realPath))) return false;
+    const owner = await readOwner(join(dataDir, 'member', 'wal')).catch(() => null);
+    return isSameMember((await readMark(this.#place))?.reach ?? null, owner);
+  }
+}

@@ -1,0 +1,206 @@
+import { join } from 'node:path';
+import type { DataOwner, HostSurvey, LogReach, OwnData } from '../../machines/disk-facts.ts';
+import type { LogEnd, MemberId } from '../../machines/facts.ts';
+import { withAbsentees } from '../../machines/lifecycle/absentees.ts';
+import { comesOf, descentOf } from '../../machines/lifecycle/ancestry.ts';
+import { type Readable, withLastMember, withReach } from '../../machines/lifecycle/older-copy.ts';
+import { isEverybodys } from '../../machines/quorum.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import { shellWord } from '../errors/shown.ts';
+import { readDataEnd } from '../etcd/data-dir/data-end.ts';
+import { stampOf } from '../etcd/data-dir/data-stamp.ts';
+import { readDatabaseEnd } from '../etcd/data-dir/database-end.ts';
+import { readDatabaseMembers, readRemovedMembers } from '../etcd/data-dir/database-members.ts';
+import { readIdentity } from '../etcd/data-dir/identity-file.ts';
+import { readLoggedAddresses } from '../etcd/data-dir/logged-addresses.ts';
+import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
+import { findHoleIndex } from '../etcd/data-dir/wal-hole.ts';
+import { isEtcdOn } from '../etcd/process/adopt.ts';
+import { occupiedAddress } from '../etcd/process/occupied-address.ts';
+import { lostAddressFinder } from './lost-address.ts';
+import {
+  dataDirBefore,
+  furthestReach,
+  type MarkPlace,
+  markPathOf,
+  readMark,
+} from './machine-mark.ts';
+import { findMissingDisk } from './missing-disk.ts';
+
+/** What was read in the files of the data, of which the stamp is. */
+interface DataContent {
+  readonly stamp: string | null;
+  readonly logEnd: LogEnd | null;
+  /** The furthest point of the member's log by the marks of this machine, in any data dir. */
+  readonly reach: LogReach | null;
+  readonly listed: Pick<Readable, 'members' | 'listedAt'>;
+  readonly removed: readonly MemberId[];
+  /** The damage that makes the WAL look shorter than it was; null if there is none. */
+  readonly walDamage: string | null;
+}
+
+/**
+ * Returns a function that surveys a node's data dir, compares it with the marks of the machine, and
+ * checks the ports of its etcd.
+ */
+export function diskSurvey(
+  { dataDir, stateDir, urls }: Pick<NodeConfig, 'dataDir' | 'stateDir' | 'urls'>,
+  place: MarkPlace,
+): () => Promise<HostSurvey> {
+  let end: DataContent | null = null;
+  const findLostAddress = lostAddressFinder(urls);
+
+  /**
+   * Adds to a survey, by S2, where the log ends and whether its member had come further. By S12 it
+   * adds to an empty data dir the member that has lost its data.
+   */
+  async function compared(survey: HostSurvey): Promise<HostSurvey> {
+    const { data, stamp } = survey;
+    if (data.kind === 'none') {
+      const { reach = null, store = null } = (await readMark(place)) ?? {};
+      const rememberedIn = (await markPathOf(place)) ?? '';
+      const backup = store?.newest && { storeUrl: store.url, rememberedIn };
+      const known = { ...data, ...(backup ? { backup } : {}) };
+      if (reach === null) return beganElsewhere({ ...survey, data: known });
+      const { without: _, lineage: __, ...member } = reach;
+      return { ...survey, data: { ...known, lost: { ...member, rememberedIn } } };
+    }
+    if (data.kind === 'unreadable') return { ...survey, data: { ...data, check: 'pending' } };
+    if (data.kind !== 'readable') return survey;
+    if (end?.stamp !== stamp) {
+      end = { stamp, ...(await readContent(dataDir, data.member, place)) };
+    }
+    const { logEnd, reach, listed, removed, walDamage } = end;
+    if (walDamage !== null) {
+      return { ...survey, data: { kind: 'unreadable', problem: walDamage, check: 'pending' } };
+    }
+    const marked = (await readMark(place))?.reach ?? null;
+    const seen = withAbsentees({ ...data, ...listed }, marked);
+    const known = logEnd === null ? seen : withReach({ ...seen, logEnd }, reach);
+    const another = withLastMember(known, marked && ownerOf(marked));
+    if (marked === null || another === known) return { ...survey, data: known };
+    const isOlder = removed.includes(marked.memberId) || (await isPast(marked, stateDir));
+    return { ...survey, data: isOlder ? known : another };
+  }
+
+  /** S1: reports an empty data dir as `unknown` while the node's data is still in another one. */
+  async function beganElsewhere(survey: HostSurvey): Promise<HostSurvey> {
+    const peerUrl = urls.peerAdvertise;
+    const before = isEverybodys(peerUrl) ? null : await dataDirBefore(place, peerUrl);
+    if (before === null) return survey;
+    const isSame = before.peerUrl === peerUrl;
+    return unseen({
+      kind: 'unknown',
+      problem: `the etcd at ${before.peerUrl} had its data in ${before.dataDir}, where it still is, and ${dataDir} is empty`,
+      remedy: `start e2d with --data-dir ${before.dataDir}${isSame ? '' : '; if that is another node of this machine, start that one first'}; to discard that data and its cluster, run "e2d reset --data-dir ${shellWord(before.dataDir)}"; to stay in the cluster without that data, remove ${before.rememberedIn}`,
+    });
+  }
+
+  return async () => {
+    try {
+      const missing = await findMissingDisk(dataDir, place);
+      if (missing !== null) return unseen({ kind: 'unknown', ...missing });
+      const survey = await compared(await surveyDataDir(dataDir));
+      const lostAddress = await findLostAddress();
+      if (lostAddress !== null) return { ...survey, lostAddress };
+      const occupied = await occupiedAddress([...urls.clientListen, ...urls.peerListen]);
+      // Our own etcd, of a launch that was called off, is no other program.
+      if (occupied === null || (await isEtcdOn(dataDir))) return survey;
+      return { ...survey, occupied };
+    } catch (error) {
+      return unseen({ kind: 'unknown', problem: textOf(error) });
+    }
+  };
+}
+
+/**
+ * Tells whether a mark is older than the data, as one that was put back, or could not be written:
+ * the cluster of the data came of that one.
+ */
+async function isPast({ lineage }: LogReach, stateDir: string): Promise<boolean> {
+  const identity = await readIdentity(stateDir).catch(() => null);
+  return lineage !== undefined && identity !== null && comesOf(descentOf(identity), { lineage });
+}
+
+async function readContent(
+  dataDir: string,
+  own: DataOwner | null,
+  place: MarkPlace,
+): Promise<Omit<DataContent, 'stamp'>> {
+  const applied = await readDatabaseEnd(databaseIn(dataDir)).catch(() => null);
+  const logEnd = await readDataEnd(join(dataDir, 'member')).catch((error) => {
+    // The disk's trouble passes (S1). Whether a log is whole, etcd alone can say.
+    if (error instanceof Error && 'code' in error) throw error;
+    return null;
+  });
+  const reach = own && (await furthestReach(place, own));
+  const removed = await readRemovedMembers(databaseIn(dataDir)).catch(() => []);
+  const isOlder = (logEnd?.index ?? 0) < (reach?.index ?? 0);
+  const logged = isOlder ? none : await readLoggedAddresses(walIn(dataDir)).catch(() => none);
+  const listed = await listedIn(dataDir, own, { reach, logged });
+  const hole = await findHoleIndex(walIn(dataDir)).catch(() => null);
+  const usableIndex = hole === null ? (logEnd?.index ?? 0) : hole - 1;
+  const isShort = usableIndex < Math.max(reach?.index ?? 0, applied?.index ?? 0);
+  const walDamage = isShort ? await findWalDamage(dataDir) : null;
+  return { logEnd, reach, listed, removed, walDamage };
+}
+
+/**
+ * Tells a damaged WAL from an older copy. This is not left to etcd, which takes zeroed sectors for
+ * the end of the WAL and erases all entries after them.
+ */
+async function findWalDamage(dataDir: string): Promise<string | null> {
+  const { checkWal, walProblem } = await import('../etcd/data-dir/check-wal.ts');
+  const before = await stampOf(join(dataDir, 'member'));
+  const { defect } = await checkWal(walIn(dataDir), Number.POSITIVE_INFINITY);
+  // Files that a running etcd writes to can look damaged.
+  const isStable = (await stampOf(join(dataDir, 'member'))) === before;
+  return defect !== null && isStable ? walProblem(defect) : null;
+}
+
+const none: Newer['logged'] = new Map();
+
+interface Newer {
+  readonly reach: LogReach | null;
+  /** The addresses by the end of the log; none where the data is an older copy. */
+  readonly logged: ReadonlyMap<MemberId, readonly string[]>;
+}
+
+/**
+ * Returns the members that the data itself lists; none where the database cannot be read, or
+ * lists nobody: that is for etcd to judge. Its log may have newer addresses, and so may the
+ * machine, which remembers the voters as they were shortly before.
+ */
+async function listedIn(
+  dataDir: string,
+  own: DataOwner | null,
+  { reach, logged }: Newer,
+): Promise<DataContent['listed']> {
+  const found = await readDatabaseMembers(databaseIn(dataDir)).catch(() => []);
+  if (found.length === 0) return {};
+  const members = found.map(({ id, name, peerUrls }) => {
+    const known = reach?.voters?.find((voter) => voter.id === id) ?? { id, name, peerUrls };
+    return { ...known, peerUrls: logged.get(id) ?? known.peerUrls };
+  });
+  const listedAt = members.find(({ id }) => id === own?.memberId)?.peerUrls[0];
+  return { members, ...(listedAt === undefined ? {} : { listedAt }) };
+}
+
+function walIn(dataDir: string): string {
+  return join(dataDir, 'member/wal');
+}
+
+function databaseIn(dataDir: string): string {
+  return join(dataDir, 'member/snap/db');
+}
+
+function ownerOf({ memberId, clusterId, voters = [] }: LogReach): Readable['ranLast'] {
+  const name = voters.find(({ id }) => id === memberId)?.name;
+  return { memberId, clusterId, ...(name ? { name } : {}) };
+}
+
+/** Returns the survey of a look that could not be completed (S1). */
+export function unseen(data: Extract<OwnData, { kind: 'unknown' }>): HostSurvey {
+  return { data, abandonedStart: false, stamp: null };
+}

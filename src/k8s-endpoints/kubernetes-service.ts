@@ -1,0 +1,266 @@
+import { lookup } from 'node:dns/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { Clock } from '../clock/clock.ts';
+import { keepLooking } from '../clock/keep-looking.ts';
+import { isDnsLabel } from '../config/discovery.ts';
+import {
+  type KubernetesApi,
+  type KubernetesPlace,
+  kubernetesApi,
+} from '../discovery/kubernetes-api.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+
+type Request = NodeEffects['publishEndpoints']['input'];
+
+/** Somebody may change or remove the objects at any time. */
+const lookEveryMs = 60_000;
+
+const texts = z.record(z.string(), z.string()).optional();
+const metadata = z.looseObject({ labels: texts, annotations: texts });
+const portsSchema = z.array(
+  z.object({ name: z.string().nullish(), port: z.number().nullish(), protocol: z.string() }),
+);
+const hostname = z.string().optional();
+
+const serviceSchema = z.object({
+  spec: z.object({ selector: z.record(z.string(), z.string()).nullish() }),
+});
+
+const sliceSchema = z.object({
+  metadata: metadata.extend({ name: z.string() }),
+  addressType: z.string(),
+  ports: portsSchema.nullish(),
+  endpoints: z
+    .array(
+      z.object({
+        addresses: z.array(z.string()),
+        conditions: z.object({ ready: z.boolean().nullish() }).nullish(),
+        hostname,
+      }),
+    )
+    .nullish(),
+});
+const slicesSchema = z.object({ items: z.array(sliceSchema) });
+
+const addressesSchema = z.array(z.object({ ip: z.string(), hostname })).optional();
+const subsetSchema = z.object({
+  addresses: addressesSchema,
+  notReadyAddresses: addressesSchema,
+  ports: portsSchema.optional(),
+});
+type Subset = z.infer<typeof subsetSchema>;
+const endpointsSchema = z.object({ metadata, subsets: z.array(subsetSchema).nullish() });
+
+/** What is answered to a change need not be read. */
+const anything = z.unknown();
+
+/** Voters that serve at the same port, and whose addresses are of the same kind. */
+interface Slice {
+  readonly addressType: 'IPv4' | 'IPv6';
+  readonly port: number;
+  readonly endpoints: readonly {
+    readonly address: string;
+    readonly isReady: boolean;
+    readonly hostname?: string;
+  }[];
+}
+
+/**
+ * Keeps a headless service with its EndpointSlices as `request` has it, and the older Endpoints
+ * where somebody has made them. What another cluster keeps is left alone. Never resolves; rejects
+ * with `E2D_DISCOVERY` and `E2D_KUBERNETES_SERVICE`.
+ */
+export function keepService(
+  request: Request,
+  { place, clock }: { readonly place: KubernetesPlace; readonly clock: Clock },
+  ended: AbortSignal,
+): Promise<never> {
+  const { namespace, name } = request.service;
+  const core = `/api/v1/namespaces/${namespace}`;
+  const may = `change services, endpoints and endpointslices in ${namespace}`;
+  return keepLooking(
+    async (signal) => {
+      const api = await kubernetesApi(place, { may, signal });
+      const slices = await slicesOf(request.endpoints);
+      await ensureService(api, request.service, slices.flatMap(portsOf));
+      await keepSlices(api, slices, request);
+      await keepEndpoints(api, { at: `${core}/endpoints/${name}`, slices });
+      return lookEveryMs;
+    },
+    clock,
+    ended,
+  );
+}
+
+async function slicesOf(endpoints: Request['endpoints']): Promise<readonly Slice[]> {
+  const found = await Promise.all(
+    endpoints.map(async ({ name, clientUrl, isReady }) => {
+      const { hostname: host, port } = new URL(clientUrl);
+      // An address is its own answer. The name of a dead member may be gone before the member is.
+      const here = await lookup(host.replace(/^\[|\]$/g, '')).catch((problem: unknown) => {
+        if (isReady) throw problem;
+        return null;
+      });
+      if (here === null) return [];
+      const { address, family } = here;
+      const endpoint = { address, isReady, ...(isDnsLabel(name) && { hostname: name }) };
+      const addressType = family === 6 ? 'IPv6' : 'IPv4';
+      return [{ addressType, port: Number(port), endpoint } as const];
+    }),
+  );
+  const kinds = new Map<string, Slice>();
+  for (const { endpoint, ...kind } of found.flat()) {
+    const key = `${kind.addressType} ${kind.port}`;
+    const alike = kinds.get(key)?.endpoints ?? [];
+    kinds.set(key, { ...kind, endpoints: [...alike, endpoint] });
+  }
+  return [...kinds.values()];
+}
+
+function portsOf({ port }: Slice) {
+  return [{ name: 'client', port, protocol: 'TCP' }];
+}
+
+async function ensureService(
+  api: KubernetesApi,
+  { namespace, name }: Request['service'],
+  ports: ReturnType<typeof portsOf>,
+): Promise<void> {
+  const at = `/api/v1/namespaces/${namespace}/services`;
+  const there = await api.find(`${at}/${name}`, serviceSchema);
+  if (there === null) {
+    const body = {
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name, labels: managed },
+      spec: { clusterIP: 'None', ports: ports.slice(0, 1) },
+    };
+    const made = await api.find(at, anything, { method: 'POST', body });
+    if (made !== null) return;
+    throw new E2dError(`The namespace ${namespace} does not exist in Kubernetes.`, {
+      code: 'E2D_KUBERNETES_SERVICE',
+      remedy: `Run "kubectl create namespace ${namespace}", or name another one in --k8s-endpoints.`,
+    });
+  }
+  if (Object.keys(there.spec.selector ?? {}).length > 0) {
+    throw new E2dError(`The service ${name} chooses its endpoints by a selector of pods.`, {
+      code: 'E2D_KUBERNETES_SERVICE',
+      remedy: 'Name a service without one in --k8s-endpoints: it is made where it is missing.',
+    });
+  }
+}
+
+const managed = { 'app.kubernetes.io/managed-by': 'e2d' };
+
+/** The annotation with the lineage of the cluster that a slice leads to. */
+const lineageMark = 'e2d/lineage';
+
+async function keepSlices(
+  api: KubernetesApi,
+  slices: readonly Slice[],
+  request: Request,
+): Promise<void> {
+  const { namespace, name } = request.service;
+  const at = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`;
+  const labels = {
+    'kubernetes.io/service-name': name,
+    'endpointslice.kubernetes.io/managed-by': 'e2d',
+  };
+  const labelSelector = Object.entries(labels).map((pair) => pair.join('='));
+  const { items } = await api.ask(
+    `${at}?${new URLSearchParams({ labelSelector: labelSelector.join() })}`,
+    slicesSchema,
+  );
+  refuseOthers(items, request);
+  const annotations = { [lineageMark]: request.lineage };
+  const wanted = slices.map((slice) => ({
+    metadata: {
+      name: `${name}-${slice.addressType.toLowerCase()}-${slice.port}`,
+      labels,
+      annotations,
+    },
+    addressType: slice.addressType,
+    ports: portsOf(slice),
+    endpoints: slice.endpoints.map(({ address, isReady: ready, hostname }) => ({
+      addresses: [address],
+      conditions: { ready },
+      ...(hostname && { hostname }),
+    })),
+  }));
+  for (const { metadata, ...content } of wanted) {
+    const { metadata: known, ...current } =
+      items.find((one) => one.metadata.name === metadata.name) ?? {};
+    const isMarked = known?.annotations?.[lineageMark] === request.lineage;
+    if (isMarked && isDeepStrictEqual(current, content)) continue;
+    const [path, method] = known
+      ? ([`${at}/${metadata.name}`, 'PUT'] as const)
+      : ([at, 'POST'] as const);
+    const type = { apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice' };
+    await api.find(path, anything, {
+      method,
+      body: {
+        ...type,
+        metadata: { ...metadata, ...known, annotations: { ...known?.annotations, ...annotations } },
+        ...content,
+      },
+    });
+  }
+  for (const {
+    metadata: { name: left },
+  } of items) {
+    if (wanted.some(({ metadata }) => metadata.name === left)) continue;
+    await api.find(`${at}/${left}`, anything, { method: 'DELETE' });
+  }
+}
+
+/** Two clusters that both keep one service would send clients to and fro between them. */
+function refuseOthers(
+  slices: z.infer<typeof slicesSchema>['items'],
+  { service: { namespace, name }, lineage, ancestors }: Request,
+): void {
+  const other = slices
+    // Earlier versions did not say whose a slice is.
+    .map(({ metadata }) => metadata.annotations?.[lineageMark] ?? lineage)
+    .find((one) => one !== lineage && !ancestors.includes(one));
+  if (other === undefined) return;
+  throw new E2dError(`The service ${name} leads clients to another cluster, of lineage ${other}.`, {
+    code: 'E2D_KUBERNETES_SERVICE',
+    remedy: `Name another service in --k8s-endpoints; or, if that cluster is gone for good, run "kubectl -n ${namespace} delete endpointslices -l kubernetes.io/service-name=${name}".`,
+  });
+}
+
+/**
+ * Older clients read Endpoints, which exist only where somebody has made them for these. They are
+ * kept by whose the slices are.
+ */
+async function keepEndpoints(
+  api: KubernetesApi,
+  { at, slices }: { readonly at: string; readonly slices: readonly Slice[] },
+): Promise<void> {
+  const there = await api.find(at, endpointsSchema);
+  if (there === null) return;
+  const subsets = slices.map((slice): Subset => {
+    const of = (ready: boolean) =>
+      slice.endpoints
+        .filter(({ isReady }) => isReady === ready)
+        .map(({ address: ip, hostname }) => ({ ip, ...(hostname && { hostname }) }));
+    const [addresses, notReadyAddresses] = [of(true), of(false)];
+    return {
+      ...(addresses.length > 0 && { addresses }),
+      ...(notReadyAddresses.length > 0 && { notReadyAddresses }),
+      ports: portsOf(slice),
+    };
+  });
+  if (isDeepStrictEqual(there.subsets ?? [], subsets)) return;
+  // Kubernetes would make slices of its own from them.
+  const labels = { ...there.metadata.labels, 'endpointslice.kubernetes.io/skip-mirror': 'true' };
+  const body = {
+    apiVersion: 'v1',
+    kind: 'Endpoints',
+    metadata: { ...there.metadata, labels },
+    subsets,
+  };
+  await api.find(at, anything, { method: 'PUT', body });
+}

@@ -1,0 +1,394 @@
+import { join } from 'node:path';
+import type { EtcdLaunch } from '../../machines/facts.ts';
+import { withFullStop } from '../../machines/rolling-restart/fallback.ts';
+import {
+  type ClusterVersions,
+  type Misfit,
+  minorOf,
+  misfitBeside,
+  misfitOnData,
+  stepBetween,
+} from '../../machines/versions/fit.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
+import { cacheDirOf } from '../etcd/binaries/cache.ts';
+import type { EtcdBinaries, EtcdSearch } from '../etcd/binaries/etcd-binaries.ts';
+import { binDirOf, findEtcd, pinOf } from '../etcd/binaries/find.ts';
+import { fileStamp, KeptCopies } from '../etcd/binaries/kept-copies.ts';
+import { locateEtcd } from '../etcd/binaries/locate.ts';
+import { progressLines } from '../etcd/binaries/progress-lines.ts';
+import { readDataVersion } from '../etcd/data-dir/data-version.ts';
+import { ensureLastEtcd, readLastEtcd, writeLastEtcd } from '../etcd/data-dir/last-etcd.ts';
+import type { Log } from '../log/create-log.ts';
+import type { FoundEtcd } from '../runtime/host.ts';
+import { refuseOldEtcd } from '../tls-migration/refuse-old-etcd.ts';
+import {
+  admitVersion,
+  cannotFallBack,
+  dataVersionFor,
+  type LaunchData,
+} from './data-version-guard.ts';
+import { LastWorkingEtcd, type WatchedEtcd } from './last-working-etcd.ts';
+
+export interface PreviewedEtcd {
+  readonly binaries: EtcdBinaries;
+  readonly problem: string | null;
+}
+
+/**
+ * The etcd of this node: found at the start, and again where its cluster runs another version, or
+ * where another program lies in its place when it is needed (S23).
+ */
+export class ChosenEtcd {
+  readonly #config: NodeConfig;
+  readonly #log: Pick<Log, 'info' | 'warn'>;
+  #lastWorking: LastWorkingEtcd;
+  #binaries: EtcdBinaries | null = null;
+  /** That of the program when its version was read. */
+  #stamp: string | null = null;
+  /** The ordered version that the programs were found for. */
+  #ordered: string | null = null;
+  #problem: string | null = null;
+  #installing: string | null = null;
+
+  constructor(config: NodeConfig, log: Pick<Log, 'info' | 'warn'>) {
+    this.#config = config;
+    this.#log = log;
+    const cacheDir = cacheDirOf({ cacheDir: config.etcd.cacheDir, env: process.env });
+    const copies = new KeptCopies({ stateDir: config.stateDir, cacheDir });
+    this.#lastWorking = new LastWorkingEtcd(copies, log);
+  }
+
+  /** The last step of an installation, as a sentence; null when none is under way. */
+  get installing(): string | null {
+    return this.#installing;
+  }
+
+  /** Null before it was found. */
+  get version(): string | null {
+    return this.#binaries?.version ?? null;
+  }
+
+  /**
+   * Finds what this node runs: of the versions that were ordered of its cluster, the one that ran
+   * here last, before any that its own options name.
+   */
+  async find(signal: AbortSignal, ordered: readonly string[] = []): Promise<FoundEtcd> {
+    const ran = await this.#lastHere();
+    const isAlike = (one: string) => ran === null || minorOf(one) === minorOf(ran);
+    const version = ordered.find((one) => one === ran) ?? ordered.find(isAlike);
+    const [previous = version] = ordered;
+    const finding =
+      version === undefined
+        ? this.#findLike(ran, signal)
+        : this.#findOrdered(version, signal).catch((error) => {
+            // e2d was killed during a version change, and the new binary is gone.
+            if (previous === undefined || previous === version) throw error;
+            return this.#findOrdered(previous, signal);
+          });
+    const binaries = await this.#orLastWorking(finding, signal, version);
+    return { version: binaries.version, last: await this.last() };
+  }
+
+  /**
+   * Returns the programs as they are now, of the version that was ordered of the cluster, if any.
+   * They are found anew where they were not found yet, or that of etcd is gone, or is another file:
+   * caches are cleaned and packages upgraded while etcd runs.
+   */
+  programs(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
+    return this.#orLastWorking(this.#current(signal, ordered), signal, ordered);
+  }
+
+  /**
+   * Returns what `programs` would return, and the problem that it would report. It works on a
+   * copy of this object, so it changes neither the chosen binaries nor the status.
+   */
+  async preview(signal: AbortSignal, ordered?: string): Promise<PreviewedEtcd> {
+    const copy = new ChosenEtcd(this.#config, { info: () => undefined, warn: () => undefined });
+    copy.#lastWorking = this.#lastWorking;
+    [copy.#binaries, copy.#stamp, copy.#ordered] = [this.#binaries, this.#stamp, this.#ordered];
+    const binaries = await copy.programs(signal, ordered);
+    return { binaries, problem: copy.#problem };
+  }
+
+  async #current(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
+    const known = this.#binaries;
+    // A kept copy is used only for as long as the installed binary cannot be.
+    const isThere =
+      known !== null && known.origin !== 'kept' && (await fileStamp(known.etcd)) === this.#stamp;
+    if (ordered !== undefined && !(isThere && this.#ordered === ordered)) {
+      return this.#findOrdered(ordered, signal);
+    }
+    if (known === null) return this.#findLike(await this.#lastHere(), signal);
+    if (!isThere) return this.#findLike(known.version, signal);
+    refuseOldEtcd(known, this.#config);
+    return known;
+  }
+
+  /** S27: returns the binaries that were found or, if they cannot run, the last working ones. */
+  async #orLastWorking(
+    finding: Promise<EtcdBinaries>,
+    signal: AbortSignal,
+    ordered: string | undefined,
+  ): Promise<EtcdBinaries> {
+    let found: EtcdBinaries;
+    try {
+      found = await finding;
+    } catch (error) {
+      const kept = signal.aborted ? null : await this.#fallBack(textOf(error), signal, ordered);
+      if (kept === null) throw error;
+      return kept;
+    }
+    const failure = (await this.#lastWorking.failureOf(found)) ?? (await this.#unfitUpgrade(found));
+    if (failure === null) return found;
+    const cause = `${found.etcd} (etcd ${found.version}) failed: ${failure}`;
+    return (await this.#fallBack(cause, signal, ordered)) ?? found;
+  }
+
+  /** Returns why a binary that overwrote the last working one cannot use the data, or null. */
+  async #unfitUpgrade({ etcd, version }: EtcdBinaries): Promise<string | null> {
+    const newest = await this.#lastWorking.newest();
+    if (newest?.source !== etcd || newest.version === version) return null;
+    if ((await readDataVersion(this.#config.dataDir)) === null) return null;
+    const last = await dataVersionFor(version, this.#config);
+    return (last === null ? null : misfitOnData(version, last))?.sentence ?? null;
+  }
+
+  /** Switches to the copy of the binary that served last. Returns null if that is not possible. */
+  async #fallBack(
+    cause: string,
+    signal: AbortSignal,
+    ordered: string | undefined,
+  ): Promise<EtcdBinaries | null> {
+    const { version } = (await this.#lastWorking.newest()) ?? {};
+    if (version === undefined) return null;
+    // Without data there is no member to keep running, and the copy would decide the version of
+    // new data against the operator's options.
+    if ((await fileStamp(join(this.#config.dataDir, 'member'))) === null) return null;
+    const last = (await dataVersionFor(version, this.#config)) ?? version;
+    if (misfitOnData(version, last) !== null) {
+      const { message, remedy } = cannotFallBack(version, last);
+      if (stepBetween(last, version) < 0) this.#warn(`${withFullStop(cause)} ${message} ${remedy}`);
+      return null;
+    }
+    if (ordered !== undefined && minorOf(ordered) !== minorOf(version)) return null;
+    const kept = await this.#lastWorking.find((one) => one === version, signal);
+    if (kept === null) return null;
+    refuseOldEtcd(kept, this.#config);
+    await this.#take(kept);
+    this.#warn(`e2d fell back to its copy of etcd ${version}, because ${cause}`);
+    return kept;
+  }
+
+  #warn(problem: string): void {
+    const text = problem.replace(/\.$/, '');
+    if (text !== this.#problem) this.#log.warn({ rule: 'S27' }, `${text}.`);
+    this.#problem = text;
+  }
+
+  /**
+   * Finds an ordered version. Its very patch level may be gone, as packages are upgraded: then any
+   * other of the same minor version must do, for a member may not stay away for that.
+   */
+  async #findOrdered(ordered: string, signal: AbortSignal): Promise<EtcdBinaries> {
+    this.#problem = null;
+    const binaries = await this.#search({ version: ordered }, signal).catch(async (error) => {
+      const other = await this.#search({ version: minorOf(ordered) }, signal).catch(() => null);
+      if (other === null) throw error;
+      this.#log.warn(`etcd ${ordered} is ordered, and not here: this node runs ${other.version}.`);
+      return other;
+    });
+    refuseOldEtcd(binaries, this.#config);
+    await this.#take(binaries);
+    this.#ordered = ordered;
+    return binaries;
+  }
+
+  async #lastHere(): Promise<string | null> {
+    const { stateDir, dataDir } = this.#config;
+    return (await readLastEtcd(stateDir, dataDir)) ?? (await readDataVersion(dataDir));
+  }
+
+  /** Returns the version that the data here counts as of (S23); null when that is not known. */
+  last(): Promise<string | null> {
+    return dataVersionFor(this.version, this.#config);
+  }
+
+  async #findLike(like: string | null, signal: AbortSignal): Promise<EtcdBinaries> {
+    this.#problem = null;
+    try {
+      const binaries = await this.#locate(like, signal).catch((error) =>
+        this.#goOn(like, error, signal),
+      );
+      for (const warning of binaries.warnings) this.#log.warn(warning);
+      refuseOldEtcd(binaries, this.#config);
+      return binaries;
+    } catch (error) {
+      this.#problem = `etcd cannot be started here: ${textWithRemedy(error)}`;
+      throw error;
+    }
+  }
+
+  /**
+   * Goes on with the version that ran last when a named one cannot be had: a member that was
+   * stopped for an upgrade must not stay away for it.
+   */
+  async #goOn(last: string | null, error: unknown, signal: AbortSignal): Promise<EtcdBinaries> {
+    const { binDir, version, cacheDir } = this.#config.etcd;
+    const isUpgrade = last !== null && version !== null && binDir === null;
+    if (!isUpgrade || !(error instanceof E2dError)) throw error;
+    const search = { version: minorOf(last), cacheDir, env: { PATH: process.env['PATH'] }, signal };
+    const { binaries } = await findEtcd(search);
+    if (binaries === null) throw error;
+    await this.#take(binaries);
+    this.#problem =
+      `etcd ${version} cannot be had, and this node goes on with ${binaries.version}: ` +
+      `${error.message} Run "e2d etcd install --version ${version}" here, and restart e2d`;
+    this.#log.warn(this.#problem);
+    return binaries;
+  }
+
+  warnings(): readonly string[] {
+    const problem = this.#problem ?? this.#lastWorking.warning();
+    return problem === null ? [] : [problem];
+  }
+
+  async fit(cluster: ClusterVersions, signal: AbortSignal): Promise<Misfit | null> {
+    const isAlike = (one: string) => minorOf(one) === minorOf(cluster.cluster);
+    const ordered = cluster.ordered?.find(isAlike);
+    try {
+      const { version } =
+        ordered !== undefined || (this.version !== null && isAlike(this.version))
+          ? await this.programs(signal, ordered)
+          : await this.#findLike(cluster.cluster, signal);
+      return misfitBeside(version, cluster);
+    } catch (error) {
+      if (!(error instanceof E2dError)) throw error;
+      return { sentence: error.message, remedy: error.remedy ?? '' };
+    }
+  }
+
+  /** Returns the binaries for a launch, and records that they are about to touch the data. */
+  async forLaunch(
+    { settings, isVersionChange, fallback }: EtcdLaunch,
+    survey: () => Promise<LaunchData>,
+    signal: AbortSignal,
+  ): Promise<EtcdBinaries> {
+    const before = [this.#binaries, this.#stamp, this.#ordered] as const;
+    const binaries =
+      isVersionChange && settings?.version !== undefined
+        ? await this.#findExactly(settings.version, signal)
+        : await this.programs(signal, settings?.version);
+    const data = { ...(await survey()), isFallback: fallback !== undefined };
+    await admitVersion(binaries.version, data, this.#config).catch((error) => {
+      // The next decision must not rest on a version that was refused.
+      [this.#binaries, this.#stamp, this.#ordered] = before;
+      throw error;
+    });
+    return binaries;
+  }
+
+  /** etcd is down at this point, so falling back is better than waiting for a download. */
+  async #findExactly(version: string, signal: AbortSignal): Promise<EtcdBinaries> {
+    const binaries = await this.#search({ version }, signal, async (search) => {
+      const { binaries: found, passedOver } = await findEtcd(search);
+      if (found !== null) return found;
+      const message = `etcd ${version} is no longer in the cache, and ${passedOver.join(', ')}.`;
+      const remedy = `Run "e2d etcd install --version ${version}" on this node.`;
+      throw new E2dError(message, { code: 'E2D_ETCD_NOT_FOUND', remedy });
+    });
+    refuseOldEtcd(binaries, this.#config);
+    await this.#take(binaries);
+    this.#ordered = version;
+    this.#problem = null;
+    return binaries;
+  }
+
+  /** Records the version of a launched or adopted etcd, and keeps a copy of its binary. */
+  async noteRunning(etcd: WatchedEtcd): Promise<void> {
+    await ensureLastEtcd(this.#config.stateDir, etcd.version).catch((error) =>
+      this.#log.warn({ rule: 'S23' }, `Cannot record the version of etcd: ${textOf(error)}.`),
+    );
+    await this.#lastWorking.watch(etcd);
+  }
+
+  /** Gets this version for a later launch. It must be there, and fit, before anything stops. */
+  async fetch(version: string, signal: AbortSignal): Promise<EtcdBinaries> {
+    // The cache may have been cleaned since the launch.
+    await this.#lastWorking.keepRunning();
+    const binaries = await this.#search({ version }, signal);
+    refuseOldEtcd(binaries, this.#config);
+    return binaries;
+  }
+
+  /** Returns the programs as they are now, or those of the version that is named. */
+  get(signal: AbortSignal, version?: string): Promise<EtcdBinaries> {
+    return version === undefined ? this.programs(signal) : this.fetch(version, signal);
+  }
+
+  /** Goes by the data alone, where that of an earlier time has taken its place again. */
+  async followData(): Promise<void> {
+    const { stateDir, dataDir } = this.#config;
+    const inData = await readDataVersion(dataDir);
+    if (inData === null) return;
+    await writeLastEtcd(stateDir, inData);
+    this.#binaries = null;
+  }
+
+  /** Finds an etcd: of the minor version of `like`, unless the operator named another one. */
+  async #locate(like: string | null, signal: AbortSignal): Promise<EtcdBinaries> {
+    const { binDir, version } = this.#config.etcd;
+    const named = { binDir: binDir ?? undefined, version: version ?? undefined, env: process.env };
+    const isNamed = binDirOf(named) !== null || pinOf(named) !== null;
+    const kept = isNamed || like === null ? {} : { version: minorOf(like) };
+    const binaries = await this.#search(kept, signal).catch((error) => {
+      if (!('version' in kept) || !(error instanceof E2dError)) throw error;
+      const kind = `etcd ${kept.version} is what this node, or its cluster, runs`;
+      throw new E2dError(`${kind}, and it is not here: ${error.message}`, {
+        code: error.code,
+        remedy: `${error.remedy} To upgrade, name another one with --etcd-version.`,
+      });
+    });
+    await this.#take(binaries);
+    return binaries;
+  }
+
+  /** Finds or installs an etcd: of this version, or else of the one that the operator named. */
+  async #search(
+    wanted: { readonly version?: string },
+    signal: AbortSignal,
+    locate = locateEtcd,
+  ): Promise<EtcdBinaries> {
+    const { binDir, cacheDir, version } = this.#config.etcd;
+    const named = { binDir: binDir ?? undefined, version: version ?? undefined, env: process.env };
+    const onProgress = progressLines({
+      isTerminal: false,
+      write: (line) => {
+        this.#installing = line.trim();
+        this.#log.info(this.#installing);
+      },
+    });
+    const search = { ...named, ...wanted, cacheDir, signal, onProgress };
+    const binaries = (await this.#installedOrKept(wanted, search)) ?? (await locate(search));
+    this.#installing = null;
+    this.#log.info({ version: binaries.version, dir: binaries.dir }, 'etcd is found.');
+    return binaries;
+  }
+
+  /** Prefers an installed binary of the wanted version to a kept copy, and both to a download. */
+  async #installedOrKept(
+    { version }: { readonly version?: string },
+    search: EtcdSearch,
+  ): Promise<EtcdBinaries | null> {
+    if (version === undefined || (await this.#lastWorking.newest()) === null) return null;
+    const installed = await findEtcd(search).catch(() => null);
+    const isWanted = (one: string) => one === version || minorOf(one) === version;
+    return installed?.binaries ?? this.#lastWorking.find(isWanted, search.signal);
+  }
+
+  async #take(binaries: EtcdBinaries): Promise<void> {
+    this.#ordered = null;
+    this.#stamp = await fileStamp(binaries.etcd);
+    this.#binaries = binaries;
+  }
+}

@@ -1,0 +1,194 @@
+import type { Member, MemberId, MemberStatus } from '../../machines/facts.ts';
+import { inSeries } from '../../machines/in-series.ts';
+import { type DataVerdict, judgeData } from '../../machines/membership/judge-data.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
+import { askMembers } from '../etcd/membership/member-statuses.ts';
+import { firstToList } from '../etcd/probes/probe-members.ts';
+
+/** The answers of one member, about itself and about the cluster; null where it gave none. */
+export interface MemberView {
+  readonly name: string;
+  readonly clientUrl: string | null;
+  readonly clusterId: string | null;
+  /** The name of the leader that it knows. */
+  readonly leader: string | null;
+  /** The names of the members that it knows, in order. */
+  readonly members: string | null;
+  readonly version: string | null;
+  readonly revision: number | null;
+  /** The hash of its keys at the revision that all members have. */
+  readonly hash: number | null;
+  /** As `judgeData` takes it; only asked where the hashes differ. */
+  readonly mayBeCopy?: true;
+}
+
+/** The members of a cluster side by side, each asked at its own address. */
+export interface MemberComparison {
+  /** The revision of the hashes; null when no member answered. */
+  readonly revision: number | null;
+  readonly members: readonly MemberView[];
+  /** A sentence for each thing in which the members differ. */
+  readonly differences: readonly string[];
+}
+
+const timeoutMs = 2_000;
+/** Hashing reads all keys. */
+const hashTimeoutMs = 10_000;
+const hashAttempts = 3;
+
+/**
+ * Asks every member for its cluster, leader, member list, version and keys: members of one cluster
+ * agree on all of them. The first of the client URLs that answers gives the member list; rejects
+ * when none does. A
+ * brief comparison reads no keys, and tells only of what two clusters in the place of one would
+ * show.
+ */
+export async function compareMembers(
+  endpoints: EndpointPool,
+  clientUrls: readonly string[],
+  { isBrief = false }: { readonly isBrief?: boolean } = {},
+): Promise<MemberComparison> {
+  const lister = firstToList(clientUrls.map((url) => endpoints.at(url)));
+  const list = await lister.memberList({ timeoutMs, linearizable: false });
+  const { statuses, found } = await askMembers(list, endpoints, { timeoutMs });
+  const revisions = Object.values(statuses).map((status) => status.revision);
+  const revision = revisions.length === 0 ? null : Math.min(...revisions);
+  const hashes = isBrief ? Promise.resolve(new Map()) : hashAll(found, revision ?? 0);
+  const nameOf = nameIn(list.members);
+  const views = await Promise.all(
+    list.members.map(async (member): Promise<MemberView> => {
+      const own = { name: nameOf(member.id), clientUrl: member.clientUrls[0] ?? null };
+      const status: MemberStatus | undefined = statuses[member.id];
+      const endpoint = found.get(member.id);
+      if (status === undefined || endpoint === undefined) return { ...own, ...silent };
+      const bounds = { timeoutMs, linearizable: false };
+      const known = await endpoint.memberList(bounds).catch(() => null);
+      const { clusterId, leaderId, version } = status;
+      // After the hash, for the copy may come at any moment. One that does not tell may be one.
+      const differ = new Set((await hashes).values()).size > 1;
+      const mayBeCopy =
+        differ && (await endpoint.wasSentDatabase({ timeoutMs: hashTimeoutMs }).catch(() => true));
+      return {
+        ...(mayBeCopy && { mayBeCopy }),
+        ...own,
+        clusterId,
+        version,
+        revision: status.revision,
+        leader: leaderId && nameOf(leaderId),
+        members: known === null ? null : namesIn(known.members, nameOf),
+        hash: (await hashes).get(member.id) ?? null,
+      };
+    }),
+  );
+  const differences = (isBrief ? splitsIn : differencesOf)(views);
+  return { revision, members: views, differences };
+}
+
+/**
+ * Hashes the keys of all members at one revision. A hash depends on how far history is compacted,
+ * which the members do at slightly different times: then they are asked again, and at last those
+ * that lag behind are left out.
+ */
+async function hashAll(
+  found: ReadonlyMap<MemberId, EtcdEndpoint>,
+  revision: number,
+): Promise<ReadonlyMap<MemberId, number>> {
+  for (let attempt = 1; ; attempt += 1) {
+    const asked = [...found].map(async ([id, endpoint]) => {
+      const hashed = await endpoint
+        .hashKv(revision, { timeoutMs: hashTimeoutMs })
+        .catch(() => null);
+      return hashed === null ? [] : [{ id, ...hashed }];
+    });
+    const answers = (await Promise.all(asked)).flat();
+    const latest = Math.max(...answers.map(({ compactRevision }) => compactRevision));
+    const alike = answers.filter(({ compactRevision }) => compactRevision === latest);
+    if (alike.length === answers.length || attempt === hashAttempts) {
+      return new Map(alike.map(({ id, hash }) => [id, hash]));
+    }
+  }
+}
+
+const silent = {
+  clusterId: null,
+  leader: null,
+  members: null,
+  version: null,
+  revision: null,
+  hash: null,
+} as const;
+
+function namesIn(members: readonly Member[], nameOf: (id: MemberId) => string): string {
+  const names = members.map(({ id }) => nameOf(id));
+  return names.toSorted().join(', ');
+}
+
+function nameIn(members: readonly Member[]): (id: MemberId) => string {
+  const names = new Map(members.map(({ id, name }) => [id, name || id]));
+  return (id) => names.get(id) ?? id;
+}
+
+const traits = {
+  clusterId: 'are of different clusters',
+  leader: 'follow different leaders',
+  members: 'have different member lists',
+  version: 'run different versions of etcd',
+  hash: 'have different keys at the same revision',
+} as const;
+
+/**
+ * Returns a sentence for each sign of a split brain: members of different clusters, or with
+ * different leaders. One that does not answer, or knows no leader, says nothing.
+ */
+export function splitsIn(views: readonly MemberView[]): readonly string[] {
+  return (['clusterId', 'leader'] as const).flatMap((trait) => {
+    const told = views.filter((view) => view[trait] !== null);
+    if (new Set(told.map((view) => view[trait])).size < 2) return [];
+    const values = told.map((view) => `${view.name}: ${view[trait]}`).join('; ');
+    return [`the members ${traits[trait]} (${values})`];
+  });
+}
+
+export function differencesOf(views: readonly MemberView[]): readonly string[] {
+  const unresponsive = views.filter(({ revision }) => revision === null).map(({ name }) => name);
+  const answering = views.filter(({ revision }) => revision !== null);
+  const differing = Object.entries(traits).flatMap(([trait, sentence]) => {
+    const told = answering
+      .map((view) => [view.name, view[trait as keyof typeof traits]] as const)
+      // Whoever follows no leader says so; all else that is not told may be the same.
+      .filter(([, value]) => value !== null || trait === 'leader');
+    if (new Set(told.map(([, value]) => value)).size < 2) return [];
+    const values = told.map(([name, value]) => `${name}: ${value ?? 'not known'}`).join('; ');
+    return [`the members ${sentence} (${values})`];
+  });
+  const untold = answering.filter(({ hash }) => hash === null).map(({ name }) => name);
+  return [
+    ...(unresponsive.length === 0
+      ? []
+      : [`${inSeries(unresponsive)} ${unresponsive.length === 1 ? 'does' : 'do'} not answer`]),
+    ...(untold.length === 0
+      ? []
+      : [`the keys of ${inSeries(untold)} could not be read from here, and were not compared`]),
+    ...differing,
+    ...againstMost(judgeData(views)),
+  ];
+}
+
+/** Says which member is most likely to have the wrong data. */
+function againstMost(verdict: DataVerdict): readonly string[] {
+  if (verdict.kind === 'disputed') {
+    return [
+      'no majority of the members has the same keys, so that nobody can tell which are right',
+    ];
+  }
+  if (verdict.kind !== 'differing') return [];
+  const { names, copies } = verdict;
+  const doubt = copies === undefined ? '' : `, ${copiesInWords(copies)}`;
+  return [`most members have the same keys, and ${inSeries(names)} other ones${doubt}`];
+}
+
+/** Says why the data of most members need not be the right one: a clause. */
+export function copiesInWords(copies: readonly string[]): string {
+  return `but ${inSeries(copies)} may have a copy of the leader's, so nobody can tell which is right`;
+}

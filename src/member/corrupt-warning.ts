@@ -1,0 +1,61 @@
+import { clientsAreShutOut } from '../../machines/defrag/quota.ts';
+import { inSeries } from '../../machines/in-series.ts';
+import { type DataVerdict, isUndecided } from '../../machines/membership/judge-data.ts';
+import type { NodeContext } from '../../machines/node/context.ts';
+import { copiesInWords } from './compare-members.ts';
+
+const findOut = 'Find out whose is right, and replace the other members by "e2d node replace NAME"';
+
+/**
+ * Returns the warning for etcd's alarm `corrupt`, or null. etcd compares the members' data now and
+ * then, and does not say whose is wrong: e2d compares all of it, and a person decides.
+ */
+export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | null {
+  if (probe === null) return null;
+  const { dataVerdict } = probe;
+  if (!probe.alarms.includes('corrupt')) {
+    // e2d has compared it by itself, after a start at which nobody served.
+    if (dataVerdict === undefined) return null;
+    const remedy = isUndecided(dataVerdict) ? `. ${findOut}` : '';
+    return `${inWords(dataVerdict).whose}: etcd serves it${remedy}`;
+  }
+  const { whose, remedy } = inWords(dataVerdict ?? { kind: 'unknown' });
+  const meanwhile = 'etcd refuses every write, and still answers reads, wrong ones too';
+  return `${whose} (etcd's alarm corrupt): ${meanwhile}. ${remedy}`;
+}
+
+/** Warns that clients are shut out, which ends by itself. */
+export function shutOutWarning(context: NodeContext): string | null {
+  return clientsAreShutOut(context)
+    ? 'etcd refuses every write, for all keys are copied for another version of etcd: where that comes to nothing, clients are let in again by themselves'
+    : null;
+}
+
+function inWords(verdict: DataVerdict): { readonly whose: string; readonly remedy: string } {
+  switch (verdict.kind) {
+    case 'differing': {
+      const { names, copies } = verdict;
+      const whose = `the data of ${inSeries(names)} differs from that of most members`;
+      if (copies !== undefined)
+        return { whose: `${whose}, ${copiesInWords(copies)}`, remedy: findOut };
+      const remedy = `"e2d node replace ${names[0]}" ends the alarm, and has that member join anew with the data of the others`;
+      return { whose, remedy };
+    }
+    case 'disputed':
+      return {
+        whose: 'the data of the members differs, and no majority has the same',
+        remedy: `${findOut}, which ends the alarm first`,
+      };
+    case 'same':
+      return {
+        whose: 'the data of the members differed, and is the same by now',
+        remedy: 'End the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
+      };
+    case 'unknown':
+      return {
+        whose: 'the data of one member differs from that of the others',
+        remedy:
+          '"e2d etcd check" compares them, and "e2d node replace NAME" replaces the one that differs',
+      };
+  }
+}

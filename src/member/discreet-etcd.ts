@@ -1,0 +1,45 @@
+import type { NodeConfig } from '../config/node-config.ts';
+import { withoutValuesOf } from '../config/redact.ts';
+import type { Adoption } from '../etcd/process/adopt.ts';
+import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
+import type { EtcdProcess } from '../runtime/host.ts';
+import { outdatedFlags } from '../tls-migration/outdated-flags.ts';
+
+/**
+ * Removes the values of the extra flags from the reason of an exit: etcd repeats the value of a
+ * flag that it rejects, and it may be a secret (S20).
+ */
+export function discreet(etcd: RunningEtcd, extraArgs: readonly string[]): EtcdProcess {
+  const redacted = withoutValuesOf(extraArgs);
+  const exited = etcd.exited.then(({ reason: { sentence, evidence, ...reason }, ...exit }) => ({
+    ...exit,
+    reason: {
+      ...reason,
+      sentence: redacted(sentence),
+      evidence: evidence === null ? null : redacted(evidence),
+    },
+  }));
+  return {
+    pid: etcd.pid,
+    exited,
+    stop: (options) => etcd.stop(options),
+    release: () => etcd.release(),
+    noteCompared: () => etcd.noteCompared(),
+  };
+}
+
+/** Returns an adopted etcd as its node handles it, with what it was started with. */
+export function adopted(
+  { etcd, args }: Extract<Adoption, { kind: 'adopted' }>,
+  config: Pick<NodeConfig, 'etcd' | 'tls' | 'urls'>,
+): EtcdProcess {
+  const outdated = outdatedFlags({ pid: etcd.pid, args }, config);
+  const { settings: startedWith, isUncompared, fallback } = etcd.record;
+  return {
+    ...discreet(etcd, config.etcd.extraArgs),
+    ...(outdated === null ? {} : { outdatedFlags: outdated }),
+    ...(startedWith === undefined ? {} : { startedWith }),
+    ...(fallback && { fallback }),
+    ...(isUncompared ? { isUncompared } : {}),
+  };
+}

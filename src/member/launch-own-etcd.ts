@@ -1,0 +1,75 @@
+import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { NodeEffects } from '../../machines/node/effects.ts';
+import { refuseNeedlessRebuild, refuseSecondCluster } from '../backup/restore/second-cluster.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import { firstWithQuorum } from '../etcd/client/quorum-of.ts';
+import { endDowngrade } from '../rolling-restart/downgrade.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import { othersServe } from './others-serve.ts';
+
+/** Nobody has used it yet. */
+const abandonedGraceMs = 5_000;
+
+/** Starts etcd on data that is as the decision has it. `before` is what was under way until now. */
+export async function launchOwnEtcd(
+  resources: NodeResources,
+  { launch: spec, name, premise, joins }: NodeEffects['launchEtcd']['input'],
+  { before, signal }: { readonly before: Promise<unknown> | null; readonly signal: AbortSignal },
+): Promise<{ readonly pid: number }> {
+  // A launch that the chart has left may have come about all the same: that etcd has our data.
+  await before?.catch(() => null);
+  await (await resources.host.adoptEtcd(name))?.stop({ graceMs: abandonedGraceMs });
+  const survey = await resources.host.surveyData();
+  refuseOtherData(survey, premise);
+  if (premise === 'data') await refuseSecondCluster(resources);
+  await refuseNeedlessRebuild(resources);
+  if (survey.abandonedStart) await resources.host.clearAbandonedStart();
+  await noteMember(resources, survey);
+  if (joins !== undefined) await openToNewcomer(resources, joins, signal);
+  if (premise === 'no-data') await resources.host.dispute?.write(null);
+  // S2: etcd's own comparison would take a damaged leader and its copy for a majority.
+  const isDisputed = ((await resources.host.dispute?.read()) ?? null) !== null;
+  resources.hasYetToCompare =
+    premise === 'data' &&
+    (spec.isRestored === true || isDisputed || !(await othersServe(resources, survey)));
+  const launch = resources.hasYetToCompare ? { ...spec, isRestored: true as const } : spec;
+  const etcd = await resources.host.launchEtcd(launch, name, signal);
+  resources.etcd = etcd;
+  return { pid: etcd.pid };
+}
+
+/** etcd lets nobody join on its way to an earlier version: the members begin it anew afterwards. */
+async function openToNewcomer(
+  { endpoints }: NodeResources,
+  { endpoints: urls, clusterId }: NonNullable<NodeEffects['launchEtcd']['input']['joins']>,
+  signal: AbortSignal,
+): Promise<void> {
+  const bounds = { signal, timeoutMs: 2_000 };
+  const members = urls.map((url) => endpoints.at(url));
+  await endDowngrade(await firstWithQuorum(clusterId, members, bounds), bounds);
+}
+
+/**
+ * S2: has the machine remember which member it is from now on, before etcd can acknowledge anything
+ * as that. It then knows an older disk that comes back.
+ */
+async function noteMember({ host }: NodeResources, { data }: HostSurvey): Promise<void> {
+  const owner = data.kind === 'readable' ? data.member : await host.readIdentity();
+  const { memberId = null, clusterId = null } = owner ?? {};
+  if (memberId !== null && clusterId !== null) await host.rememberMember({ memberId, clusterId });
+}
+
+/**
+ * S8: throws `E2D_DATA_CHANGED` when the data is not as it was when the start was decided. An etcd
+ * that finds its data gone would begin anew, under its old name.
+ */
+export function refuseOtherData({ data }: HostSurvey, premise: 'data' | 'no-data'): void {
+  const isAsDecided = premise === 'data' ? data.kind === 'readable' : data.kind === 'none';
+  if (isAsDecided) return;
+  const found =
+    'problem' in data ? data.problem : `there is ${data.kind === 'none' ? 'none' : 'some'}`;
+  throw new E2dError(`The data is not as it was when etcd was to be started (S8): ${found}.`, {
+    code: 'E2D_DATA_CHANGED',
+    remedy: 'Nothing was started; the node looks at it anew and decides.',
+  });
+}

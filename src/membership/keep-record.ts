@@ -1,0 +1,62 @@
+import type { ClusterRecord } from '../../machines/facts.ts';
+import {
+  isForeignRecord,
+  isOutdated,
+  settledRecord,
+} from '../../machines/lifecycle/cluster-record.ts';
+import { pause } from '../clock/pause.ts';
+import { renewClusterRecord, writeClusterRecord } from '../etcd/membership/cluster-record.ts';
+import { orderDeparture } from '../etcd/membership/member-orders.ts';
+import { type NodeResources, peersOf } from '../runtime/resources.ts';
+
+/** Writes the cluster's record where there is none, and returns the one to go by (S22). */
+export async function recordCluster(
+  resources: NodeResources,
+  record: ClusterRecord,
+  signal: AbortSignal,
+): Promise<ClusterRecord> {
+  const written = await writeClusterRecord(resources.own, record, { signal });
+  const standing = isOutdated(written, record)
+    ? written
+    : await withoutOwnEnd(resources, written, signal);
+  const records = { remembered: record, standing };
+  return settledRecord(records, resources.belonging, peersOf(resources));
+}
+
+/** S25: takes back what this node ordered when it ended, for it runs again. */
+async function withoutOwnEnd(
+  { own, config, clock }: NodeResources,
+  record: ClusterRecord,
+  signal: AbortSignal,
+): Promise<ClusterRecord> {
+  const ending = (record.leaving ?? []).filter(({ isEnding }) => isEnding);
+  if (ending.length === 0) return record;
+  const bounds = { signal, timeoutMs: 2_000 };
+  const { memberId } = await own.status(bounds);
+  const member = ending.find(({ id }) => id === memberId);
+  if (member === undefined) return record;
+  const order = { by: `e2d on ${config.host}`, member, at: clock.wallTime(), isOff: true };
+  return (await orderDeparture(own, order, bounds)).record;
+}
+
+const recordLookEveryMs = 5_000;
+
+/**
+ * Checks the cluster record now and then, and returns it once it had to be renewed. A check that
+ * fails is repeated: whether etcd answers is looked after elsewhere.
+ */
+export async function keepRecord(
+  resources: NodeResources,
+  record: ClusterRecord,
+  signal: AbortSignal,
+): Promise<ClusterRecord> {
+  const { own, clock } = resources;
+  const isWrong = (standing: ClusterRecord) =>
+    isOutdated(standing, record) ||
+    isForeignRecord(standing, resources.belonging, peersOf(resources));
+  for (;;) {
+    await pause(recordLookEveryMs, clock, signal);
+    const renewed = await renewClusterRecord(own, record, isWrong, { signal }).catch(() => null);
+    if (renewed !== null) return renewed;
+  }
+}

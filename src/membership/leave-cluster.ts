@@ -1,0 +1,70 @@
+import type { MemberId } from '../../machines/facts.ts';
+import { pause } from '../clock/pause.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import { orderDeparture, readOrders } from '../etcd/membership/member-orders.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+
+const lookEveryMs = 250;
+
+/**
+ * Orders that our own member leaves the cluster, and waits until it has. The steward on another
+ * node removes it by the rules; our etcd is asked for as long as it answers. Its node may join
+ * again as a new member. The last member stays.
+ */
+export async function leaveCluster(
+  resources: NodeResources,
+  name: string,
+  signal: AbortSignal,
+): Promise<null> {
+  for (;;) {
+    // The leader may be changing at this very moment.
+    const members = await orderOwnEnd(resources, name, signal).catch(() => null);
+    if (members !== null) return hasLeft(resources, members, signal);
+    await pause(lookEveryMs, resources.clock, signal);
+  }
+}
+
+interface Membership {
+  readonly id: MemberId;
+  readonly others: readonly EtcdEndpoint[];
+}
+
+async function orderOwnEnd(
+  { own, endpoints, clock, config }: NodeResources,
+  name: string,
+  signal: AbortSignal,
+): Promise<Membership> {
+  const bounds = { signal, timeoutMs: 2_000 };
+  // It may be so new that the chart does not know its id yet.
+  const [{ memberId: id }, { members }] = await Promise.all([
+    own.status(bounds),
+    own.memberList(bounds),
+  ]);
+  const others = members
+    .filter((member) => member.id !== id)
+    .flatMap(({ clientUrls }) => clientUrls)
+    .map((url) => endpoints.at(url));
+  if (others.length === 0) return { id, others };
+  const { record } = await readOrders(own, bounds);
+  // What a person has ordered of it lasts longer than this node's end.
+  const isTold = record.leaving?.some((one) => one.id === id && one.isEnding !== true);
+  const member = { id, name, mayReturn: true, isEnding: true } as const;
+  const order = { by: `e2d on ${config.host}`, member, at: clock.wallTime() };
+  if (isTold !== true) await orderDeparture(own, order, bounds);
+  return { id, others };
+}
+
+async function hasLeft(
+  { clock }: NodeResources,
+  { id, others }: Membership,
+  signal: AbortSignal,
+): Promise<null> {
+  const bounds = { signal, timeoutMs: 2_000 };
+  while (others.length > 0) {
+    const asked = others.map((etcd) => etcd.memberList(bounds));
+    const list = await Promise.any(asked).catch(() => null);
+    if (list !== null && !list.members.some((member) => member.id === id)) return null;
+    await pause(lookEveryMs, clock, signal);
+  }
+  return null;
+}

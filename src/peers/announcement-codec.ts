@@ -1,0 +1,432 @@
+import { z } from 'zod';
+import type {
+  DataClaim,
+  NodeStatus,
+  PeerLog,
+  PinnedSnapshot,
+  PlanStage,
+  PlanVote,
+  Salvage,
+} from '../../machines/facts.ts';
+import type { Announcement } from '../../machines/node/announcement.ts';
+import { namePattern } from '../errors/shown.ts';
+
+/** memberlist's bound on a node's metadata. */
+export const metadataLimitBytes = 512;
+
+/**
+ * The first element of our metadata: tells it from that of other tools, and from later versions.
+ */
+const format = 'e2d1';
+
+const statuses = ['surveying', 'planning', 'restoring', 'starting', 'running', 'stopping'] as const;
+const claims = ['none', 'readable', 'unreadable', 'lost', 'unknown'] as const;
+/**
+ * The yes-or-no fields of an announcement, one bit each. A bit that a later version adds is
+ * ignored.
+ */
+const signs = [
+  'snapshotsFail',
+  'storeIsInDoubt',
+  'mayBeCopy',
+  'needsOperator',
+  'withstands',
+  'storeIsEmpty',
+  'isHeir',
+  'wasMember',
+  'wasRemoved',
+  'hasNoStore',
+  'machineIsUnknown',
+  'etcdIsNamed',
+  'cannotGoBack',
+  'certificatesEnd',
+  'copiesKeys',
+  'readsChanges',
+  'claimsShutdown',
+  'etcdCrashLoops',
+  'hasNothingReadable',
+] as const;
+const stages = ['acknowledged', 'committed', 'launched'] as const;
+
+/**
+ * A text without control characters, since it is shown to people, written into logs and given to
+ * etcd.
+ */
+const text = z.string().regex(namePattern);
+const indexOf = (names: readonly string[]) =>
+  z
+    .int()
+    .min(0)
+    .max(names.length - 1);
+
+/**
+ * The number 0, to keep metadata short: it stands for a value that the rest of it already gives.
+ */
+const told = z.literal(0);
+const textOrTold = z.union([text, told]);
+
+/**
+ * Id, SHA-256 in base64url, revision, the lineage it is to replace (0: the node's own), whether an
+ * operator asked for it, what is left behind, how many times revisions are raised, and for a copy
+ * the version of etcd that it is for and the revision that it is of. What a later version appends
+ * is ignored.
+ */
+const snapshotSchema = z
+  .tuple([
+    text,
+    z.string().regex(/^[\w-]{43}$/),
+    z.int().nonnegative(),
+    textOrTold.nullable(),
+    z.literal([0, 1]).optional(),
+    z.union([text, z.literal(0)]).optional(),
+    z.int().nonnegative().optional(),
+    text.optional(),
+    z.int().nonnegative().optional(),
+  ])
+  .rest(z.unknown());
+
+/** The id (0: it is the node's lineage), the stage, and the nonce (0: it is in the id). */
+const voteSchema = z.union([
+  z.tuple([textOrTold, indexOf(stages)]),
+  z.tuple([textOrTold, indexOf(stages), textOrTold, z.array(text).max(16)]),
+  z.tuple([textOrTold, indexOf(stages), textOrTold, z.array(text).max(16), snapshotSchema]),
+]);
+
+/** Term and index of the last entry, and whether it is an older copy. */
+const logSchema = z.tuple([z.int().nonnegative(), z.int().nonnegative(), z.literal([0, 1])]);
+
+/** Term, index and revision of what is left of damaged data, and whether it is suspect. */
+const salvageSchema = z.tuple([
+  z.int().nonnegative(),
+  z.int().nonnegative(),
+  z.int().nonnegative(),
+  z.literal([0, 1]),
+]);
+
+/** Marks of eight characters, one after the other. */
+const marks = z
+  .string()
+  .regex(/^([0-9a-f]{8}){0,16}$/)
+  .optional()
+  .catch(undefined);
+
+/** Fields by position; what a later version appends is ignored. */
+const announcementSchema = z
+  .tuple([
+    z.literal(format),
+    text.min(1),
+    z.union([text.min(1), z.int().positive()]),
+    text,
+    z.union([text, z.int().positive()]),
+    z.int().positive(),
+    indexOf(statuses),
+    indexOf(claims),
+    text.nullable(),
+    text.nullable(),
+    voteSchema.nullable(),
+    z.array(text).max(64),
+    text,
+    text,
+    text.optional(),
+    text.optional(),
+    z.union([logSchema, told]).optional(),
+    z.int().nonnegative().nullish(),
+    z.int().nonnegative().nullish(),
+    // For people alone: one that is too long is no reason not to know the node.
+    text.optional().catch(undefined),
+    marks,
+    text.optional().catch(undefined),
+    text.optional().catch(undefined),
+    text.optional().catch(undefined),
+    text.optional().catch(undefined),
+    marks,
+    text.optional().catch(undefined),
+    text.optional().catch(undefined),
+    text.optional().catch(undefined),
+    // Free disk space, in MiB.
+    z
+      .int()
+      .nonnegative()
+      .max(2 ** 32)
+      .optional()
+      .catch(undefined),
+    salvageSchema.optional().catch(undefined),
+    z
+      .string()
+      .regex(/^\P{C}*$/u)
+      .optional()
+      .catch(undefined),
+  ])
+  .rest(z.unknown());
+
+/**
+ * Encodes a node's announcement as gossip metadata: JSON, by position. What does not fit is
+ * shortened, in this order: the fallback message, the free disk space, the list of silent members,
+ * the zone, the machine, which then counts as unknown (S2), the older lineages, the member that
+ * lost its data, the URL of the store, the marks of the members, the snapshot that the node found
+ * sound with the end of its log, the mark of its settings, and the lineage's parent. Then the name
+ * and the client URL are abridged, which earlier versions cannot read. Null when it is still too
+ * long, which very long names can cause: that is an error of the configuration.
+ */
+export function encodeAnnouncement(announcement: Announcement): Uint8Array | null {
+  const { fallback, ...withoutFallback } = announcement;
+  if (fallback !== undefined) {
+    return withMessage(announcement, fallback) ?? encodeAnnouncement(withoutFallback);
+  }
+  // The free disk space is dropped next, because no decision about members depends on it.
+  const { diskFreeBytes, ...withoutDisk } = announcement;
+  if (diskFreeBytes !== undefined) {
+    const whole = fitting(fieldsOf(announcement, announcement.unreachable.length));
+    return whole ?? encodeAnnouncement(withoutDisk);
+  }
+  for (let kept = announcement.unreachable.length; kept >= 0; kept -= 1) {
+    const bytes = fitting(fieldsOf(announcement, kept));
+    if (bytes !== null) return bytes;
+  }
+  const { zone, ...withoutZone } = announcement;
+  if (zone !== undefined) return encodeAnnouncement(withoutZone);
+  const { machine, ...withoutMachine } = announcement;
+  if (machine !== undefined) {
+    return encodeAnnouncement({ ...withoutMachine, machineIsUnknown: true });
+  }
+  const { kin, ...withoutKin } = announcement;
+  if (kin !== undefined) return encodeAnnouncement(withoutKin);
+  const { lostMember, ...withoutMember } = announcement;
+  if (lostMember !== undefined) return encodeAnnouncement(withoutMember);
+  const { storeUrl, storeContent, ...withoutUrl } = announcement;
+  if (storeUrl !== undefined) return encodeAnnouncement(withoutUrl);
+  const { memberMarks, ...withoutMarks } = announcement;
+  if (memberMarks !== undefined) return encodeAnnouncement(withoutMarks);
+  const { fit, log, salvage, ...withoutFit } = announcement;
+  if ((fit ?? log ?? salvage) !== undefined) return encodeAnnouncement(withoutFit);
+  const { settingsMark, ...withoutSettings } = announcement;
+  if (settingsMark !== undefined) return encodeAnnouncement(withoutSettings);
+  const { parentLineage, ...rest } = announcement;
+  return parentLineage === undefined ? fitting(abridged(announcement)) : encodeAnnouncement(rest);
+}
+
+/** Encodes as much of the message as fits. Returns null if too little of it would be left. */
+function withMessage(announcement: Announcement, message: string): Uint8Array | null {
+  const whole = message.replace(/\p{C}+/gu, ' ');
+  for (let length = metadataLimitBytes; length >= 64; length -= 16) {
+    const cut = `${Array.from(whole).slice(0, length).join('')}...`;
+    const fallback = whole.length <= length ? whole : cut;
+    const bytes = fitting(fieldsOf({ ...announcement, fallback }, announcement.unreachable.length));
+    if (bytes !== null) return bytes;
+  }
+  return null;
+}
+
+/** Returns the fields as metadata; null when they are too long for it. */
+function fitting(fields: readonly unknown[]): Uint8Array | null {
+  const bytes = new TextEncoder().encode(JSON.stringify(fields));
+  return bytes.length <= metadataLimitBytes ? bytes : null;
+}
+
+/**
+ * Returns the fields without what the peer URL tells as well: of a name that its host begins with
+ * only the length, and of a client URL at the same host only the port.
+ */
+function abridged(announcement: Announcement): readonly unknown[] {
+  const { name, peerUrl, clientUrl } = announcement;
+  const [own, nodeId, , , , ...rest] = fieldsOf(announcement, 0);
+  const port = Number(clientUrl.slice(clientUrl.lastIndexOf(':') + 1));
+  const shortName = nameIn(peerUrl, name.length) === name ? name.length : name;
+  const shortUrl = atPort(peerUrl, port) === clientUrl ? port : clientUrl;
+  return [own, nodeId, shortName, peerUrl, shortUrl, ...rest];
+}
+
+function nameIn(url: string, length: number): string {
+  const host = url.slice(url.indexOf('//') + 2);
+  return host.slice(0, length);
+}
+
+function atPort(url: string, port: number): string {
+  return url.replace(/:\d+$/, `:${port}`);
+}
+
+function fieldsOf(a: Announcement, unreachableKept: number): unknown[] {
+  return [
+    format,
+    a.nodeId,
+    a.name,
+    a.peerUrl,
+    a.clientUrl,
+    a.requiredSize,
+    statuses.indexOf(a.status),
+    claims.indexOf(a.data),
+    a.clusterId,
+    a.lineage,
+    a.plan === null ? null : voteFields(a.plan, a.lineage),
+    a.unreachable.slice(0, unreachableKept),
+    a.etcdVersion,
+    a.e2dVersion,
+    ...appendedFields(a),
+  ];
+}
+
+/** Returns the optional fields. An absent one is left empty where another one follows. */
+function appendedFields(announcement: Announcement): readonly unknown[] {
+  const { parentLineage, fit, log, storeUrl, kin, salvage, ...seen } = announcement;
+  const end = log && [log.term, log.index, log.isOlder ? 1 : 0];
+  const bits = signs.map((sign, bit) => (announcement[sign] ? 2 ** bit : 0));
+  const given = bits.reduce((sum, bit) => sum + bit, 0) || undefined;
+  const older = kin?.join('');
+  const place = [seen.machine, seen.zone, seen.storeContent, seen.lostMember];
+  const known = [
+    ...place,
+    seen.memberMarks?.join(''),
+    seen.settingsMark,
+    seen.refusedSettings,
+    seen.etcdFetched,
+    seen.diskFreeBytes && Math.min(Math.floor(seen.diskFreeBytes / 2 ** 20), 2 ** 32),
+    salvage && [salvage.term, salvage.index, salvage.revision, salvage.isSuspect ? 1 : 0],
+    seen.fallback,
+  ];
+  const fields = [parentLineage, fit, end, log?.revision, given, storeUrl, older, ...known];
+  const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, ''];
+  const count = fields.findLastIndex((field) => field !== undefined) + 1;
+  return fields.slice(0, count).map((field, at) => field ?? empty[at]);
+}
+
+function voteFields({ id, stage, proposal }: PlanVote, lineage: string | null): unknown[] {
+  const vote = [id === lineage ? 0 : id, stages.indexOf(stage)];
+  if (proposal === undefined) return vote;
+  const { nonce, nodeIds, snapshot } = proposal;
+  const offer = [...vote, nonce === nonceIn(id) ? 0 : nonce, nodeIds];
+  return snapshot === undefined ? offer : [...offer, snapshotFields(snapshot, lineage)];
+}
+
+function nonceIn(planId: string): string {
+  return planId.slice(0, Math.max(planId.lastIndexOf('-'), 0));
+}
+
+function snapshotFields(
+  { id, sha256, revision, replaces, isOrdered, leftBehind, jumps, copy }: PinnedSnapshot,
+  lineage: string | null,
+): unknown[] {
+  const hash = Buffer.from(sha256, 'hex').toString('base64url');
+  const replaced = replaces === undefined ? null : replaces === lineage ? 0 : replaces;
+  const snapshot = [id, hash, revision, replaced];
+  if (jumps !== undefined) {
+    const copied = copy === undefined ? [] : [copy.etcdVersion, copy.ofRevision];
+    return [...snapshot, isOrdered ? 1 : 0, leftBehind ?? 0, jumps, ...copied];
+  }
+  if (leftBehind !== undefined) return [...snapshot, isOrdered ? 1 : 0, leftBehind];
+  return isOrdered ? [...snapshot, 1] : snapshot;
+}
+
+/**
+ * Decodes an announcement; null for metadata of anything but an e2d that speaks this format. Never
+ * throws.
+ */
+export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
+  if (bytes.length > metadataLimitBytes) return null;
+  const fields = parseJson(bytes);
+  const parsed = announcementSchema.safeParse(fields);
+  if (!parsed.success) return null;
+  const [, nodeId, named, peerUrl, client, requiredSize, status, data, ...rest] = parsed.data;
+  const name = typeof named === 'number' ? nameIn(peerUrl, named) : named;
+  if (name === '') return null;
+  const [clusterId, lineage, vote, unreachable, etcdVersion, e2dVersion, ...more] = rest;
+  const [parentLineage, fit, log, revision, given, storeUrl, kin, ...place] = more;
+  const [
+    machine,
+    zone,
+    storeContent,
+    lostMember,
+    memberMarks,
+    settingsMark,
+    refusedSettings,
+    etcdFetched,
+    diskFreeMiB,
+    salvage,
+    fallback,
+  ] = place;
+  return {
+    nodeId,
+    name,
+    peerUrl,
+    clientUrl: typeof client === 'number' ? atPort(peerUrl, client) : client,
+    requiredSize,
+    status: statuses[status] as NodeStatus,
+    data: claims[data] as DataClaim,
+    clusterId,
+    lineage,
+    ...(parentLineage ? { parentLineage } : {}),
+    plan: vote === null ? null : decodeVote(vote, lineage),
+    unreachable,
+    etcdVersion,
+    e2dVersion,
+    ...(fit ? { fit } : {}),
+    ...(log ? { log: decodeLog(log, revision) } : {}),
+    ...(storeUrl ? { storeUrl } : {}),
+    ...(kin ? { kin: kin.match(/.{8}/g) ?? [] } : {}),
+    ...(memberMarks ? { memberMarks: memberMarks.match(/.{8}/g) ?? [] } : {}),
+    ...(machine ? { machine } : {}),
+    ...(zone ? { zone } : {}),
+    ...(storeContent ? { storeContent } : {}),
+    ...(lostMember ? { lostMember } : {}),
+    ...(settingsMark ? { settingsMark } : {}),
+    ...(refusedSettings ? { refusedSettings } : {}),
+    ...(etcdFetched ? { etcdFetched } : {}),
+    ...(diskFreeMiB === undefined ? {} : { diskFreeBytes: diskFreeMiB * 2 ** 20 }),
+    ...(salvage ? { salvage: decodeSalvage(salvage) } : {}),
+    ...(fallback ? { fallback } : {}),
+    ...Object.fromEntries(
+      signs.filter((_, bit) => (given ?? 0) & (2 ** bit)).map((sign) => [sign, true]),
+    ),
+  };
+}
+
+function decodeLog(
+  [term, index, isOlder]: z.infer<typeof logSchema>,
+  revision: number | null | undefined,
+): PeerLog {
+  const log = { term, index, isOlder: isOlder === 1 };
+  return revision == null ? log : { ...log, revision };
+}
+
+function decodeSalvage([term, index, revision, suspect]: z.infer<typeof salvageSchema>): Salvage {
+  return { term, index, revision, isSuspect: suspect === 1 };
+}
+
+function decodeVote(
+  [known, stage, nonce, nodeIds, snapshot]: z.infer<typeof voteSchema>,
+  lineage: string | null,
+): PlanVote {
+  const id = known === 0 ? (lineage ?? '') : known;
+  const vote = { id, stage: stages[stage] as PlanStage };
+  if (nonce === undefined || nodeIds === undefined) return vote;
+  const proposal = { nonce: nonce === 0 ? nonceIn(id) : nonce, nodeIds };
+  return snapshot === undefined
+    ? { ...vote, proposal }
+    : { ...vote, proposal: { ...proposal, snapshot: decodeSnapshot(snapshot, lineage) } };
+}
+
+function decodeSnapshot(
+  fields: z.infer<typeof snapshotSchema>,
+  lineage: string | null,
+): PinnedSnapshot {
+  const [id, hash, revision, replaced, ordered, leftBehind, jumps, etcdVersion, ofRevision] =
+    fields;
+  const replaces = replaced === 0 ? lineage : replaced;
+  return {
+    id,
+    sha256: Buffer.from(hash, 'base64url').toString('hex'),
+    revision,
+    ...(replaces === null ? {} : { replaces }),
+    ...(ordered ? { isOrdered: true } : {}),
+    ...(leftBehind ? { leftBehind } : {}),
+    ...(jumps === undefined ? {} : { jumps }),
+    ...(etcdVersion === undefined ? {} : { copy: { etcdVersion, ofRevision: ofRevision ?? 0 } }),
+  };
+}
+
+function parseJson(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,149 @@
+import { isDeepStrictEqual } from 'node:util';
+import {
+  distinctUntilChanged,
+  from,
+  NEVER,
+  type Observable,
+  of,
+  type SchedulerLike,
+  type Unsubscribable,
+} from 'rxjs';
+import type { GossipKeyReading } from '../../machines/gossip-key-facts.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import { repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
+import { Keyring } from '../gossip/wire/keyring.ts';
+import type { Log } from '../log/create-log.ts';
+import {
+  type GossipKey,
+  type GossipKeyFile,
+  gossipKeyOfCa,
+  readGossipKeyFile,
+} from './gossip-key.ts';
+
+/** Looking is as cheap as reading a small file, and sees a link that was moved as well. */
+const lookEveryMs = 5_000;
+
+export interface GossipKeysReport {
+  /** The file that the keys come from; null when gossip is not encrypted. */
+  readonly source: string | null;
+  /** The ids of the keys, which do not reveal them; the first key is used to send. */
+  readonly ids: readonly string[];
+  /** The reason why the present content of the file is not used; null when it is. */
+  readonly problem: string | null;
+}
+
+export interface GossipKeysDeps {
+  readonly scheduler: SchedulerLike;
+  readonly log: Pick<Log, 'info' | 'warn'>;
+}
+
+/** The keys that gossip is encrypted with. Changes of a key file take effect without a gap. */
+export class GossipKeys {
+  /** The same object for life: whoever holds it always has the present keys. */
+  readonly keyring: Keyring;
+  /** What the key file holds, at once and whenever that changes. Looking puts nothing to use. */
+  readonly readings$: Observable<GossipKeyReading>;
+  readonly #path: string;
+  readonly #log: GossipKeysDeps['log'];
+  /** The file as it was when it could last be used. */
+  #found: GossipKeyFile;
+  #inUse: readonly string[];
+  #problem: string | null = null;
+
+  private constructor(path: string, found: GossipKeyFile, deps: GossipKeysDeps & IsFile) {
+    const { log, scheduler, isFile } = deps;
+    this.#path = path;
+    this.#log = log;
+    this.#found = found;
+    this.keyring = new Keyring(bytesOf(found.keys));
+    this.#inUse = idsOf(found.keys);
+    log.info({ from: path, ids: this.#inUse }, 'gossip is encrypted');
+    const looks$ = repeatProbe$({ everyMs$: of(lookEveryMs), scheduler }, () => from(this.#look()));
+    const isSame = (one: GossipKeyReading, other: GossipKeyReading) =>
+      isDeepStrictEqual(one, other);
+    this.readings$ = isFile ? looks$.pipe(distinctUntilChanged(isSame)) : NEVER;
+  }
+
+  /**
+   * Opens the configured keys; null when gossip is not encrypted, or there is none. A key file
+   * outranks the CA's key. Rejects with `E2D_GOSSIP_KEY` or `E2D_TLS_FILE` when a file cannot be
+   * used.
+   */
+  static async open(
+    config: Pick<NodeConfig, 'gossipKeyFile' | 'caKeyFile'>,
+    deps: GossipKeysDeps,
+  ): Promise<GossipKeys | null> {
+    const { gossipKeyFile, caKeyFile } = config;
+    if (gossipKeyFile !== null) {
+      const found = await readGossipKeyFile(gossipKeyFile);
+      return new GossipKeys(gossipKeyFile, found, { ...deps, isFile: true });
+    }
+    if (caKeyFile === null) return null;
+    const keys = [await gossipKeyOfCa(caKeyFile)];
+    return new GossipKeys(caKeyFile, { keys, warnings: [] }, { ...deps, isFile: false });
+  }
+
+  report(): GossipKeysReport {
+    return { source: this.#path, ids: this.#inUse, problem: this.#problem };
+  }
+
+  /** Sentences for the status. */
+  warnings(): readonly string[] {
+    const { warnings } = this.#found;
+    if (this.#problem === null) return warnings;
+    return [...warnings, `The gossip keys stay as they were: ${this.#problem}`];
+  }
+
+  /** Has gossip go on with these keys, unless the file holds others by now: those come next. */
+  use(ids: readonly string[]): void {
+    const { keys } = this.#found;
+    const before = this.#inUse;
+    if (ids.join() === before.join() || ids.join() !== idsOf(keys).join()) return;
+    this.keyring.replace(bytesOf(keys));
+    this.#inUse = ids;
+    this.#log.info({ from: this.#path, ids, before }, 'the gossip keys have changed');
+    if (!ids.slice(0, 1).every((id) => before.includes(id))) {
+      this.#log.warn(
+        { from: this.#path, id: ids[0] },
+        'gossip is sent with a key that was not accepted before: nodes without it are cut off',
+      );
+    }
+  }
+
+  /** Uses whatever the file holds, for as long as the node's chart does not see to it. */
+  follow(): Unsubscribable {
+    return this.readings$.subscribe(({ inFile }) => this.use(inFile));
+  }
+
+  /** Reads the key file again. One that cannot be used leaves everything as it was. */
+  async #look(): Promise<GossipKeyReading> {
+    const found = await readGossipKeyFile(this.#path).catch(textOf);
+    const problem = typeof found === 'string' ? found : null;
+    if (typeof found !== 'string') this.#found = found;
+    this.#tell(problem);
+    this.#problem = problem;
+    const { keys, warnings } = this.#found;
+    const inFile = problem === null ? idsOf(keys) : [];
+    return { inFile, inUse: this.#inUse, warnings, problem };
+  }
+
+  #tell(problem: string | null): void {
+    if (problem === this.#problem) return;
+    const from = this.#path;
+    if (problem === null) this.#log.info({ from }, 'the gossip key file is good again');
+    else this.#log.warn({ from, problem }, 'the gossip keys stay as they were');
+  }
+}
+
+interface IsFile {
+  readonly isFile: boolean;
+}
+
+function bytesOf(keys: readonly GossipKey[]): readonly Uint8Array[] {
+  return keys.map(({ bytes }) => bytes);
+}
+
+function idsOf(keys: readonly GossipKey[]): readonly string[] {
+  return keys.map(({ id }) => id);
+}

@@ -1,0 +1,61 @@
+import { join } from 'node:path';
+import { concatMap, type Observable, type Subscription } from 'rxjs';
+import { z } from 'zod';
+import { textOf } from '../errors/e2d-error.ts';
+import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
+import { readSmallFile } from '../etcd/data-dir/small-file.ts';
+import type { Log } from '../log/create-log.ts';
+
+/** More than any cluster has, with the dead ones that it still remembers. */
+const mostAddresses = 100;
+const addressesSchema = z.array(z.string().min(1)).max(mostAddresses);
+
+export interface KnownAddressesParts {
+  readonly stateDir: string;
+  readonly log: Pick<Log, 'warn'>;
+}
+
+/**
+ * Reads the gossip addresses at which this node last met the others. `--bootstrap-addrs` names the
+ * machines of the first day, which may have been replaced and renumbered since. Empty when no
+ * addresses are known: the node then uses `--bootstrap-addrs` alone.
+ */
+export async function readKnownAddresses({
+  stateDir,
+  log,
+}: KnownAddressesParts): Promise<readonly string[]> {
+  try {
+    return addressesSchema.parse(JSON.parse(await readSmallFile(pathIn(stateDir))));
+  } catch (problem) {
+    if (!isMissing(problem)) {
+      const why = textOf(problem);
+      log.warn(
+        `Where the other nodes were last seen cannot be read from ${pathIn(stateDir)}: ${why}`,
+      );
+    }
+    return [];
+  }
+}
+
+/** Writes the latest addresses to the state dir, until the stream ends. */
+export function keepKnownAddresses(
+  addresses$: Observable<readonly string[]>,
+  { stateDir, log }: KnownAddressesParts,
+): Subscription {
+  const path = pathIn(stateDir);
+  const write = async (addresses: readonly string[]) => {
+    const text = `${JSON.stringify(addresses.slice(0, mostAddresses))}\n`;
+    await writeFileAtomically(path, text).catch((problem: unknown) => {
+      log.warn(`Where the other nodes are cannot be written to ${path}: ${textOf(problem)}`);
+    });
+  };
+  return addresses$.pipe(concatMap(write)).subscribe();
+}
+
+function isMissing(problem: unknown): boolean {
+  return problem instanceof Error && 'code' in problem && problem.code === 'ENOENT';
+}
+
+function pathIn(stateDir: string): string {
+  return join(stateDir, 'peers.json');
+}

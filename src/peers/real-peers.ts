@@ -1,0 +1,78 @@
+import { networkInterfaces } from 'node:os';
+import type { Identity } from '../../machines/facts.ts';
+import { systemClock } from '../clock/clock.ts';
+import { hostPort } from '../config/address.ts';
+import { reachableAddresses } from '../config/hosts.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import { createGossip } from '../gossip/gossip.ts';
+import { GossipError } from '../gossip/gossip-error.ts';
+import type { Keyring } from '../gossip/wire/keyring.ts';
+import type { Log } from '../log/create-log.ts';
+import { keepKnownAddresses, readKnownAddresses } from './known-addresses.ts';
+import { PeerGossip, poolConfig } from './peer-gossip.ts';
+
+export interface RealPeersOptions {
+  /** Absent: gossip is not encrypted. */
+  readonly keyring: Keyring | undefined;
+  readonly log: Log;
+}
+
+/** Joins the gossip pool over real sockets. */
+export async function meetRealPeers(
+  config: NodeConfig,
+  identity: Identity,
+  { keyring, log }: RealPeersOptions,
+): Promise<PeerGossip> {
+  const incarnation = incarnationAt(systemClock.wallTime());
+  const pool = createGossip({ ...poolConfig(config, identity.name), keyring, incarnation });
+  pool.problems$.subscribe(({ code, subject, message }) => log.warn({ code, subject }, message));
+  const place = { stateDir: config.stateDir, log };
+  const known = await readKnownAddresses(place);
+  const peers = await PeerGossip.start(identity.name, pool, { known, log }).catch((problem) => {
+    throw problem instanceof GossipError ? cannotGossip(problem) : problem;
+  });
+  keepKnownAddresses(peers.addresses$(), place);
+  const { discovery, gossip, requiredSize } = config;
+  const { host, port } = gossip.advertise;
+  const own = hostPort(host, port);
+  log.info(`The other nodes find this one at ${own}.`);
+  if (discovery.methods.length > 0) {
+    const access = { doToken: discovery.doToken, own, env: process.env };
+    const ownAddresses = () =>
+      reachableAddresses(networkInterfaces()).map(({ address }) => address);
+    const parts = {
+      methods: discovery.methods,
+      access,
+      port,
+      ownAddresses,
+      clock: systemClock,
+      log,
+    };
+    peers.discover(parts, requiredSize);
+  }
+  return peers;
+}
+
+/**
+ * Returns the error for gossip that cannot start. It names no remedy for an address that is taken,
+ * which may be free a minute later.
+ */
+function cannotGossip(cause: GossipError): E2dError {
+  const isTaken = cause.code === 'GOSSIP_ADDRESS_IN_USE';
+  return new E2dError(`This node cannot gossip: ${cause.message}.`, {
+    code: 'E2D_GOSSIP_ADDR',
+    ...(isTaken ? {} : { remedy: 'Give --gossip-addr an address and a port that e2d may use.' }),
+    cause,
+  });
+}
+
+const highestFirst = 0xf000_0000;
+
+/**
+ * Returns an incarnation above that of every earlier run, if the clock went on. If it did not, the
+ * pool still knows the earlier one, and the node exceeds it once it hears of it (S21).
+ */
+function incarnationAt(now: Date): number {
+  return Math.min(Math.max(1, Math.floor(now.getTime() / 1000)), highestFirst);
+}

@@ -1,0 +1,27 @@
+import { join } from 'node:path';
+import { z } from 'zod';
+import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
+import { readSmallFile } from '../etcd/data-dir/small-file.ts';
+import type { UnheardMemory } from '../runtime/host.ts';
+
+const etcdsSchema = z.array(
+  z.tuple([z.string(), z.object({ clusterId: z.string().min(1).nullable() })]),
+);
+
+/**
+ * The memory of a real host, in the state dir. Without a file, or with one that cannot be read, it
+ * is empty: a member with data must start all the same.
+ */
+export function unheardFile(stateDir: string): UnheardMemory {
+  const path = join(stateDir, 'unheard.json');
+  return {
+    read: async () => {
+      try {
+        return new Map(etcdsSchema.parse(JSON.parse(await readSmallFile(path))));
+      } catch {
+        return new Map();
+      }
+    },
+    write: (etcds) => writeFileAtomically(path, `${JSON.stringify([...etcds])}\n`),
+  };
+}

@@ -1,0 +1,142 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import type { Identity } from '../../machines/facts.ts';
+import { seatsOf } from '../../machines/membership/size.ts';
+import type { Announcement } from '../../machines/node/announcement.ts';
+import { e2dVersion } from '../config/e2d-version.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { explainDiskTrouble, takesNoWrites } from '../errors/disk-trouble.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import { readIdentity } from '../etcd/data-dir/identity-file.ts';
+import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
+import type { Log } from '../log/create-log.ts';
+import type { GossipKeys } from './gossip-keys.ts';
+
+/** Trouble that is over once somebody makes room, or all files are replaced. */
+const passing: ReadonlySet<string> = new Set([
+  'E2D_DISK',
+  'E2D_TLS_OUT_OF_DATE',
+  'E2D_TLS_REFUSED',
+]);
+const tryAgainAfterMs = 2_000;
+
+export interface Waiting {
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  readonly openKeys: (config: NodeConfig) => Promise<Pick<GossipKeys, 'keyring' | 'follow'> | null>;
+  /** Loads the configuration as it is now; null while there is none that can be used. */
+  readonly reload: () => Promise<NodeConfig | null>;
+  /** Called after each attempt that passing trouble has stopped. */
+  readonly onTrouble: (problem: E2dError, config: NodeConfig) => Promise<void>;
+}
+
+/**
+ * Gets something ready, and where passing trouble is in the way tries again until it is over. The
+ * others hear meanwhile that this member's data is here: a machine without e2d and etcd is dead to
+ * them, and its member would be removed (S11). Each time it goes by the configuration of then: the
+ * trouble may be an address that was the only one at boot, or an option that is corrected.
+ *
+ * Resolves to null when `signal` comes first. Rejects with trouble of any other kind, and, unless
+ * the disk takes no writes, where this node is no member that others could miss.
+ */
+export async function readyOrHeard<T>(
+  first: NodeConfig,
+  getReady: (config: NodeConfig) => Promise<T>,
+  waiting: Waiting,
+): Promise<T | null> {
+  let config = first;
+  let heard: Heard | null = null;
+  let told = '';
+  const { log, signal } = waiting;
+  try {
+    for (;;) {
+      try {
+        return await getReady(config);
+      } catch (thrown) {
+        const problem = explainDiskTrouble(thrown, config.stateDir);
+        if (!(problem instanceof E2dError)) throw thrown;
+        const isUnwritable = takesNoWrites(problem.cause);
+        if (!isUnwritable && !passing.has(problem.code)) throw thrown;
+        heard ??= await heardAsMember(config, waiting);
+        if (heard === null && !isUnwritable) throw thrown;
+        const remedy = problem.remedy ?? '';
+        // A file of the moment has another name each time.
+        const trouble = `${problem.code} ${remedy || problem.message}`;
+        if (trouble !== told) log.error({ remedy }, `${problem.message} This node waits.`);
+        told = trouble;
+        await waiting.onTrouble(problem, config);
+      }
+      await pause(tryAgainAfterMs, undefined, { signal }).catch(() => undefined);
+      const now = await waiting.reload();
+      if (signal.aborted) return null;
+      if (now === null || !isOfSameNode(now, config) || isDeepStrictEqual(now, config)) continue;
+      log.info('The configuration is another one by now, and this node goes on with that.');
+      config = now;
+      await heard?.stop();
+      heard = null;
+    }
+  } finally {
+    await heard?.stop();
+  }
+}
+
+/** A file that is read while it is written may name another node, or none. */
+function isOfSameNode(one: NodeConfig, other: NodeConfig): boolean {
+  return (
+    one.dataDir === other.dataDir &&
+    one.stateDir === other.stateDir &&
+    one.requiredSize === other.requiredSize
+  );
+}
+
+/** This node's part in gossip, which follows its key file until it ends. */
+interface Heard {
+  stop(): Promise<void>;
+}
+
+/** Joins gossip as the member that has its data here; null where it is none, or cannot gossip. */
+async function heardAsMember(
+  config: NodeConfig,
+  { log, openKeys }: Waiting,
+): Promise<Heard | null> {
+  const identity = await readIdentity(config.stateDir).catch(() => null);
+  const isMember = identity !== null && identity.memberId !== null && identity.plan === null;
+  if (!isMember || (config.requiredSize === 1 && seatsOf(identity) === 1)) return null;
+  const { data } = await surveyDataDir(config.dataDir);
+  if (data.kind !== 'readable') return null;
+  const keys = await openKeys(config);
+  const following = keys?.follow();
+  try {
+    const { meetRealPeers } = await import('./real-peers.ts');
+    const peers = await meetRealPeers(config, identity, { keyring: keys?.keyring, log });
+    peers.announce(announcementOf(config, identity));
+    const stop = () => {
+      following?.unsubscribe();
+      return peers.stop();
+    };
+    return { stop };
+  } catch {
+    // Whoever cannot gossip either says what is wrong, and ends.
+    following?.unsubscribe();
+    return null;
+  }
+}
+
+function announcementOf({ urls }: NodeConfig, identity: Identity): Announcement {
+  const { nodeId, name, clusterId, lineage, requiredSize } = identity;
+  return {
+    nodeId,
+    name,
+    clusterId,
+    lineage,
+    requiredSize,
+    peerUrl: urls.peerAdvertise,
+    clientUrl: urls.clientAdvertise,
+    status: 'starting',
+    data: 'readable',
+    plan: null,
+    unreachable: [],
+    etcdVersion: 'unknown',
+    e2dVersion: e2dVersion(),
+  };
+}

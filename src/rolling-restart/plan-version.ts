@@ -1,0 +1,138 @@
+import type { EtcdSettings } from '../../machines/cluster-orders.ts';
+import { inSeries } from '../../machines/in-series.ts';
+import { judgeData } from '../../machines/membership/judge-data.ts';
+import { hasDowngrade, minorOf, misfitOfMember } from '../../machines/versions/fit.ts';
+import { type VersionWay, wayBetween } from '../../machines/versions/way.ts';
+import { readCache } from '../etcd/binaries/cache.ts';
+import {
+  compareVersions,
+  type EtcdVersion,
+  matchesPin,
+  parseEtcdVersion,
+  parseVersionPin,
+} from '../etcd/binaries/etcd-version.ts';
+import { releasedVersions } from '../etcd/binaries/releases.ts';
+import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
+import { faultOf } from '../etcd/client/etcd-fault.ts';
+import { lookAtCluster } from '../etcd/membership/hand-over.ts';
+import { compareMembers } from '../member/compare-members.ts';
+import { askForDowngrade } from './downgrade.ts';
+import { versionRefused } from './version-refused.ts';
+
+/** The way of a running cluster to another version of etcd. */
+export interface VersionPlan {
+  /** The lowest version that a member runs. */
+  readonly from: string;
+  readonly to: string;
+  /** The versions to pass through, in this order; empty for none. */
+  readonly via: readonly string[];
+  /** False where each node has to find this version by itself. */
+  readonly isKnown: boolean;
+}
+
+/** Two versions between which etcd has no way, and why. */
+export interface NoWay extends Pick<VersionPlan, 'from' | 'to'> {
+  /** A sentence without its end. */
+  readonly why: string;
+}
+
+interface Asked {
+  readonly etcd: EtcdEndpoint;
+  readonly endpoints: EndpointPool;
+  /** Versions that this machine has already are preferred on the way. */
+  readonly cacheDir: string;
+  readonly bounds: CallOptions & { readonly signal: AbortSignal };
+}
+
+/**
+ * Finds the way to the version that is asked for: `3.6.14`, or `3.6` for its newest patch level.
+ * Throws `E2D_UPGRADE_REFUSED` where the cluster does not get it.
+ */
+export async function planVersion(asked: string, parts: Asked): Promise<VersionPlan | NoWay> {
+  const { etcd, endpoints, cacheDir, bounds } = parts;
+  const { statuses } = await lookAtCluster({ own: etcd, endpoints }, bounds.signal);
+  const running = Object.values(statuses).flatMap(({ version }) => parseEtcdVersion(version) ?? []);
+  const [from] = running.toSorted(compareVersions);
+  const here = (await readCache(cacheDir)).map(({ version }) => version);
+  const to = newestOf(asked) ?? newestAmong(here)(asked);
+  if (from === undefined || to === null) {
+    throw versionRefused(
+      from === undefined ? 'no member tells its version' : `no etcd ${asked} is known`,
+    );
+  }
+  const way = versionsOnTheWay({ from, to, running, here });
+  await refuseDifferingData(parts);
+  if ('refusal' in way) return { from, to, why: way.refusal.sentence };
+  const { versions } = way;
+  await askForWayDown(from, versions[0] ?? to, parts);
+  const isKnown = [...releasedVersions(), ...here].some((one) => one === to);
+  return { from, to, via: versions.slice(0, -1), isKnown };
+}
+
+/** Returns the change of the settings of every member by which a cluster sets out on that way. */
+export function changeToVersion({
+  to,
+  via,
+}: Pick<VersionPlan, 'to' | 'via'>): (before: EtcdSettings) => EtcdSettings {
+  return ({ via: _, ...before }) => ({
+    ...before,
+    version: to,
+    ...(via.length === 0 ? {} : { via }),
+  });
+}
+
+/** An etcd that starts compares its data: one member that differs keeps the others from serving. */
+async function refuseDifferingData({ etcd, endpoints }: Asked): Promise<void> {
+  const verdict = judgeData((await compareMembers(endpoints, [etcd.url])).members);
+  if (verdict.kind === 'differing') {
+    throw versionRefused(
+      `the data of ${inSeries(verdict.names)} differs from that of most members: first "e2d node replace ${verdict.names[0]}"`,
+    );
+  }
+  if (verdict.kind === 'disputed') throw versionRefused('the members have different data');
+}
+
+/** Has etcd itself say whether its data can be taken an earlier minor version down. */
+async function askForWayDown(from: string, to: string, { etcd, bounds }: Asked): Promise<void> {
+  if (!hasDowngrade(from, to)) return;
+  await askForDowngrade('Validate', etcd, minorOf(to), bounds).catch((problem) => {
+    throw versionRefused(faultOf(problem).message.replace(/\.$/, ''));
+  });
+}
+
+interface Steps {
+  readonly from: string;
+  readonly to: string;
+  readonly running: readonly string[];
+  readonly here: readonly EtcdVersion[];
+}
+
+/** Returns the versions to pass through, the wanted one last; or why etcd has no such way. */
+function versionsOnTheWay({ from, to, running, here }: Steps): VersionWay {
+  const [near, far] = [wayBetween(from, to, newestAmong(here)), wayBetween(from, to, newestOf)];
+  const way = 'refusal' in near ? far : near;
+  if ('refusal' in way) return way;
+  const [first = to] = way.versions;
+  for (const version of running.filter((one) => !hasDowngrade(one, first))) {
+    const misfit = misfitOfMember(first, version, running);
+    if (misfit !== null)
+      throw versionRefused(`a member runs ${version}, and ${misfit.sentence} (S23)`);
+  }
+  return way;
+}
+
+/** Prefers, on the way, what this machine has already: that can be had. */
+function newestAmong(here: readonly EtcdVersion[]): (minor: string) => string | null {
+  return (minor) => {
+    const fitting = here.filter((version) => matchesPin(version, parseVersionPin(minor)));
+    return fitting.toSorted(compareVersions).at(-1) ?? newestOf(minor);
+  };
+}
+
+/** Returns the newest patch level that is known of `3.6`, and `3.6.14` as it is. */
+export function newestOf(asked: string): string | null {
+  const pin = parseVersionPin(asked);
+  if (pin.patch !== null) return pin.text;
+  return releasedVersions().find((version) => matchesPin(version, pin)) ?? null;
+}

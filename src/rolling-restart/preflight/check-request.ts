@@ -1,0 +1,64 @@
+import type { ClusterOrders } from '../../../machines/cluster-orders.ts';
+import { checkAlarms } from '../../../machines/preflight/alarms.ts';
+import { type Finding, warning } from '../../../machines/preflight/finding.ts';
+import { checkResize } from '../../../machines/preflight/membership.ts';
+import { checkQuorumMargin } from '../../../machines/preflight/quorum-margin.ts';
+import { checkHazards, launchSteps } from '../../../machines/preflight/versions.ts';
+import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
+import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
+import type { LaunchPlan } from '../../runtime/host.ts';
+
+/** The preflight of a request to the whole cluster, from the CLI or from the control store. */
+export interface RequestParts {
+  readonly own: EtcdEndpoint;
+  readonly endpoints: EndpointPool;
+  readonly signal: AbortSignal;
+}
+
+/** Checks an upgrade, a downgrade, a settings change or a restart. */
+export async function checkRestarts(
+  { before, after }: Readonly<Record<'before' | 'after', ClusterOrders>>,
+  parts: RequestParts,
+  checkNode: (plan: LaunchPlan) => Promise<readonly Finding[]>,
+): Promise<readonly Finding[]> {
+  // The checks on the node can take minutes, so the cluster is checked after them.
+  const ofNode = await checkNode({ steps: launchSteps(after) });
+  const margin = checkQuorumMargin(await lookAtCluster(parts, parts.signal));
+  const { version } = settingsOrdered(after);
+  const isNewVersion = version !== undefined && version !== settingsOrdered(before).version;
+  return [
+    ...(await probeAlarms(parts)),
+    ...margin.map(asWaiting),
+    ...ofNode,
+    ...(isNewVersion ? checkHazards(version) : []),
+  ];
+}
+
+/**
+ * S28: an unhealthy member does not block a request, because the request may be what repairs it.
+ * No node stops a healthy etcd until that member is back (S14).
+ */
+function asWaiting(finding: Finding): Finding {
+  if (finding.severity === 'warning') return finding;
+  return warning(
+    finding.cause,
+    'Healthy members restart only when all members are healthy again. See "e2d status --cluster".',
+  );
+}
+
+/** Checks a resize. Going back to the size that the cluster last reached is never blocked. */
+export async function checkSize(
+  size: number,
+  { requiredSize }: ClusterOrders,
+  parts: RequestParts,
+): Promise<readonly Finding[]> {
+  if (size === requiredSize) return [];
+  const sight = await lookAtCluster(parts, parts.signal);
+  return [...(await probeAlarms(parts)), ...checkResize(size, sight)];
+}
+
+async function probeAlarms({ own, signal }: RequestParts): Promise<readonly Finding[]> {
+  return checkAlarms((await own.status({ signal, timeoutMs: 5_000 })).alarms);
+}

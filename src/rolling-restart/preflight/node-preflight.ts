@@ -1,0 +1,77 @@
+import { blocker, blockersIn, type Finding, warning } from '../../../machines/preflight/finding.ts';
+import type { LaunchStep } from '../../../machines/preflight/versions.ts';
+import { withFullStop } from '../../../machines/rolling-restart/fallback.ts';
+import { minorOf } from '../../../machines/versions/fit.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
+import { readLastEtcd } from '../../etcd/data-dir/last-etcd.ts';
+import type { ChosenEtcd, PreviewedEtcd } from '../../member/chosen-etcd.ts';
+import type { LaunchPlan } from '../../runtime/host.ts';
+import { checkLaunch } from './check-launch.ts';
+
+export interface PreflightParts {
+  readonly config: NodeConfig;
+  readonly etcd: Pick<ChosenEtcd, 'fetch' | 'preview'>;
+}
+
+/** Checks each launch of a plan on this node, and stops at the first one with a blocker. */
+export async function checkPlan(
+  { steps, isCopy = false }: LaunchPlan,
+  parts: PreflightParts,
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const { config } = parts;
+  const findings: Finding[] = [];
+  let ran = await readLastEtcd(config.stateDir);
+  for (const step of steps) {
+    try {
+      const found = await binariesFor(step, parts, { ran, signal });
+      const { binaries } = found;
+      const launch = { binaries, flags: step.flags, mayDowngrade: true, workDir: config.stateDir };
+      findings.push(
+        ...checkInstalled(found),
+        ...(await checkLaunch({ ...launch, ran: isCopy ? null : ran }, config, signal)),
+      );
+      ran = binaries.version;
+    } catch (error) {
+      if (!(error instanceof E2dError)) throw error;
+      findings.push(blocker(error.message, remedyFor(error, step), error.code));
+    }
+    if (blockersIn(findings).length > 0) break;
+  }
+  return findings;
+}
+
+/** Finds or installs the binaries of a step, without choosing them for the next launch. */
+async function binariesFor(
+  { version }: LaunchStep,
+  { config, etcd }: PreflightParts,
+  { ran, signal }: { readonly ran: string | null; readonly signal: AbortSignal },
+): Promise<PreviewedEtcd> {
+  if (version === undefined) return etcd.preview(signal);
+  const reached = (await readIdentity(config.stateDir))?.settings?.version;
+  // Without a version change, a launch accepts any patch release of the same minor version.
+  const isUnchanged = version === reached && ran !== null && minorOf(ran) === minorOf(version);
+  if (isUnchanged) return etcd.preview(signal, version);
+  return { binaries: await etcd.fetch(version, signal), problem: null };
+}
+
+/** This is not a blocker, because etcd does start from the kept copy. */
+function checkInstalled({ binaries, problem }: PreviewedEtcd): readonly Finding[] {
+  const { origin, version, dir } = binaries;
+  if (origin !== 'kept') return [];
+  const why = problem === null ? '' : ` ${withFullStop(problem)}`;
+  return [
+    warning(
+      `No working etcd ${version} is installed, so etcd will start from the copy in ${dir}.${why}`,
+      `Install etcd ${version} on this node again.`,
+    ),
+  ];
+}
+
+function remedyFor({ code, remedy = '' }: E2dError, { version }: LaunchStep): string {
+  return code === 'E2D_ETCD_BIN_DIR' && version !== undefined
+    ? `Put etcd ${version} in that directory, or restart e2d without --etcd-bin-dir.`
+    : remedy;
+}

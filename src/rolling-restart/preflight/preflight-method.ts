@@ -1,0 +1,30 @@
+import type { Finding } from '../../../machines/preflight/finding.ts';
+import { deadline } from '../../clock/deadline.ts';
+import { endOf } from '../../clock/end-of.ts';
+import type { ControlMethod } from '../../control/requests.ts';
+import type { Host } from '../../runtime/host.ts';
+
+/** The admin API closes a connection that is idle for 10 s. */
+const answerWithinMs = 5_000;
+/** Long enough to download etcd. */
+const checkWithinMs = 10 * 60_000;
+
+/**
+ * Returns the admin API method that runs the preflight on this node. If the checks take longer than
+ * one request, it answers `{ findings: null }`, and the caller repeats the request to keep waiting.
+ */
+export function preflightMethod(
+  host: Required<Pick<Host, 'preflight'>>,
+  stopped: AbortSignal,
+): ControlMethod {
+  const running = new Map<string, Promise<readonly Finding[]>>();
+  return async ({ launches = { steps: [] } }) => {
+    const key = JSON.stringify(launches);
+    const job =
+      running.get(key) ??
+      host.preflight(launches, deadline(checkWithinMs, stopped)).finally(() => running.delete(key));
+    running.set(key, job);
+    const tooLate = endOf(deadline(answerWithinMs)).catch(() => null);
+    return { findings: await Promise.race([job, tooLate]) };
+  };
+}

@@ -1,0 +1,134 @@
+import { open, rm } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { blocker, type Finding, warning } from '../../../machines/preflight/finding.ts';
+import { runTool } from '../../backup/restore/offline/run-tool.ts';
+import {
+  makeScratchFolder,
+  removeStaleScratch,
+} from '../../backup/restore/offline/scratch-folder.ts';
+import { ScratchProcess, sockets } from '../../backup/restore/offline/scratch-process.ts';
+import { systemClock } from '../../clock/clock.ts';
+import { deadline } from '../../clock/deadline.ts';
+import { pause } from '../../clock/pause.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import { Connection } from '../../etcd/client/connection.ts';
+import { etcdArguments } from '../../etcd/flags/etcd-arguments.ts';
+import { etcdEnvironment } from '../../etcd/flags/etcd-environment.ts';
+import { classifyExit } from '../../etcd/process/classify-exit.ts';
+
+/** A binary, and the operator's flags and variables that it will be launched with. */
+export interface Trial {
+  readonly binaries: EtcdBinaries;
+  readonly extraArgs: readonly string[];
+  readonly passEnv: readonly string[];
+}
+
+const timeoutMs = 30_000;
+
+/** Has etcd parse its flags and exit. This needs no disk space, but misses invalid combinations. */
+export async function parseFlags(trial: Trial, signal: AbortSignal): Promise<readonly Finding[]> {
+  const args = [...scratchArguments(trial), '--version'];
+  const run = { args, environment: {}, signal, timeoutMs };
+  const { stderr, ...exit } = await runTool(trial.binaries.etcd, run);
+  return exit.code === 0 ? [] : [rejection(trial, exit, stderr)];
+}
+
+/** Starts an empty one-member etcd on Unix sockets in `workDir`, and waits until it serves. */
+export async function startWithFlags(
+  trial: Trial,
+  { workDir, signal }: { readonly workDir: string; readonly signal: AbortSignal },
+): Promise<readonly Finding[]> {
+  await removeStaleScratch(workDir);
+  const folder = await makeScratchFolder(workDir);
+  try {
+    // The running etcd holds the extra ports, and the scratch etcd must not be reachable.
+    const args = scratchArguments(trial)
+      .filter((arg) => !/^--listen-(?:metrics|client-http)-urls=/.test(arg))
+      .map(withAbsolutePaths);
+    const passEnv = trial.passEnv.filter((name) => !name.startsWith('ETCD_LISTEN_'));
+    const command = { args, environment: etcdEnvironment(process.env, passEnv) };
+    const { binaries } = trial;
+    const etcd = new ScratchProcess({ binaries, folder, dataDir, name, signal, command });
+    try {
+      await etcd.started();
+      return await outcomeOf(etcd, { trial, folder, signal });
+    } finally {
+      await etcd.kill();
+    }
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
+
+const name = 'preflight';
+/** It is relative, so that a search for the member's data directory never finds this process. */
+const dataDir = 'data';
+
+function scratchArguments({ binaries, extraArgs, passEnv }: Trial): readonly string[] {
+  const [client, peer] = [`unix://${sockets.client}`, `unix://${sockets.peer}`];
+  return etcdArguments({
+    name,
+    dataDir,
+    listenPeerUrls: [peer],
+    advertisePeerUrls: [peer],
+    listenClientUrls: [client],
+    advertiseClientUrls: [client],
+    launch: { initialCluster: `${name}=${peer}`, clusterState: 'new', clusterToken: name },
+    etcdVersion: binaries.version,
+    extraArgs,
+    passEnv,
+  }).map((arg) => (arg.startsWith('--data-dir=') ? `--data-dir=${dataDir}` : arg));
+}
+
+/** The real etcd runs in e2d's working directory, but the scratch etcd runs in its own. */
+function withAbsolutePaths(arg: string): string {
+  return arg.replace(/(?<=^--[a-z-]+-file=|,p(?:ub|riv)-key=)[^,]+/g, (path) => resolve(path));
+}
+
+async function outcomeOf(
+  etcd: ScratchProcess,
+  { trial, folder, signal }: { trial: Trial; folder: string; signal: AbortSignal },
+): Promise<readonly Finding[]> {
+  // The path through the descriptor stays within the length limit of a socket address.
+  const directory = await open(folder, 'r');
+  const connection = new Connection(`unix:/proc/self/fd/${directory.fd}/${sockets.client}`, {});
+  const bounds = { signal, timeoutMs: 1_000 };
+  try {
+    for (const limit = deadline(timeoutMs); !limit.aborted; ) {
+      const status = connection.local(({ maintenance }, call) => maintenance.status(call), bounds);
+      if ((await status.catch(() => null)) !== null) return [];
+      await pause(50, systemClock, signal);
+      const { ended } = etcd;
+      if (ended !== null) return [rejection(trial, ended.exit, ended.log)];
+    }
+  } finally {
+    connection.close();
+    await directory.close();
+  }
+  // S1: a timeout proves nothing. The machine may be busy, or the election timeout long.
+  return [
+    warning(
+      `A test instance of etcd ${trial.binaries.version} did not serve within ${timeoutMs / 1000} s.`,
+      'Check the load of this machine.',
+    ),
+  ];
+}
+
+function rejection(
+  { binaries: { etcd, version } }: Trial,
+  exit: { readonly code: number | null; readonly signal: string | null },
+  log: string,
+): Finding {
+  const flagRemedy =
+    'Nothing was changed. Correct the flag in your command. If it was set earlier, remove it with "e2d cluster set --etcd FLAG=", from --etcd-extra-args, or from the etcd that you adopt.';
+  const [, unknown] = /flag provided but not defined: -+(\S+)/.exec(log) ?? [];
+  if (unknown !== undefined) {
+    return blocker(`etcd ${version} has no flag --${unknown}.`, flagRemedy);
+  }
+  const { kind, sentence, evidence } = classifyExit(exit, log);
+  const cause = `A test instance of etcd ${version} failed to start: ${sentence}`;
+  if (kind === 'bad-flags') return blocker(cause, flagRemedy);
+  const lastLine = (evidence ?? log.trim().split('\n').at(-1) ?? '').slice(0, 300);
+  const quote = sentence.includes(lastLine.slice(0, 40)) ? '' : ` Its last error: ${lastLine}.`;
+  return blocker(`${cause}${quote}`, `Check the flags, and that ${etcd} runs on this machine.`);
+}

@@ -1,0 +1,89 @@
+import { shutdownRecordOf } from '../../machines/lifecycle/clean-shutdown.ts';
+import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { StopReport } from '../../machines/shutdown/facts.ts';
+import { storeOf } from '../backup/snapshots/store-of.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import { requireQuorumOf } from '../etcd/client/quorum-of.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import { readBackupEnd, type ShutdownHost } from './shutdown-host.ts';
+import { ShutdownLog } from './shutdown-log.ts';
+
+type Effect<Name extends keyof NodeEffects> = (
+  resources: Pick<NodeResources, 'host' | 'etcd' | 'endpoints'>,
+  request: NodeEffects[Name]['input'],
+  signal: AbortSignal,
+) => Promise<NodeEffects[Name]['output']>;
+
+/** Long enough for the remaining members to elect a leader. */
+const quorumTimeoutMs = 2_500;
+
+/**
+ * S29: stores this member's stop report, and then checks whether the cluster still serves. A member
+ * that answers a linearizable read now has all of our writes, and will report after us.
+ */
+export const reportStop: Effect<'reportStop'> = async (resources, request, signal) => {
+  const host = storeOf({ snapshots: resources.host.shutdown ?? null });
+  const report = await reportOf(host, resources.etcd);
+  const { objects } = (await host.open(signal)).catalogue.store;
+  if (!(await host.hasConditionalWrites(objects, { signal }))) {
+    throw new E2dError(`The backup store ${objects.place} does not support conditional writes.`, {
+      code: 'E2D_STORE_FAILED',
+    });
+  }
+  const log = new ShutdownLog(objects, request.lineage, { signal });
+  const { memberId } = report;
+  let latest = await log.latest();
+  // This member ran again without claiming, so its earlier report is no longer true.
+  if (latest.claim === null && log.hasReport(latest, memberId)) {
+    latest = await log.claim(latest.number, { by: 'member', memberId });
+  }
+  if (latest.claim?.by === 'new-machines') return { isDown: false };
+  const isOpen = latest.number > 0 && latest.claim === null;
+  await log.addReport(isOpen ? latest.number : latest.number + 1, report);
+  const bounds = { signal, timeoutMs: quorumTimeoutMs };
+  const probes = request.endpoints.map((url) =>
+    requireQuorumOf(request.clusterId, resources.endpoints.at(url), bounds),
+  );
+  return Promise.any(probes).then(
+    () => ({ isDown: false }),
+    () => ({ isDown: true }),
+  );
+};
+
+async function reportOf(host: ShutdownHost, etcd: NodeResources['etcd']): Promise<StopReport> {
+  const exit = await etcd?.exited;
+  const { revision, ...data } = await host.readStoppedData();
+  // etcd flushes its database on a graceful exit. After a kill, only the log has the last writes.
+  const isFlushed = exit?.reason.kind === 'stopped';
+  return { ...data, acknowledgedRevision: isFlushed ? revision : data.loggedRevision };
+}
+
+/**
+ * S29: stores this member's database if the backup lacks some of it. Then writes the shutdown
+ * record, if enough members have reported and the backup ends at their last revision. Every member
+ * tries this, so the last one to finish sees the work of all others.
+ */
+export const recordShutdown: Effect<'recordShutdown'> = async (resources, { lineage }, signal) => {
+  const host = storeOf({ snapshots: resources.host.shutdown ?? null });
+  const store = await host.open(signal);
+  const data = await host.readStoppedData();
+  const end = await readBackupEnd(store, lineage, { signal });
+  if (end === null) return { revision: null };
+  const { raftIndex } = end.newest.record;
+  const hasOtherChanges = data.revision === end.revision && data.appliedIndex > raftIndex;
+  if (
+    data.revision > end.revision ||
+    (data.revision === end.revision && !end.isRestorable) ||
+    (hasOtherChanges && (await host.needsSnapshotAfter(raftIndex)))
+  ) {
+    await host.saveStoppedData(end.newest, signal);
+  }
+  const log = new ShutdownLog(store.catalogue.store.objects, lineage, { signal });
+  const latest = await log.latest();
+  const record = latest.claim === null ? shutdownRecordOf(await log.reportsOf(latest)) : null;
+  if (record === null) return { revision: null };
+  const stored = await readBackupEnd(store, lineage, { signal });
+  if (stored?.revision !== record.revision || !stored.isRestorable) return { revision: null };
+  await log.addRecord(latest.number, record);
+  return { revision: record.revision };
+};

@@ -1,0 +1,50 @@
+import { type E2dEntry, histories } from '../../machines/backup/snapshot-order.ts';
+import type { StopReport } from '../../machines/shutdown/facts.ts';
+import { anyEtcd, BackupReader } from '../backup/snapshots/backup-reader.ts';
+import type { StoreView } from '../backup/snapshots/open-snapshots.ts';
+import type { Bounds, ObjectStore } from '../backup/store/object-store.ts';
+
+/** The data directory of a member whose etcd has exited. */
+export interface StoppedData extends Omit<StopReport, 'acknowledgedRevision'> {
+  /** The revision of its database. */
+  readonly revision: number;
+}
+
+/** What a clean shutdown needs from a host that has a backup store (S29). */
+export interface ShutdownHost {
+  /** Rejects unless this is the expected backup store: an unmounted share has no record (S1). */
+  open(signal: AbortSignal): Promise<StoreView>;
+  hasConditionalWrites(objects: ObjectStore, bounds: Bounds): Promise<boolean>;
+  readStoppedData(): Promise<StoppedData>;
+  /** Tells whether the log has changes after this entry that only a snapshot would store. */
+  needsSnapshotAfter(raftIndex: number): Promise<boolean>;
+  /** Stores the database of the stopped member as the snapshot that follows `newest`. */
+  saveStoppedData(newest: E2dEntry, signal: AbortSignal): Promise<void>;
+}
+
+/** The end of a lineage's backup. */
+export interface BackupEnd {
+  readonly newest: E2dEntry;
+  /** The highest revision in a snapshot or in the change log. */
+  readonly revision: number;
+  /** False if a restore of that revision would be refused, or has failed its restore test. */
+  readonly isRestorable: boolean;
+}
+
+/** Returns null if the lineage has no snapshot. */
+export async function readBackupEnd(
+  store: StoreView,
+  lineage: string,
+  bounds: Bounds,
+): Promise<BackupEnd | null> {
+  const backup = await BackupReader.open(store, bounds);
+  const [newest] = histories(backup.listing.entries).get(lineage) ?? [];
+  if (newest === undefined) return null;
+  const seeker = { lineages: [], etcdVersion: anyEtcd };
+  const plan = await backup.plan({ kind: 'latest', from: newest.id }, seeker);
+  const revision = Math.max(newest.record.revision, plan.revision ?? 0);
+  if (plan.kind === 'refusal') return { newest, revision, isRestorable: false };
+  const { entry, legs } = plan;
+  const hasFailed = entry.kind === 'e2d' && entry.proof?.withoutChanges !== undefined;
+  return { newest, revision, isRestorable: !hasFailed || legs.length === 0 };
+}

@@ -1,0 +1,41 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { TlsListing } from '../../machines/tls-migration/listing.ts';
+import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
+import { readSmallFile } from '../etcd/data-dir/small-file.ts';
+
+const listingSchema = z.object({
+  /** The peer URLs at which the other members look for this one. */
+  ownPeerUrls: z.array(z.string()),
+  others: z.array(
+    z.object({
+      name: z.string(),
+      standing: z.enum(['plain', 'prepared', 'switched', 'done']),
+      clientUrls: z.array(z.string()).exactOptional(),
+    }),
+  ),
+});
+
+/**
+ * Reads the progress of the migration; null when there is none, or it cannot be read: such a node
+ * must be prepared anew.
+ */
+export async function readListing(stateDir: string): Promise<TlsListing | null> {
+  try {
+    const text = await readSmallFile(pathIn(stateDir));
+    return listingSchema.parse(JSON.parse(text));
+  } catch {
+    return null;
+  }
+}
+
+export async function writeListing(stateDir: string, listing: TlsListing | null): Promise<void> {
+  const path = pathIn(stateDir);
+  if (listing === null) await rm(path, { force: true });
+  else await writeFileAtomically(path, `${JSON.stringify(listing)}\n`);
+}
+
+function pathIn(stateDir: string): string {
+  return join(stateDir, 'tls-migration.json');
+}

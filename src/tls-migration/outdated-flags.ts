@@ -1,0 +1,20 @@
+import { isSecure } from '../../machines/schemes.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { flagValue } from '../etcd/process/adopt.ts';
+
+/**
+ * Returns a sentence when an adopted etcd does not listen, or dial, as it would if it were started
+ * now; else null.
+ */
+export function outdatedFlags(
+  { pid, args }: { readonly pid: number; readonly args: readonly string[] },
+  { tls, urls }: Pick<NodeConfig, 'tls' | 'urls'>,
+): string | null {
+  const listens = isSecure(flagValue(args, 'listen-peer-urls') ?? '');
+  const dials = flagValue(args, 'peer-cert-file') !== null;
+  if (listens === isSecure(urls.peerAdvertise) && dials === (tls !== null)) return null;
+  return (
+    `etcd (process ${pid}) still runs with the flags of an earlier step of the TLS ` +
+    'migration: stop e2d with --on-exit=stop-etcd, and start it again'
+  );
+}

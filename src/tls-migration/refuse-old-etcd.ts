@@ -1,0 +1,19 @@
+import type { NodeConfig } from '../config/node-config.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import { compareVersions, type EtcdVersion } from '../etcd/binaries/etcd-version.ts';
+
+/**
+ * Refuses etcd 3.4 during the migration: in some starts, it mixes up clients over TLS and in plain
+ * on one port.
+ */
+export function refuseOldEtcd(
+  { version }: { readonly version: EtcdVersion },
+  { tls }: Pick<NodeConfig, 'tls'>,
+): void {
+  if (tls === null || tls.migration === null) return;
+  if (compareVersions(version, '3.5.0') >= 0) return;
+  throw new E2dError(`etcd ${version} cannot serve clients by TLS and in plain at once.`, {
+    code: 'E2D_TLS_MIGRATION',
+    remedy: 'Upgrade to etcd 3.5 or later before the migration to TLS.',
+  });
+}

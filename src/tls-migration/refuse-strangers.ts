@@ -1,0 +1,68 @@
+import type { TlsListing } from '../../machines/tls-migration/listing.ts';
+import { endpointTls, readTlsFile } from '../certificates/tls.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
+import type { RotationReport } from '../etcd/pki/rotation.ts';
+import { readRotationRegister } from '../etcd/pki/rotation-register.ts';
+import { leadsTo } from '../pki/examine.ts';
+import { readCertificates } from '../pki/read-certificates.ts';
+
+const timeoutMs = 2_000;
+
+/**
+ * Refuses to listen over TLS to members that this node does not understand: each node reports its
+ * certificates and authorities to the cluster. Where nobody can be asked, the step may be taken, as
+ * it can be taken back.
+ *
+ * @throws E2dError `E2D_TLS_MIGRATION`
+ */
+export async function refuseStrangers(
+  { tls }: Pick<NodeConfig, 'tls'>,
+  { others }: Pick<TlsListing, 'others'>,
+): Promise<void> {
+  if (tls?.migration !== 'switch') return;
+  const pool = createEndpointPool(await endpointTls(tls));
+  const ask = (url: string) => readRotationRegister(pool.at(url), { timeoutMs });
+  const urls = others.flatMap(({ clientUrls = [] }) => clientUrls);
+  const register = await Promise.any(urls.map(ask)).catch(() => null);
+  pool.close();
+  const [certificate, authorities] = await Promise.all(
+    [tls.peer.certFile, tls.peerCaCertFile].map(async (path) => String(await readTlsFile(path))),
+  );
+  const own = { certificate: certificate ?? '', authorities: authorities ?? '' };
+  const names = others.map(({ name }) => name);
+  const strangers = [...(register?.reports.values() ?? [])]
+    .filter((report) => names.includes(report.node) && !acceptEachOther(own, report))
+    .map(({ node }) => node);
+  if (strangers.length === 0) return;
+  throw new E2dError(
+    `This node and ${strangers.join(' and ')} have certificates of different authorities, and ` +
+      'could not talk over TLS.',
+    {
+      code: 'E2D_TLS_MIGRATION',
+      remedy:
+        'Make the certificates of all nodes with one authority ("e2d pki init" once, "e2d pki ' +
+        'gencerts" for each node), and start each node with --tls-migration=prepare again.',
+    },
+  );
+}
+
+interface OwnFiles {
+  /** PEM, as in the file. */
+  readonly certificate: string;
+  readonly authorities: string;
+}
+
+function acceptEachOther({ certificate, authorities }: OwnFiles, other: RotationReport): boolean {
+  const theirs = other.certificates.find(({ role }) => role === 'peer')?.certificate ?? '';
+  // Unreadable: unknown, and no reason to refuse anything.
+  if (theirs === '') return true;
+  const trusted = other.trusted.flatMap((file) => file.authorities);
+  const issuers = readCertificates(authorities).filter(({ x509 }) =>
+    leadsTo(certificate, x509.toString()),
+  );
+  return (
+    leadsTo(theirs, authorities) && issuers.some(({ fingerprint }) => trusted.includes(fingerprint))
+  );
+}

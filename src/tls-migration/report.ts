@@ -1,0 +1,19 @@
+import { ownMember, ownPeerUrls } from '../../machines/member/status.ts';
+import type { NodeContext } from '../../machines/node/context.ts';
+import { isListedOtherwise } from '../../machines/tls-migration/listing.ts';
+import { progressOf, progressSentence } from '../../machines/tls-migration/progress.ts';
+
+/**
+ * Returns the progress of the cluster's migration to TLS, by the member list; null before its
+ * beginning and after its end.
+ */
+export function tlsProgress({ observation }: Pick<NodeContext, 'observation'>): string | null {
+  return progressSentence((observation?.members ?? []).map(progressOf));
+}
+
+/** Returns what keeps this node from its next step of the migration; null when nothing does. */
+export function tlsObstacle(context: NodeContext): string | null {
+  const own = ownMember(context);
+  const isWaiting = own !== undefined && isListedOtherwise(own, ownPeerUrls(context));
+  return isWaiting ? context.outdatedFlags : null;
+}

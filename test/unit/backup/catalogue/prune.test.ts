@@ -1,0 +1,278 @@
+import { describe, expect, test } from 'vitest';
+import {
+  begunKey,
+  dataKey,
+  META_FILE,
+  metaKey,
+  proofKey,
+  RECORD_FILE,
+  recordKey,
+} from '../../../../src/backup/catalogue/layout.ts';
+import {
+  type PruneRequest,
+  pruneStore,
+  removeSnapshot,
+} from '../../../../src/backup/catalogue/prune.ts';
+import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
+import { MemoryStore } from '../../../support/memory-store.ts';
+import { buildRecord, DAY_MS, HOUR_MS, NOW_MS, objectsOf, usualPolicy } from './build-entries.ts';
+
+const signal = new AbortController().signal;
+const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
+
+const newest = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 30 });
+const middle = buildRecord({ takenAtMs: NOW_MS - 2 * HOUR_MS, revision: 20 });
+const oldest = buildRecord({ takenAtMs: NOW_MS - 3 * HOUR_MS, revision: 10 });
+const ofOther = buildRecord({ takenAtMs: NOW_MS - 900 * DAY_MS, lineage: 'fir' });
+const foreign = {
+  '2019-05-07T18:28:01Z-000977/etcd.backup.gz': 'gzip',
+  '2019-05-07T18:28:01Z-000977/_etcd_backup.meta': '{"etcdVersion":"3.5.7"}',
+  'control/etcd-cluster-created': '{"timestamp":1547480961703914946}',
+};
+
+function fill(...records: ReturnType<typeof buildRecord>[]): MemoryStore {
+  return new MemoryStore(Object.assign({}, foreign, ...records.map(objectsOf)));
+}
+
+function prune(store: MemoryStore, given: Partial<PruneRequest> = {}) {
+  return pruneStore(new Catalogue(store.open()), {
+    lineage: 'oak',
+    policy: nothing,
+    nowMs: NOW_MS,
+    signal,
+    ...given,
+  });
+}
+
+function keysOf(...records: ReturnType<typeof buildRecord>[]): string[] {
+  return Object.keys(Object.assign({}, foreign, ...records.map(objectsOf))).sort();
+}
+
+describe('pruning', () => {
+  test('removes the folders that the plan lets go, and nothing else', async () => {
+    const store = fill(newest, middle, oldest, ofOther);
+    store.put(proofKey(oldest.id, NOW_MS), '{}');
+    const { removed, failed, plan } = await prune(store);
+    expect(store.keys).toEqual(keysOf(newest, ofOther));
+    expect(removed.map(({ id }) => id).sort()).toEqual([oldest.id, middle.id]);
+    expect(removed[0]?.reason).toBe('It is older than 0 s.');
+    expect(failed).toEqual([]);
+    expect(plan.verdicts).toHaveLength(3);
+  });
+
+  test('removes all changes behind a snapshot or none, and those of one that is gone', async () => {
+    const store = fill(newest, middle, oldest, ofOther);
+    const segment = ({ id, lineage }: typeof newest, name: string) => {
+      const key = `e2d.chain/${lineage}/${id}/${name}`;
+      store.put(key, 'changes');
+      return key;
+    };
+    const kept = [segment(newest, '1'), segment(middle, '1'), segment(ofOther, '1')];
+    const gone = buildRecord({ takenAtMs: NOW_MS - 4 * HOUR_MS, revision: 5 });
+    const going = [segment(oldest, '1'), segment(oldest, '2'), segment(gone, '1')];
+    // The one behind the newest began an hour ago, and the one before it two hours ago.
+    const policy = { ...nothing, hourlyMs: HOUR_MS / 2 };
+    const { reachableFrom, removed } = await prune(store, { policy });
+    expect(removed.map(({ id }) => id)).toEqual([oldest.id]);
+    expect(store.keys.filter((key) => key.startsWith('e2d.chain/'))).toEqual(kept.sort());
+    expect(reachableFrom).toBe(middle.takenAt);
+    const removals = store.calls.filter((call) => call.startsWith('remove e2d.chain'));
+    expect(removals).toEqual([going[1], going[0], going[2]].map((key) => `remove ${key}`));
+  });
+
+  test('leaves the changes behind a snapshot that comes meanwhile', async () => {
+    const store = fill(newest);
+    const latest = buildRecord({ takenAtMs: NOW_MS, revision: 40 });
+    const key = `e2d.chain/oak/${latest.id}/1`;
+    const list = store.list.bind(store);
+    store.list = async (...asked) => {
+      const listed = await list(...asked);
+      for (const [name, body] of Object.entries(objectsOf(latest))) store.put(name, body);
+      store.put(key, 'changes');
+      return listed;
+    };
+    await prune(store);
+    expect(store.keys).toContain(key);
+  });
+
+  test('goes by the policy of the latest snapshot when asked to, and lists the store once', async () => {
+    const latest = buildRecord({ takenAtMs: NOW_MS, revision: 40, retention: usualPolicy });
+    const store = fill(latest, newest, oldest);
+    const { removed } = await prune(store, { asLatest: true, dryRun: true });
+    expect(removed).toEqual([]);
+    expect(store.calls.filter((call) => call === 'list ')).toHaveLength(1);
+    expect((await prune(store, { dryRun: true })).removed).toHaveLength(2);
+  });
+
+  test('takes first what makes it a snapshot, and last what tells the upload', async () => {
+    const store = fill(newest, oldest);
+    await prune(store);
+    const removals = store.calls.filter((call) => call.startsWith('remove '));
+    const inOrder = [metaKey, recordKey, dataKey, begunKey].map((key) => key(oldest.id));
+    expect(removals).toEqual(inOrder.map((key) => `remove ${key}`));
+  });
+
+  test('removes nothing in a dry run, and tells the same', async () => {
+    const store = fill(newest, middle, oldest);
+    const dry = await prune(store, { dryRun: true });
+    expect(store.keys).toEqual(keysOf(newest, middle, oldest));
+    const wet = await prune(store);
+    const sorted = ({ removed }: typeof dry) => removed.map(({ id }) => id).sort();
+    expect(sorted(dry)).toEqual(sorted(wet));
+  });
+
+  test.each([
+    ['list', ''],
+    ['read', oldest.id],
+  ] as const)('removes nothing when a %s fails', async (operation, prefix) => {
+    const store = fill(newest, middle, oldest);
+    store.fail(operation, 'E2D_STORE_UNREACHABLE', { prefix });
+    await expect(prune(store)).rejects.toMatchObject({ code: 'E2D_STORE_UNREACHABLE' });
+    expect(store.keys).toEqual(keysOf(newest, middle, oldest));
+  });
+
+  test('removes nothing when the plan is refused, and goes on by force', async () => {
+    const minutes = [1, 2, 3, 4, 5, 6];
+    const records = minutes.map((n) => buildRecord({ takenAtMs: NOW_MS - n * 1000, revision: n }));
+    const store = fill(...records);
+    const { removed, plan } = await prune(store);
+    expect(plan.refusal).toContain('(S6)');
+    expect(removed).toEqual([]);
+    expect(store.keys).toEqual(keysOf(...records));
+    expect((await prune(store, { force: true })).removed).toHaveLength(5);
+  });
+
+  test('leaves a snapshot alone whose record cannot be read', async () => {
+    const store = fill(newest, oldest);
+    store.put(recordKey(oldest.id), '{');
+    const { removed, problems } = await prune(store);
+    expect(removed).toEqual([]);
+    expect(problems).toEqual([`Snapshot ${oldest.id} is left out: its e2d.json is not JSON.`]);
+    expect(store.keys).toEqual(keysOf(newest, oldest));
+  });
+
+  test('tells what could not be removed, and removes the others', async () => {
+    const store = fill(newest, middle, oldest);
+    store.fail('remove', 'E2D_STORE_DENIED', { prefix: dataKey(oldest.id) });
+    const { removed, failed } = await prune(store);
+    expect(removed.map(({ id }) => id)).toEqual([middle.id]);
+    expect(failed.map(({ id }) => id)).toEqual([oldest.id]);
+    expect(failed[0]?.reason).toContain('E2D_STORE_DENIED');
+    expect(store.text(metaKey(oldest.id))).toBeUndefined();
+    expect(store.text(begunKey(oldest.id))).toBeDefined();
+  });
+
+  test('gives up on a store that is no longer there', async () => {
+    const many = Array.from({ length: 40 }, (_, n) =>
+      buildRecord({ takenAtMs: NOW_MS - (n + 1) * HOUR_MS, revision: 100 - n, retention: nothing }),
+    );
+    const store = fill(...many);
+    store.fail('remove', 'E2D_STORE_UNREACHABLE');
+    const { removed, failed } = await prune(store);
+    expect(removed).toEqual([]);
+    expect(failed).toHaveLength(8);
+  });
+
+  test('ends with its signal', async () => {
+    const aborting = new AbortController();
+    const pruning = prune(fill(newest, oldest), { signal: aborting.signal });
+    aborting.abort(new Error('enough'));
+    await expect(pruning).rejects.toThrow('enough');
+  });
+});
+
+test('a prune that is cut off between two removals rejects with the reason', async () => {
+  const aborting = new AbortController();
+  const store = fill(newest, oldest);
+  const { remove } = store;
+  store.remove = async (key, bounds) => {
+    if (key === dataKey(oldest.id)) aborting.abort(new Error('enough'));
+    return remove.call(store, key, bounds);
+  };
+  await expect(prune(store, { signal: aborting.signal })).rejects.toThrow('enough');
+  expect(store.text(dataKey(oldest.id))).toBeDefined();
+});
+
+describe('what an upload left behind', () => {
+  const old = buildRecord({ takenAtMs: NOW_MS - 3 * DAY_MS, revision: 5 });
+  const young = buildRecord({ takenAtMs: NOW_MS - DAY_MS, revision: 28 });
+  const since = [1, 2].map((days) =>
+    buildRecord({ takenAtMs: NOW_MS - days * DAY_MS, revision: 29 - days }),
+  );
+  const policy = usualPolicy;
+
+  function cutOff(record: ReturnType<typeof buildRecord>, store: MemoryStore): MemoryStore {
+    for (const [key, text] of Object.entries(objectsOf(record))) {
+      if (![META_FILE, RECORD_FILE].some((file) => key.endsWith(file))) store.put(key, text);
+    }
+    return store;
+  }
+
+  test('is removed when days of snapshots were taken since', async () => {
+    const store = cutOff(old, fill(newest, ...since));
+    const { removed } = await prune(store, { policy });
+    const reason = 'Its upload was begun over a day ago and never finished.';
+    expect(removed).toEqual([{ id: old.id, reason }]);
+    expect(store.keys).toEqual(keysOf(newest, ...since));
+  });
+
+  test('stays when only a clock says that it is old', async () => {
+    const store = cutOff(young, fill(newest, ...since));
+    const nowMs = NOW_MS + 400 * DAY_MS;
+    expect((await prune(store, { policy, nowMs })).removed).toEqual([]);
+  });
+
+  test.each([
+    ['is younger', young, {}],
+    ['is going on', old, { inProgress: new Set([old.id]) }],
+    ['is of another lineage', old, { lineage: 'fir' }],
+  ])('stays when it %s', async (_, record, given) => {
+    const store = cutOff(record, fill(newest, ...since));
+    const before = store.keys;
+    expect((await prune(store, { policy, ...given })).removed).toEqual([]);
+    expect(store.keys).toEqual(before);
+  });
+
+  test('stays when it does not tell its lineage', async () => {
+    const store = cutOff(old, fill(newest, ...since));
+    store.put(begunKey(old.id), '{}');
+    expect((await prune(store, { policy })).removed).toEqual([]);
+  });
+
+  test('stays when its name is none of e2d', async () => {
+    const store = fill(newest);
+    store.put('by-hand/e2d.begun.json', '{"lineage":"oak","begunAt":"2020-01-01T00:00:00Z"}');
+    expect((await prune(store)).removed).toEqual([]);
+  });
+
+  test('stays when it was finished after all', async () => {
+    const store = cutOff(old, fill(newest, ...since));
+    const catalogue = new Catalogue(store.open());
+    const listing = await catalogue.list({ signal });
+    store.put(metaKey(old.id), '{}');
+    catalogue.list = async () => listing;
+    const request = { lineage: 'oak', policy, nowMs: NOW_MS, signal };
+    expect((await pruneStore(catalogue, request)).removed).toEqual([]);
+  });
+});
+
+test('a snapshot that the service has locked stays, and is no failure', async () => {
+  const store = fill(newest, oldest);
+  store.fail('remove', 'E2D_STORE_LOCKED', { prefix: oldest.id });
+  const { removed, failed, locked } = await prune(store);
+  expect({ removed, failed }).toEqual({ removed: [], failed: [] });
+  expect(locked.map(({ id }) => id)).toEqual([oldest.id]);
+  expect(store.keys).toEqual(keysOf(newest, oldest));
+});
+
+test('a snapshot that is half removed shows no more, and can be removed again', async () => {
+  const store = fill(newest, oldest);
+  store.fail('remove', 'E2D_STORE_FAILED', { prefix: dataKey(oldest.id), times: 1 });
+  await expect(removeSnapshot(store, oldest.id, { signal })).rejects.toMatchObject({
+    code: 'E2D_STORE_FAILED',
+  });
+  const { entries } = await new Catalogue(store.open()).list({ signal });
+  expect(entries.map(({ id }) => id)).not.toContain(oldest.id);
+  await removeSnapshot(store, oldest.id, { signal });
+  expect(store.keys).toEqual(keysOf(newest));
+});

@@ -1,0 +1,43 @@
+import { join } from 'node:path';
+import type { StoredEvent, StoredRevision } from '../../../../machines/backup/chain.ts';
+import { type ChainStart, RunningHash } from '../../../../src/backup/chain/running-hash.ts';
+import { SegmentWriter } from '../../../../src/backup/chain/segment-writer.ts';
+import { storeSegment } from '../../../../src/backup/chain/store-segment.ts';
+import type { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
+import type { ObjectStore } from '../../../../src/backup/store/object-store.ts';
+import { temporaryFolder } from '../formats/samples.ts';
+
+export const start: ChainStart = { lineage: 'one', snapshotId: 'full', revision: 10 };
+
+export function putOf(key: string, value: string, more: object = {}): StoredEvent {
+  const [createRevision, version] = [11, 1];
+  const bytes = { key: Buffer.from(key), value: Buffer.from(value) };
+  return { kind: 'put', ...bytes, createRevision, version, ...more };
+}
+
+export function revisionOf(revision: number, events: readonly StoredEvent[] = []): StoredRevision {
+  const seen = { fromMs: revision * 1_000, toMs: revision * 1_000 };
+  const written = events.length === 0 ? [putOf(`key ${revision}`, 'value')] : events;
+  return { revision, seen, leases: [], events: written };
+}
+
+export interface Written {
+  readonly from: ChainStart;
+  readonly key: SnapshotKey | null;
+  readonly hash?: RunningHash;
+}
+
+/** Stores these revisions as one segment, and returns the hash to go on with. */
+export async function stored(
+  objects: ObjectStore,
+  revisions: readonly StoredRevision[],
+  { from, key, hash = RunningHash.from(from, key) }: Written,
+): Promise<RunningHash> {
+  const path = join(await temporaryFolder(), 'segment');
+  const writer = await SegmentWriter.create(path, from, hash);
+  for (const revision of revisions) await writer.add(revision);
+  const closed = await writer.close();
+  const { signal } = new AbortController();
+  await storeSegment(objects, { ...closed, start: from, key }, { signal });
+  return hash;
+}

@@ -1,0 +1,187 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { RunningHash } from '../../../../src/backup/chain/running-hash.ts';
+import { whyEnded } from '../../../../src/backup/change-log/chain-end.ts';
+import { ChangeFollower } from '../../../../src/backup/change-log/change-follower.ts';
+import { ChangeSpool } from '../../../../src/backup/change-log/change-spool.ts';
+import { CommitTimes } from '../../../../src/backup/change-log/commit-times.ts';
+import { losesDeletions } from '../../../../src/backup/change-log/lost-deletions.ts';
+import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
+import { StoreUse } from '../../../../src/backup/change-log/store-use.ts';
+import { UsersWatch } from '../../../../src/backup/change-log/watch-users.ts';
+import { systemClock } from '../../../../src/clock/clock.ts';
+import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
+import type { WatchAnswer, WatchedEvent } from '../../../../src/etcd/client/watch-messages.ts';
+import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
+
+const { signal } = new AbortController();
+const start = { lineage: 'one', snapshotId: 'full', revision: 10 };
+
+const leasedKey = Buffer.from('12');
+const told = (revisions: readonly number[], more: Partial<WatchAnswer> = {}): WatchAnswer => ({
+  revision: 12,
+  events: revisions.map((revision) => ({
+    revision,
+    event: { kind: 'delete', key: Buffer.from(String(revision)) },
+  })),
+  isPartial: false,
+  ...more,
+});
+
+const leasedBy = (leaseId: string): WatchedEvent => ({
+  revision: 12,
+  event: {
+    kind: 'put',
+    key: leasedKey,
+    value: leasedKey,
+    createRevision: 12,
+    version: 1,
+    leaseId,
+  },
+});
+/** A change whose lease is asked for: then this follower is stopped. */
+const leased = leasedBy('7');
+const held = { ...told([]), events: [leasedBy('8')] };
+
+/** Follows a watch that answers so and breaks off, as often as there are answers. */
+async function follow(...watches: (readonly WatchAnswer[])[]) {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-follower-'));
+  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  const spool = new ChangeSpool(segmentFilesIn(folder));
+  await spool.files.clear();
+  const asked: number[] = [];
+  const left = [...watches];
+  const watch: EtcdEndpoint['watch'] = async ({ from }) => {
+    asked.push(from);
+    const answers = left.shift() ?? [];
+    return (async function* () {
+      yield* answers;
+      throw new Error('it broke off');
+    })();
+  };
+  const ending = new AbortController();
+  const leases: string[] = [];
+  const grantedTime = async (id: string) => {
+    leases.push(id);
+    if (id === '7') ending.abort();
+    return 9;
+  };
+  const linearizableRead = async () => undefined;
+  const status = async () => ({ version: '3.6.0' }) as Awaited<ReturnType<EtcdEndpoint['status']>>;
+  const endpoint = scriptedEndpoint('http://a', { watch, grantedTime, linearizableRead, status });
+  const hash = RunningHash.from(start, null);
+  const before = { revision: hash.revision, digest: hash.digest };
+  const parts = { endpoint, spool, clock: systemClock, delayMs: 60_000 };
+  const follower = new ChangeFollower(
+    { ...parts, onProgress: () => undefined, watchForEnd: () => new Promise(() => undefined) },
+    { start, key: null, anchor: { before, after: hash.point, seenMs: 0 }, coveredMs: 0 },
+  );
+  const problems: unknown[] = [];
+  for (const _ of watches) await follower.follow(ending.signal).catch((one) => problems.push(one));
+  const segments = spool.waiting.map(({ name }) => `${name.first}-${name.last}`);
+  return { asked, leases, segments, ended: problems.map(whyEnded) };
+}
+
+test.each<[string, WatchAnswer[][], object]>([
+  [
+    'goes on behind what has come, after reading it once more',
+    [
+      [told([]), told([11, 12])],
+      [told([]), told([11, 12]), told([13])],
+    ],
+    { asked: [11, 11], segments: ['11-12', '13-13'], ended: [null, null] },
+  ],
+  [
+    'forgets a part of a revision that did not come whole',
+    [
+      [told([]), told([11, 12, 12], { isPartial: true })],
+      [told([]), told([11, 12])],
+    ],
+    { asked: [11, 11], segments: ['11-12'], ended: [null, null] },
+  ],
+  [
+    'forgets a part of a revision also when it is stopped just before the rest',
+    [[told([]), told([11, 12], { isPartial: true }), { ...told([]), events: [leased] }]],
+    { segments: [] },
+  ],
+  [
+    'asks again for a lease that was told in a segment which it has given up',
+    [
+      [told([]), told([11]), { ...held, isPartial: true }],
+      [told([]), told([11]), held],
+    ],
+    { leases: ['8', '8'], segments: ['11-12'] },
+  ],
+  [
+    'ends at a revision without a change: one was missed',
+    [[told([]), told([11, 13])]],
+    { segments: ['11-11'], ended: ['revision 13 came after 11: changes were missed'] },
+  ],
+  [
+    'ends where etcd has another past',
+    [
+      [told([]), told([11, 12])],
+      [told([]), told([11, 11, 12, 13])],
+    ],
+    { segments: ['11-12'], ended: [null, 'what etcd has as revision 12 is not what is stored'] },
+  ],
+])('a follower %s', async (_, watches, expected) => {
+  expect(await follow(...watches)).toMatchObject(expected);
+});
+
+test('etcd is asked for its users only if the raft log shows a reason, and not too often', async () => {
+  let [asked, nowMs, mark] = [0, 0, '1'];
+  const usersMark = async () => {
+    asked += 1;
+    return mark;
+  };
+  const users = new UsersWatch({ usersMark }, '1', { nowMs: () => nowMs });
+  const check = (entries: number, isUrgent = false) =>
+    users.check({ raftAppliedIndex: entries + asked, revision: 10 }, { signal, isUrgent });
+  expect([await check(20), await check(20), await check(20, true), asked]).toEqual([
+    'same',
+    'same',
+    'same',
+    1,
+  ]);
+  expect([await check(21), await check(22), asked]).toEqual(['same', 'unknown', 2]);
+  expect([await check(22, true), asked]).toEqual(['same', 3]);
+  [nowMs, mark] = [5_000, '2'];
+  expect(await check(23)).toBe('changed');
+});
+
+test('a revision gets a time span unless a recent read shows that it arrived promptly', () => {
+  const times = new CommitTimes({ revision: 10, atMs: 1_000 });
+  const fromMs = (revision: number, toMs: number, isLate = false) =>
+    times.spanOf(revision, { toMs, isLate }).fromMs;
+  expect(fromMs(11, 1_500, true), 'written before the watch began').toBe(1_000);
+  times.note({ revision: 11, atMs: 5_000 });
+  expect(fromMs(12, 5_400), 'prompt').toBe(5_400);
+  expect(fromMs(13, 60_000), 'e2d was frozen, or its member cut off').toBe(5_000);
+  times.note({ revision: 13, atMs: 61_000 });
+  times.note({ revision: 20, atMs: 61_500 });
+  times.note({ revision: 30, atMs: 70_000 });
+  expect(fromMs(14, 70_100), 'the watch lags').toBe(61_000);
+  expect(fromMs(21, 70_100)).toBe(61_500);
+  expect(fromMs(31, 70_200), 'caught up').toBe(70_200);
+});
+
+test.each([
+  ['3.4.35', true],
+  ['3.4.36', false],
+  ['3.5.17', true],
+  ['3.5.18', false],
+  ['3.6.0-rc.1', false],
+])('R15: a watch of etcd %s can lose deletions: %s', (version, expected) => {
+  expect(losesDeletions(version)).toBe(expected);
+});
+
+test('a month is reckoned by the last hour', () => {
+  let nowMs = 0;
+  const use = new StoreUse({ nowMs: () => nowMs });
+  expect(use.monthly()).toEqual({ requests: 0, bytes: 0 });
+  for (; nowMs < 7_200_000; nowMs += 5_000) use.note(1_000);
+  expect(use.monthly()).toEqual({ requests: 517_680, bytes: 517_680_000 });
+});

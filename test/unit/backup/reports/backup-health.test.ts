@@ -1,0 +1,165 @@
+import { expect, test, vi } from 'vitest';
+import type { SnapshotSettings } from '../../../../machines/node/context.ts';
+import type { SnapshotReport } from '../../../../machines/status-report.ts';
+import { BackupHealth } from '../../../../src/backup/reports/backup-health.ts';
+import {
+  snapshotReport,
+  snapshotWarnings,
+} from '../../../../src/backup/reports/snapshot-status.ts';
+import type { RestorePoints } from '../../../../src/backup/snapshots/store-watch.ts';
+import { backupSentence } from '../../../../src/cli/snapshot/outlook.ts';
+import { settings, status } from '../../../support/builders.ts';
+import { probed, settledVoter } from '../../../support/chart-run.ts';
+
+const snapshotsOnly = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
+const continuous = { ...snapshotsOnly, backupDelayMs: 5_000, fullIntervalMs: 86_400_000 };
+
+/** A node at revision 900. If it leads, it has just taken the snapshot `s1`. */
+function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = {}) {
+  let nowMs = 0;
+  let read: RestorePoints | null = null;
+  const clock = { nowMs: () => nowMs, wallTime: () => new Date(nowMs) };
+  const readOften = vi.fn();
+  const health = new BackupHealth(clock, { restorePoints: () => read, readOften });
+  const run = settledVoter(settings('a', { snapshots }));
+  const log: string[] = [];
+  const report = () => health.report(run.snapshot.context);
+  const step = () => log.push(...health.noteStep(run.snapshot).map(({ news }) => news));
+  /** Lets time pass, and then reports etcd's revision. Returns the figure in seconds. */
+  const at = (seconds: number, revision: number) => {
+    nowMs = seconds * 1_000;
+    run.send(probed({ status: status('a', { revision, leaderId }) }));
+    step();
+    const { behindMs } = report();
+    return behindMs === null ? null : behindMs / 1_000;
+  };
+  at(0, 900);
+  if (leaderId === 'ma') {
+    const taken = { kind: 'taken', id: 's1', revision: 900, storedBytes: 1, atMs: 0 } as const;
+    run.elapse('snapshotPause').done('takeSnapshot', taken);
+    run.done('thinStore', { atMs: 0, kept: 1, removed: 0, refusal: null });
+  }
+  const shown = () => snapshotReport(run.snapshot, clock, { backupHealth: report() });
+  return {
+    run,
+    log,
+    at,
+    report,
+    shown,
+    readOften,
+    follows: (more: object) => {
+      const changes = { snapshotId: 's1', revision: 900, waits: false, ...more };
+      run.send({ type: 'changes.followed', atMs: nowMs, changes });
+      step();
+    },
+    reads: (
+      revision: number,
+      { coveredMs = nowMs, ...more } = {} as { coveredMs?: number } & Partial<RestorePoints>,
+    ) => {
+      const points = [{ snapshotId: 's1', revision, coveredMs }];
+      read = { lineage: 'l1', atMs: nowMs, isOverdue: false, points, damaged: new Map(), ...more };
+    },
+  };
+}
+
+test('R7: retries on a full state disk do not reset the age', () => {
+  const { at, follows, log } = node();
+  follows({});
+  expect([at(10, 900), at(11, 901)]).toEqual([0, 0]);
+  for (let seconds = 12; seconds <= 110; seconds += 2) {
+    follows({ isStuck: true });
+    follows({});
+    expect(at(seconds, 890 + seconds)).toBe(seconds - 11);
+  }
+  expect(log).toEqual(['backup.behind']);
+});
+
+test('R7: an upload that hangs shows in the status and the log, and so does its end', () => {
+  const { run, at, follows, log, shown } = node();
+  at(10, 905);
+  follows({ revision: 905, waits: true });
+  expect([at(50, 905), snapshotWarnings(shown()), log]).toEqual([40, [], []]);
+  expect(at(130, 905)).toBe(120);
+  expect(snapshotWarnings(shown())).toEqual([expect.stringContaining('the backup is 2m behind')]);
+  expect(backupSentence({ snapshots: shown() })).toBe(
+    'UNHEALTHY, 2m behind (restorable up to revision 900, limit 40s)',
+  );
+  run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 130_000 });
+  expect(at(131, 905)).toBe(0);
+  expect(backupSentence({ snapshots: shown() })).toBe('up to date (revision 905)');
+  expect(log).toEqual(['backup.behind', 'backup.caughtUp']);
+});
+
+test('a gap counts from its first write, however much is stored after it', () => {
+  const { at, follows } = node();
+  at(10, 905);
+  at(20, 910);
+  follows({ revision: 910 });
+  expect(at(100, 910)).toBe(0);
+  follows({ revision: 910, ended: 'a segment is missing', restorableUpTo: 905 });
+  expect(at(101, 910)).toBe(81);
+});
+
+test('a failed restore test counts on an idle cluster, on every node', () => {
+  const { at, reads } = node({ leaderId: 'mb' });
+  at(10, 905);
+  reads(905);
+  expect(at(300, 905)).toBe(0);
+  reads(905, { damaged: new Map([['s1', 900]]) });
+  expect(at(301, 905)).toBe(291);
+});
+
+test('another node reports what it last read, and counts on once reads fail or show a backlog', () => {
+  const { at, reads, report, shown } = node({ leaderId: 'mb' });
+  at(7, 901);
+  at(10, 902);
+  reads(900);
+  expect([at(60, 950), report().checkedAgoMs]).toEqual([3, 50_000]);
+  reads(900, { atMs: 10_000, isOverdue: true });
+  expect(at(100, 990)).toBe(93);
+  reads(900);
+  expect(at(105, 995), 'no node writes the change log').toBe(98);
+  expect(snapshotWarnings(shown())).toHaveLength(1);
+});
+
+test('another node reads the backup store more often before the limit is reached', () => {
+  const { at, reads, readOften } = node({ leaderId: 'mb' });
+  at(5, 901);
+  for (const [seconds, isOften] of [
+    [10, false],
+    [30, true],
+  ] as const) {
+    at(seconds, 901);
+    reads(900);
+    at(seconds, 901);
+    expect(readOften).toHaveBeenLastCalledWith(isOften);
+  }
+});
+
+test('a restart of e2d does not make an old backlog look new', () => {
+  const { at, reads } = node({ leaderId: 'mb' });
+  expect(at(1, 900)).toBeNull();
+  reads(800, { coveredMs: -600_000 });
+  expect(at(2, 900), 'the write may be new').toBeNull();
+  at(50, 900);
+  reads(800, { coveredMs: -600_000 });
+  expect(at(51, 900)).toBe(651);
+});
+
+test('with snapshots only, the limit follows the interval', () => {
+  const { at, report, log } = node({ snapshots: { ...snapshotsOnly, intervalMs: 3_600_000 } });
+  at(100, 901);
+  expect([at(3_600, 902), report().limitMs, log]).toEqual([3_500, 3_960_000, []]);
+  expect([at(4_100, 902), log]).toEqual([4_000, ['backup.behind']]);
+});
+
+test('an outage of many hours keeps the time of its first write', () => {
+  const { at } = node();
+  for (let seconds = 1; seconds < 4_200; seconds += 1) at(seconds, 900 + seconds);
+  expect(at(5_001, 9_000)).toBe(5_000);
+});
+
+test('a cluster without a backup store says so', () => {
+  expect(backupSentence({ snapshots: null })).toContain('No backup store is configured');
+  expect(backupSentence({ snapshots: {} as SnapshotReport }), 'an earlier version').toBeNull();
+});

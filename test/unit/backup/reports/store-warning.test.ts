@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { initialContext } from '../../../../machines/node/context.ts';
+import { storeWarning } from '../../../../src/backup/reports/store-warning.ts';
+import { identity, peer, settings } from '../../../support/builders.ts';
+
+const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
+const own = settings('a', { snapshots: { ...snapshots, url: 'file:///mnt/bakcup' } });
+const storeUrl = 'file:///mnt/backup';
+
+function warningBeside(...peers: readonly ReturnType<typeof peer>[]): string | null {
+  return storeWarning({ ...initialContext(own), identity: identity('a'), peers });
+}
+
+test('nodes that look for snapshots in different places are told of both', () => {
+  expect(warningBeside(peer('b', { storeUrl }), peer('c'))).toBe(
+    'the nodes have different snapshot stores: a uses file:///mnt/bakcup, b uses file:///mnt/backup; give all of them the same --snapshot-backup-url',
+  );
+});
+
+test('nobody is told of a node that is gone, that does not say, or that looks here too', () => {
+  const same = peer('d', { storeUrl: 'file:///mnt/bakcup' });
+  const gone = peer('b', { storeUrl, liveness: 'failed' });
+  expect(warningBeside(gone, peer('c'), same)).toBeNull();
+});

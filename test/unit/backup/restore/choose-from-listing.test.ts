@@ -1,0 +1,125 @@
+import { expect, test } from 'vitest';
+import { BrokenChain } from '../../../../src/backup/chain/broken-chain.ts';
+import { chooseFromListing, findFit } from '../../../../src/backup/restore/choose-from-listing.ts';
+import { RepeatedFailure } from '../../../../src/backup/restore/repeated-failure.ts';
+import { E2dError } from '../../../../src/errors/e2d-error.ts';
+import { BuiltBackup } from '../../../support/built-backup.ts';
+
+const built = new BuiltBackup();
+const older = built.snapshot(100, { raftIndex: 200 });
+const newer = built.snapshot(150, { raftIndex: 250 });
+const backup = await built.reader();
+
+/** A store with both snapshots, of which these are damaged. */
+function store(damaged: readonly string[], foundFit: readonly string[] | null = null) {
+  return {
+    backup,
+    seeker: { lineages: ['oak'], etcdVersion: '3.6.14' },
+    newestSeen: null,
+    foundFit,
+    ownRevision: 0,
+    failure: new RepeatedFailure(),
+    admit: async ({ entry: { id } }) => {
+      if (damaged.includes(id))
+        throw new E2dError('It is damaged.', { code: 'E2D_SNAPSHOT_CORRUPT' });
+      return { choice: { id, sha256: 'b'.repeat(64), revision: 1 }, passedOver: [] };
+    },
+    membersIn: async () => [],
+    refuseWhileAnswering: async () => undefined,
+  };
+}
+
+test('the newest sound snapshot is chosen, and what was passed over is told', async () => {
+  expect((await chooseFromListing(null, store([]))).choice.id).toBe(newer.id);
+  const { choice, passedOver } = await chooseFromListing(null, store([newer.id]));
+  expect(choice.id).toBe(older.id);
+  expect(passedOver).toEqual([`Snapshot ${newer.id} is passed over: It is damaged.`]);
+  expect(await findFit(store([newer.id]))).toBe(older.id);
+  expect(await findFit(store([newer.id, older.id]))).toBeNull();
+});
+
+test('S4: a newer one is not given up at the word of one node among others', async () => {
+  const alone = chooseFromListing(null, store([newer.id], []));
+  await expect(alone).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_UNCONFIRMED' });
+});
+
+test('S4: an order takes the snapshot that it names, and no other', async () => {
+  const order = { kind: 'approve', snapshotId: newer.id, lineage: 'oak' } as const;
+  const named = chooseFromListing(order, store([newer.id]));
+  await expect(named).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
+});
+
+test('S2: no snapshot is opened while a member that it names still answers', async () => {
+  const refuseWhileAnswering = async () => {
+    throw new E2dError('It answers.', { code: 'E2D_DATA_AT_STAKE' });
+  };
+  const choice = chooseFromListing(null, { ...store([]), refuseWhileAnswering });
+  await expect(choice).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
+});
+
+test('S5: revisions seen here count, though the store knows nothing of them', async () => {
+  const jumpsOf = async (parts: Partial<Parameters<typeof chooseFromListing>[1]>) =>
+    (await chooseFromListing(null, { ...store([]), ...parts })).choice.jumps;
+  expect(await jumpsOf({})).toBeUndefined();
+  expect(await jumpsOf({ ownRevision: 1_000_000_151 })).toBe(2);
+  const lastSeen = { id: newer.id, lineage: 'elm', revision: 2_000_000_150 };
+  const seeker = { lineages: ['oak'], etcdVersion: '3.6.14', lastSeen };
+  expect(await jumpsOf({ seeker })).toBe(3);
+});
+
+test('R2: a restore that keeps failing says so, and names a point that it has tried', async () => {
+  const withLog = new BuiltBackup();
+  const only = withLog.snapshot(10);
+  await withLog.log(only, 30);
+  const sound = store([]);
+  const admit = async (plan) => {
+    if (plan.revision <= 17) return sound.admit(plan);
+    // The first guess at the last good revision is too high.
+    throw new BrokenChain('The replay failed.', {
+      lastGoodRevision: plan.revision === 30 ? 22 : 17,
+      remedy: '',
+    });
+  };
+  const parts = { ...sound, backup: await withLog.reader(), admit };
+  await expect(chooseFromListing(null, parts)).rejects.toThrow(/^The replay failed\.$/);
+  await expect(chooseFromListing(null, parts)).rejects.toMatchObject({
+    message: expect.stringContaining('failed 2 times in the same way'),
+    remedy: expect.stringContaining(`"e2d restore ${only.id}@17"`),
+  });
+});
+
+test('S28: a requested restore that meets a damaged segment names a command that works', async () => {
+  const withLog = new BuiltBackup();
+  const only = withLog.snapshot(10);
+  await withLog.log(only, 30);
+  withLog.objects.put(withLog.segmentKey(only, 21), 'damaged');
+  const backup = await withLog.reader();
+  const admit = async ({ entry: { id }, legs }) => {
+    let revision = 0;
+    for await (const change of backup.changes(legs)) revision = change.revision;
+    return { choice: { id, sha256: 'b'.repeat(64), revision }, passedOver: [] };
+  };
+  const restore = (snapshotId: string) =>
+    chooseFromListing(
+      { kind: 'approve', snapshotId, lineage: 'oak' },
+      { ...store([]), backup, admit },
+    );
+  await expect(restore(`${only.id}@30`)).rejects.toMatchObject({
+    code: 'E2D_CHAIN_BROKEN',
+    message: expect.stringContaining(withLog.segmentKey(only, 21)),
+    remedy: `The nearest restorable point is revision 20. Use "e2d restore ${only.id}@20" instead.`,
+  });
+  expect((await restore(`${only.id}@20`)).choice.revision).toBe(20);
+});
+
+test('the command to skip a damaged snapshot includes the changes that can be replayed', async () => {
+  const withLog = new BuiltBackup();
+  const first = withLog.snapshot(10, { usersMark: '1' });
+  const second = withLog.snapshot(15, { usersMark: '2' });
+  await withLog.log(first, 15);
+  await withLog.log(second, 25);
+  const parts = { ...store([second.id], []), backup: await withLog.reader() };
+  await expect(chooseFromListing(null, parts)).rejects.toMatchObject({
+    remedy: expect.stringContaining(`"e2d restore ${first.id}@25"`),
+  });
+});

@@ -1,0 +1,102 @@
+import { describe, expect, test } from 'vitest';
+import { confirmAbsence, confirmLoss } from '../../../../src/backup/restore/confirm-loss.ts';
+import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
+import type { VitalSigns } from '../../../../src/runtime/host.ts';
+import { scriptedEndpoint, scriptedPool } from '../../etcd/scripted-endpoint.ts';
+import { nodeOn } from '../../node/scripted-host.ts';
+
+interface Etcd {
+  /** The leader that it names; undefined while it does not answer. */
+  readonly leader?: string | null;
+  /** Whether a read through quorum succeeds, look by look; the last one for good. */
+  readonly reads?: readonly boolean[];
+  readonly pid?: number | null;
+  readonly hasServed?: boolean;
+  readonly signs?: VitalSigns;
+}
+
+const running: VitalSigns = { condition: 'other', responds: true, serves: false };
+const hung: VitalSigns = { condition: 'other', responds: false, serves: false };
+
+async function confirm({
+  leader,
+  reads = [false],
+  pid = 7,
+  hasServed = true,
+  signs = running,
+}: Etcd) {
+  const { resources } = await nodeOn({});
+  let looks = 0;
+  const own = scriptedEndpoint('http://a', {
+    linearizableRead: async () => {
+      looks += 1;
+      if (!reads[Math.min(looks, reads.length) - 1]) throw new EtcdFault('deadline', 'no answer');
+    },
+    ...(leader === undefined ? {} : { status: async () => ({ leaderId: leader }) as never }),
+  });
+  const clock = { ...resources.clock, setTimeout: (run: () => void) => void queueMicrotask(run) };
+  const asked = {
+    own,
+    host: { ...resources.host, vitalSigns: async () => signs },
+    clock: { ...clock, clearTimeout: () => undefined } as never,
+  };
+  const outcome = await confirmLoss(asked, { pid, hasServed }, new AbortController().signal).then(
+    () => 'lost',
+    ({ code, message }) => `${code}: ${message}`,
+  );
+  return { outcome, looks };
+}
+
+test.each<[string, Etcd]>([
+  ['answers, and knows no leader', { leader: null }],
+  ['was started, and serves its peers only', { hasServed: false }],
+  ['does not run', { pid: null, hasServed: false, signs: hung }],
+])('S15: quorum is lost where our etcd %s', async (_, etcd) => {
+  expect(await confirm(etcd)).toEqual({ outcome: 'lost', looks: 1 });
+});
+
+test.each<[string, Etcd]>([
+  ['does not answer any more', {}],
+  ['names a leader that does not answer', { leader: 'mb' }],
+  ['may be reading its data', { hasServed: false, signs: hung }],
+  ['was adopted, behind a firewall', { hasServed: false, signs: { ...running, serves: null } }],
+  ['was adopted, and refuses only us', { hasServed: false, signs: { ...running, serves: true } }],
+])('S1: no loss is confirmed by an etcd that %s', async (_, etcd) => {
+  const { outcome, looks } = await confirm(etcd);
+  expect(outcome).toMatch(/^E2D_RESTORE_REFUSED: .* does not tell whether the cluster has quorum/);
+  expect(looks).toBe(5);
+});
+
+test('nothing is rebuilt that has quorum again, if only at the second look', async () => {
+  const { outcome, looks } = await confirm({ reads: [false, true] });
+  expect(outcome).toContain('has quorum again');
+  expect(looks).toBe(2);
+});
+
+describe('a member of a lost cluster', () => {
+  const look = async (status: () => Promise<unknown>) => {
+    const { resources } = await nodeOn({});
+    const endpoints = scriptedPool(
+      scriptedEndpoint('http://10.0.0.9:2379', { status: status as never }),
+    );
+    const former = [{ id: 'm9', peerUrl: 'http://10.0.0.9:2380' }];
+    return confirmAbsence(former, { ...resources, endpoints }, new AbortController().signal);
+  };
+  const refusing = (code: EtcdFault['code'], message: string) => () =>
+    Promise.reject(new EtcdFault(code, message));
+
+  test.each([
+    ['answers', async () => ({ memberId: 'm9' })],
+    ['does not trust this node', refusing('unavailable', 'unable to verify the certificate')],
+    ['answers its users only', refusing('unauthenticated', 'no user')],
+  ])('S2: is back where it %s', async (_, status) => {
+    await expect(look(status)).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
+  });
+
+  test.each([
+    ['nobody answers', refusing('unavailable', 'no connection')],
+    ['another one has its address', async () => ({ memberId: 'm1' })],
+  ])('is away where %s', async (_, status) => {
+    await expect(look(status)).resolves.toBeNull();
+  });
+});

@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import type { OwnData } from '../../../../machines/disk-facts.ts';
+import type { Identity, LogEnd } from '../../../../machines/facts.ts';
+import { createEffects } from '../../../../src/node/effects.ts';
+import { hostSurvey, identity } from '../../../support/builders.ts';
+import { nodeOn } from '../../node/scripted-host.ts';
+
+const reason = { rule: 'S15', sentence: 'an operator has the cluster built anew' } as const;
+const order = { kind: 'rebuild', snapshotId: null, lineage: 'l1' } as const;
+const owner = { memberId: 'a1', clusterId: 'c1' };
+const signal = new AbortController().signal;
+
+const logTo = (logEnd: LogEnd): OwnData => ({ kind: 'readable', member: owner, logEnd });
+
+/** A rebuild is chosen while the data is as at first, and installed while it is as it is then. */
+async function rebuild({ from, to }: { readonly from: LogEnd; readonly to: OwnData }) {
+  const { resources } = await nodeOn({});
+  let data = logTo(from);
+  const choice = { id: 'data-of-a1', sha256: 'ff', revision: 9, replaces: 'l1' };
+  const host = {
+    ...resources.host,
+    surveyData: async () => hostSurvey({ data }),
+    chooseSnapshot: async () => {
+      // What comes while the copy is made may be in it, or not.
+      data = to;
+      return { choice, passedOver: [] };
+    },
+    installSnapshot: async () => ({ movedTo: 'member.x' }),
+  };
+  const { chooseSnapshot, installSnapshot } = createEffects({ ...resources, host });
+  const chosen = await chooseSnapshot({ order, lineages: [], foundFit: null, reason }, signal);
+  const snapshot = { ...chosen.choice, isRebuild: true } as const;
+  const plan = { id: 'p1', coordinator: 'id-a', members: [], snapshot };
+  return installSnapshot({ plan, reason }, signal);
+}
+
+test('a cluster that has not written since is rebuilt', async () => {
+  const from = { term: 4, index: 90, revision: 70 };
+  expect(await rebuild({ from, to: logTo({ term: 4, index: 90 }) })).toEqual({
+    movedTo: 'member.x',
+  });
+  expect(await rebuild({ from, to: { kind: 'none' } })).toEqual({ movedTo: 'member.x' });
+});
+
+test.each([
+  { term: 4, index: 91 },
+  { term: 5, index: 90 },
+])('S2: one whose log now ends at $term/$index is not: it had quorum meanwhile', async (to) => {
+  await expect(rebuild({ from: { term: 4, index: 90 }, to: logTo(to) })).rejects.toMatchObject({
+    code: 'E2D_DATA_AT_STAKE',
+    message: expect.stringContaining('has written on'),
+  });
+});
+
+test('S1: nor is one whose log cannot be seen then, and it is said why', async () => {
+  const to = { kind: 'unknown', problem: 'the disk has not answered for 10 s' } as const;
+  await expect(rebuild({ from: { term: 4, index: 90 }, to })).rejects.toMatchObject({
+    code: 'E2D_DISK',
+    message: expect.stringContaining('has not answered'),
+  });
+});
+
+test('the data that is still in place is taken again without a move', async () => {
+  const snapshot = {
+    id: 's1',
+    sha256: 'ff',
+    revision: 9,
+    replaces: 'l1',
+    isRebuild: true,
+  } as const;
+  const plan = { id: 'p1', coordinator: 'id-a', members: [], snapshot };
+  const left: Identity = identity('a', { plan: { stage: 'launched', plan } });
+  const { resources, written } = await nodeOn({ identity: left, isStaged: true });
+  const host = { ...resources.host, readOwner: async () => owner };
+  const back = await createEffects({ ...resources, host }).takeDataBack({ reason }, signal);
+  expect(back).toMatchObject({ ...owner, lineage: 'l1', plan: null });
+  expect(written).toEqual([back]);
+});

@@ -1,0 +1,51 @@
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+import {
+  matesAmong,
+  matesLeftOut,
+  membersOf,
+} from '../../../../src/backup/restore/living-mates.ts';
+import { load } from '../../config/machine.ts';
+
+const members = ['1', '2'].map((at) => ({
+  id: `m${at}`,
+  name: `n${at}`,
+  peerUrls: [`http://10.0.0.${at}:2380`],
+  clientUrls: [],
+}));
+const at = async (host: string) => ({ config: await load({ flags: { host } }), identity: null });
+
+test('a member by its address has mates, also where etcd did not write their client URLs', async () => {
+  expect(matesAmong(members, await at('10.0.0.1'))).toMatchObject([
+    { id: 'm1', clientUrls: ['http://10.0.0.1:2379'] },
+    { id: 'm2', clientUrls: ['http://10.0.0.2:2379'] },
+  ]);
+  const before = { peerUrl: 'https://10.0.0.2:2380' };
+  const moved = { ...(await at('10.0.0.9')), identity: before };
+  expect(matesAmong(members, moved)).toHaveLength(2);
+});
+
+test('a restore leaves out the other members, unless they are restored with it (S2)', async () => {
+  const here = await at('10.0.0.1');
+  const own = { peerUrl: 'http://10.0.0.1:2380' };
+  expect(matesLeftOut(members, [own], here)).toEqual(['n2 at http://10.0.0.2:2380']);
+  expect(matesLeftOut(members, [own, { peerUrl: 'http://10.0.0.2:2380' }], here)).toEqual([]);
+  expect(matesLeftOut(members.slice(0, 1), [own], here)).toEqual([]);
+});
+
+test('a machine of its own has none: a drill may go on', async () => {
+  expect(matesAmong(members, await at('10.0.0.9'))).toEqual([]);
+});
+
+test('the members are read from a snapshot or a database, and what is none tells of none', async () => {
+  const fixture = new URL('../../../fixtures/e2d-go-snapshots/plain', import.meta.url);
+  expect(await membersOf(fileURLToPath(fixture))).toEqual([
+    {
+      id: '6d9b916f3baf8a3e',
+      name: 'n-plain',
+      peerUrls: ['http://127.0.0.1:21002'],
+      clientUrls: ['http://127.0.0.1:21001'],
+    },
+  ]);
+  expect(await membersOf(fileURLToPath(import.meta.url))).toEqual([]);
+});

@@ -1,0 +1,28 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { snapshotTool } from '../../../../../src/backup/restore/offline/snapshot-tool.ts';
+
+const { signal } = new AbortController();
+
+/** etcd's tool, as far as it answers `--help`. */
+async function toolThat(does: string) {
+  const dir = await mkdtemp(join(tmpdir(), 'e2d-tool-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  const etcdutl = join(dir, 'etcdutl');
+  await writeFile(etcdutl, `#!/bin/sh\n${does}\n`, { mode: 0o755 });
+  const others = { etcd: join(dir, 'etcd'), etcdctl: join(dir, 'etcdctl') };
+  const origin = { version: '3.6.14', origin: 'bin-dir', source: null, warnings: [] } as const;
+  return snapshotTool({ dir, etcdutl, ...others, ...origin });
+}
+
+test('S5: a tool that fails does not say that it cannot raise revisions', async () => {
+  expect(await (await toolThat('echo " --bump-revision uint"')).canBump({ signal })).toBe(true);
+  expect(await (await toolThat('echo " --data-dir string"')).canBump({ signal })).toBe(false);
+  for (const trouble of ['echo "Error: out of memory" >&2; exit 2', 'kill -9 $$']) {
+    await expect((await toolThat(trouble)).canBump({ signal })).rejects.toMatchObject({
+      code: 'E2D_RESTORE_FAILED',
+    });
+  }
+});

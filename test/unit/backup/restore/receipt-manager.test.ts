@@ -1,0 +1,134 @@
+import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { PinnedSnapshot } from '../../../../machines/facts.ts';
+import { receiptPath, writeReceipt } from '../../../../src/backup/restore/receipt.ts';
+import { ReceiptManager } from '../../../../src/backup/restore/receipt-manager.ts';
+
+let stateDir = '';
+let problems: string[] = [];
+let manager: ReceiptManager;
+beforeEach(async () => {
+  stateDir = await mkdtemp(join(tmpdir(), 'e2d-receipt-'));
+  problems = [];
+  const clock = { wallTime: () => new Date('2026-11-21T10:00:01.900Z') };
+  manager = new ReceiptManager({ stateDir, clock, onProblem: (told) => problems.push(told) });
+});
+afterEach(() => rm(stateDir, { recursive: true }));
+
+const snapshot = { id: 's-1', sha256: '0'.repeat(64), revision: 800, replaces: 'l0' };
+const secured = { kind: 'taken', id: 's-9', revision: 900, storedBytes: 1, atMs: 1 } as const;
+const installed = (pinned: PinnedSnapshot = snapshot) => ({
+  plan: { id: 'l1', coordinator: 'n-1', members: [], snapshot: pinned },
+  node: 'm1',
+  nodeId: 'n-1',
+  clusterId: 'c0',
+  secured,
+  movedTo: '/data/member.restored',
+});
+const record = {
+  lineage: 'l1',
+  requiredSize: 3,
+  parent: { lineage: 'l0', snapshotId: 's-1', revision: 800 },
+};
+
+test('the node writes what became of an order, whether or not anybody watches', async () => {
+  manager.expect({ from: 801, to: 880 });
+  await manager.begin(installed());
+  await manager.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
+  const path = join(stateDir, 'receipts', 'l1.json');
+  expect((await stat(path)).mode & 0o777).toBe(0o600);
+  expect(await manager.read('l1')).toEqual({
+    path,
+    receipt: {
+      version: 1,
+      kind: 'goBack',
+      writtenAt: '2026-11-21T10:00:01Z',
+      node: 'm1',
+      source: { name: 's-1', revision: 800, lineage: 'l0' },
+      before: { lineage: 'l0', clusterId: 'c0' },
+      after: { lineage: 'l1', clusterId: 'c1', revision: 1_000_000_800 },
+      leftBehind: { from: 801, to: 900 },
+      freshSnapshot: 's-9',
+      movedAside: ['/data/member.restored'],
+    },
+  });
+  expect(await manager.read('l2')).toBeNull();
+});
+
+test('only the node that coordinates knows the fresh snapshot, and only going back has one', async () => {
+  await manager.begin({ ...installed(), nodeId: 'n-2' });
+  expect((await manager.read('l1'))?.receipt.freshSnapshot).toBeNull();
+  await manager.begin(installed({ ...snapshot, isRebuild: true, id: 'data-of-8e9e' }));
+  expect((await manager.read('l1'))?.receipt).toMatchObject({
+    kind: 'rebuild',
+    freshSnapshot: null,
+    source: { name: 'data of m1' },
+  });
+});
+
+test('what a receipt of a restore by hand has besides stays in it', async () => {
+  await manager.begin(installed());
+  const begun = (await manager.read('l1'))?.receipt;
+  if (begun === undefined) throw new Error('there is a receipt');
+  await writeReceipt(stateDir, { ...begun, kind: 'byHand', from: '/a/file' } as typeof begun);
+  await manager.conclude(record, { clusterId: 'c1', revision: 9 });
+  expect((await manager.read('l1'))?.receipt).toMatchObject({
+    from: '/a/file',
+    after: { clusterId: 'c1' },
+  });
+});
+
+test('a restore by hand that e2d finishes keeps its receipt, with what was moved aside', async () => {
+  await manager.begin({ ...installed(), movedTo: null });
+  const begun = (await manager.read('l1'))?.receipt;
+  if (begun === undefined) throw new Error('there is a receipt');
+  await writeReceipt(stateDir, { ...begun, kind: 'byHand', from: '/a/file' } as typeof begun);
+  await manager.begin(installed({ ...snapshot, isByHand: true }));
+  expect((await manager.read('l1'))?.receipt).toMatchObject({
+    kind: 'byHand',
+    from: '/a/file',
+    installedAt: '2026-11-21T10:00:01Z',
+    movedAside: ['/data/member.restored'],
+  });
+});
+
+test('the receipt of a restore by hand that an earlier e2d wrote is read, and completed', async () => {
+  const first = {
+    version: 1,
+    plan: { id: 'l1', coordinator: 'n-1', members: [] },
+    from: '/a/file',
+    snapshot: { id: 's-1', sha256: '0'.repeat(64), revision: 800, lineage: 'l0' },
+    name: 'm1',
+    begunAt: '2026-11-20T10:00:00Z',
+    installedAt: '2026-11-20T10:00:09Z',
+    movedTo: '/data/member.restored',
+    replacedIdentity: null,
+  };
+  await mkdir(join(stateDir, 'receipts'));
+  await writeFile(receiptPath(stateDir, 'l1'), JSON.stringify(first));
+  expect((await manager.read('l1'))?.receipt).toMatchObject({
+    kind: 'byHand',
+    writtenAt: '2026-11-20T10:00:09Z',
+    node: 'm1',
+    from: '/a/file',
+    source: { name: 's-1', revision: 800, lineage: 'l0' },
+    before: { lineage: null, clusterId: null },
+    movedAside: ['/data/member.restored'],
+  });
+  await manager.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
+  expect((await manager.read('l1'))?.receipt.after).toEqual({
+    lineage: 'l1',
+    clusterId: 'c1',
+    revision: 1_000_000_800,
+  });
+});
+
+test('no receipt is no reason to fail, and no lineage leads out of the folder', async () => {
+  await writeFile(join(stateDir, 'receipts'), '');
+  await manager.begin(installed());
+  expect(problems).toEqual([expect.stringContaining('cannot be written')]);
+  await manager.conclude(record, { clusterId: 'c1', revision: 9 });
+  expect(receiptPath('/state', '../../x')).toBe('/state/receipts/.._.._x.json');
+});

@@ -1,0 +1,47 @@
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { RestoreStaging } from '../../../../src/backup/restore/staging.ts';
+import { systemClock } from '../../../../src/clock/clock.ts';
+import { moveAside } from '../../../../src/etcd/data-dir/move-aside.ts';
+
+const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, replaces: 'l0' };
+const plan = { id: 'p1', coordinator: 'a', members: [], snapshot };
+
+/** A data dir with data in it, and with restored data that is to take its place. */
+async function staged() {
+  const dataDir = await mkdtemp(join(tmpdir(), 'e2d-staging-'));
+  onTestFinished(() => rm(dataDir, { recursive: true }));
+  const binaries = () => Promise.reject(new Error('no program is needed'));
+  const staging = new RestoreStaging({ dataDir, clock: systemClock, binaries });
+  await mkdir(join(dataDir, 'member'));
+  await mkdir(join(staging.folder, plan.id, 'member'), { recursive: true });
+  return { dataDir, staging };
+}
+
+test('S3: an installation that was cut short still tells what it had moved aside', async () => {
+  const { dataDir, staging } = await staged();
+  // In another second than the next attempt: each has a name of its own.
+  const movedTo = await moveAside(dataDir, 'restored', new Date(Date.now() + 60_000));
+  expect(await staging.install(plan)).toEqual({ movedTo });
+});
+
+test('what an earlier restore moved aside is not taken for it', async () => {
+  const { dataDir, staging } = await staged();
+  await moveAside(dataDir, 'restored', new Date('2026-01-01T00:00:00Z'));
+  expect(await staging.install(plan)).toEqual({ movedTo: null });
+});
+
+test('what plans that were called off have left makes room for the next one', async () => {
+  const { staging } = await staged();
+  await mkdir(join(staging.folder, 'p2', 'member'), { recursive: true });
+  await writeFile(join(staging.folder, 'fetched'), 'a content');
+  await staging.keep(join(staging.folder, 'fetched'), 'c1');
+  await staging.makeRoom([null, plan]);
+  expect((await readdir(staging.folder)).sort()).toEqual(['c1.snapshot', 'p1']);
+  expect(await staging.hasContent('c1')).toBe(true);
+  await staging.makeRoom([plan], 'c2');
+  expect(await readdir(staging.folder)).toEqual(['p1']);
+  expect(await staging.hasContent('c1')).toBe(false);
+});

@@ -1,0 +1,50 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { resumeTakingBack, takeDataBack } from '../../../../src/backup/restore/take-back.ts';
+import { walFrame } from '../../../support/wal-frame.ts';
+
+const now = new Date('2026-12-01T10:00:00Z');
+const restored = 'member.20261201T095900Z.restored';
+
+function dataDirWith(...names: readonly string[]): string {
+  const folder = mkdtempSync(join(tmpdir(), 'take-back-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const ofMember = walFrame([0x08, 1, 0x10, 7, 0x1a, 4, 0x08, 3, 0x10, 5]);
+  for (const name of names) {
+    mkdirSync(join(folder, name, 'wal'), { recursive: true });
+    const log = Buffer.concat([walFrame([0x08, 4, 0x10, 0]), ofMember, Buffer.alloc(64)]);
+    writeFileSync(join(folder, name, 'wal', '0000000000000000-0000000000000000.wal'), log);
+  }
+  return folder;
+}
+
+test('takes the data of before a restore into its place', async () => {
+  const dataDir = dataDirWith(restored);
+  expect(await takeDataBack(dataDir, now)).toEqual({ memberId: '3', clusterId: '5' });
+  expect(readdirSync(dataDir)).toEqual(['member']);
+});
+
+test('leaves that of an earlier restore alone: it may be of another cluster', async () => {
+  const dataDir = dataDirWith(restored, 'member.20261201T095930Z.damaged');
+  await expect(takeDataBack(dataDir, now)).rejects.toThrow('is not in');
+  expect(readdirSync(dataDir)).toHaveLength(2);
+});
+
+describe('a way back that was cut short', () => {
+  const unfollowed = 'member.20261201T100000Z.unfollowed';
+  test.each([
+    ['between its renames', [restored, unfollowed]],
+    ['after them', ['member', unfollowed]],
+  ])('%s is completed', async (_, names) => {
+    const dataDir = dataDirWith(...names);
+    expect(await resumeTakingBack(dataDir)).toEqual({ memberId: '3', clusterId: '5' });
+    expect(readdirSync(dataDir).sort()).toEqual(['member', unfollowed]);
+  });
+
+  test('is not begun anew for what was restored since', async () => {
+    const dataDir = dataDirWith('member', unfollowed, 'member.20261201T110000Z.restored');
+    expect(await resumeTakingBack(dataDir)).toBeNull();
+  });
+});

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { Arrivals, type Look } from '../../../../src/backup/snapshots/arrivals.ts';
+
+const minute = 60_000;
+
+/** What is told at each look, by a node that takes a snapshot each minute. */
+function told(looks: readonly (readonly [atMinute: number, revision: number, newest: number])[]) {
+  const arrivals = new Arrivals(minute);
+  return looks.map(([atMinute, revision, newest]) => {
+    const look: Look = {
+      newest: newest === 0 ? null : { id: `s${newest}`, revision: newest },
+      revision,
+      nowMs: atMinute * minute,
+    };
+    return arrivals.missedFor(look);
+  });
+}
+
+test.each<[string, Parameters<typeof told>[0], boolean]>([
+  [
+    'each has come in time',
+    [
+      [0, 5, 4],
+      [2, 9, 8],
+      [5, 19, 18],
+    ],
+    false,
+  ],
+  [
+    'nothing was written for hours, and then something',
+    [
+      [0, 5, 5],
+      [300, 5, 5],
+      [301, 6, 5],
+    ],
+    false,
+  ],
+  [
+    'the cluster writes on, and none comes',
+    [
+      [0, 6, 5],
+      [1, 7, 5],
+      [4, 9, 5],
+    ],
+    true,
+  ],
+  [
+    'there never was one',
+    [
+      [0, 6, 0],
+      [4, 9, 0],
+    ],
+    true,
+  ],
+  [
+    'one came after all',
+    [
+      [0, 6, 5],
+      [4, 9, 5],
+      [5, 10, 9],
+    ],
+    false,
+  ],
+])('a new snapshot is missed or not: %s', (_, looks, isMissed) => {
+  expect(told(looks).at(-1) !== null).toBe(isMissed);
+});

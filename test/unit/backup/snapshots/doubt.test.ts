@@ -1,0 +1,72 @@
+import { describe, expect, test } from 'vitest';
+import { corrupt, noKeyFits } from '../../../../src/backup/formats/format-errors.ts';
+import { blamingOnlySteadyFaults } from '../../../../src/backup/restore/steady-fault.ts';
+import { refuseUnconfirmed } from '../../../../src/backup/snapshots/read-store.ts';
+
+const { signal } = new AbortController();
+
+describe('a newer snapshot is given up', () => {
+  const insteadOf = [{ id: 's2', sentence: 'It is cut short.' }];
+  const refused = (
+    found: readonly string[] | null,
+    of = insteadOf,
+    newestSeen: string | null = null,
+  ) => {
+    try {
+      refuseUnconfirmed({ id: 's1', insteadOf: of, foundFit: found, newestSeen });
+      return null;
+    } catch (problem) {
+      return (problem as Error).message;
+    }
+  };
+
+  test('only when another node came to the same one, or there is none', () => {
+    expect(refused([])).toContain('only this node found that the newer s2 cannot be: It is cut');
+    expect(refused(['s1'])).toBeNull();
+    expect(refused(null)).toBeNull();
+  });
+
+  test('never while a node knows that it was whole: the store may be half a copy', () => {
+    const isWhole = 'the newer s2 was whole when a node last saw it';
+    expect(refused(['s1', 's2'])).toContain(isWhole);
+    expect(refused(['s1'], insteadOf, 's2')).toContain(isWhole);
+    expect(refused(null, insteadOf, 's2')).toContain(isWhole);
+    expect(refused(['s1'], insteadOf, 's0')).toBeNull();
+  });
+
+  test('and where nothing is newer nobody is asked', () => {
+    expect(refused([], [])).toBeNull();
+  });
+});
+
+describe('a snapshot that seems to be damaged', () => {
+  function answering(...answers: readonly (Error | string)[]) {
+    const calls = [...answers];
+    const fetch = async () => {
+      const answer = calls.shift();
+      if (answer instanceof Error) throw answer;
+      return answer;
+    };
+    return { calls, result: blamingOnlySteadyFaults(fetch, { signal }) };
+  }
+
+  test('is fetched again, and may be whole', async () => {
+    expect(await answering(corrupt('a'), corrupt('b'), 'whole').result).toBe('whole');
+  });
+
+  test('is damaged when each attempt finds the very same', async () => {
+    const { result } = answering(corrupt('a'), corrupt('a'), corrupt('a'), 'whole');
+    await expect(result).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
+  });
+
+  test('is unknown when each finds something else', async () => {
+    const { result } = answering(corrupt('a'), corrupt('b'), corrupt('a'), 'whole');
+    await expect(result).rejects.toMatchObject({ code: 'E2D_STORE_FAILED' });
+  });
+
+  test('is asked for once where another answer cannot help', async () => {
+    const { result, calls } = answering(noKeyFits('no key'), 'whole');
+    await expect(result).rejects.toThrow('no key');
+    expect(calls).toHaveLength(1);
+  });
+});

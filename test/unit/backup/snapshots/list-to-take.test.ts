@@ -1,0 +1,36 @@
+import { expect, test, vi } from 'vitest';
+import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
+import { ListToTake } from '../../../../src/backup/snapshots/list-to-take.ts';
+import { MemoryStore } from '../../../support/memory-store.ts';
+import { buildRecord, HOUR_MS, NOW_MS, objectsOf } from '../catalogue/build-entries.ts';
+
+const bounds = { signal: new AbortController().signal };
+
+test('all snapshots are looked at only where another node has taken the latest', async () => {
+  const store = new MemoryStore();
+  const put = (revision: number) => {
+    const record = buildRecord({
+      takenAtMs: NOW_MS + revision * HOUR_MS,
+      revision,
+      lineage: 'oak',
+    });
+    for (const [key, body] of Object.entries(objectsOf(record))) store.put(key, body);
+    return record.id;
+  };
+  const catalogue = new Catalogue(store.open());
+  const list = vi.spyOn(catalogue, 'list');
+  const toTake = new ListToTake();
+  const looks = async () => {
+    list.mockClear();
+    await toTake.list(catalogue, 'oak', bounds);
+    return list.mock.calls.map(([{ isLatestEnough = false }]) => isLatestEnough);
+  };
+  put(1);
+  expect(await looks()).toEqual([false]);
+  expect(await looks()).toEqual([true]);
+  toTake.noteTaken(put(2));
+  expect(await looks()).toEqual([true]);
+  put(3);
+  expect(await looks()).toEqual([true, false]);
+  expect(await looks()).toEqual([true]);
+});

@@ -1,0 +1,38 @@
+import { describe, expect, test } from 'vitest';
+import { proofStatus } from '../../../../src/backup/snapshots/proof-status.ts';
+import { buildEntry, buildProof, DAY_MS, HOUR_MS, NOW_MS } from '../catalogue/build-entries.ts';
+
+const now = new Date(NOW_MS);
+
+function provenAt(atMs: number) {
+  return { ...buildProof('proven'), provenAt: new Date(atMs).toISOString() };
+}
+
+describe('how far the snapshots of a lineage are proven', () => {
+  test('nothing is, before the first proof', () => {
+    const newest = buildEntry();
+    expect(proofStatus([newest], now)).toEqual({
+      latest: null,
+      ageMs: null,
+      newestId: newest.id,
+    });
+  });
+
+  test('the newest snapshot with a proof counts, whatever a wrong clock dated an older one', () => {
+    const [newest, proven, older] = [
+      buildEntry({ revision: 300 }),
+      buildEntry({ revision: 200, proof: provenAt(NOW_MS - HOUR_MS) }),
+      buildEntry({ revision: 100, proof: provenAt(NOW_MS + 300 * DAY_MS) }),
+    ];
+    expect(proofStatus([newest, proven, older], now)).toMatchObject({
+      latest: { snapshotId: proven.id },
+      ageMs: HOUR_MS,
+      newestId: newest.id,
+    });
+  });
+
+  test('S21: a proof that is dated in the future does not put off the next one', () => {
+    const dated = buildEntry({ proof: provenAt(NOW_MS + 300 * DAY_MS) });
+    expect(proofStatus([dated], now).ageMs).toBe(300 * DAY_MS);
+  });
+});

@@ -1,0 +1,57 @@
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { markStore } from '../../../../src/backup/catalogue/store-mark.ts';
+import { StoreManager } from '../../../../src/backup/snapshots/manager.ts';
+import { systemClock } from '../../../../src/clock/clock.ts';
+import { load } from '../../config/machine.ts';
+
+const { signal } = new AbortController();
+
+async function managerOf(problems: string[], flags = {}) {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-seen-'));
+  const store = join(folder, 'store');
+  await mkdir(store);
+  const { snapshots: config } = await load({
+    flags: { 'snapshot-backup-url': `file://${store}`, ...flags },
+  });
+  if (config === null) throw new Error('a store is configured');
+  const manager = new StoreManager({
+    config,
+    clock: systemClock,
+    stateDir: folder,
+    binaries: () => Promise.reject(new Error('no etcd is needed')),
+    onProblem: (sentence) => problems.push(sentence),
+    node: { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: folder } },
+    lineage: async () => 'oak',
+    revision: async () => null,
+  });
+  onTestFinished(async () => {
+    await manager.close();
+    await rm(folder, { recursive: true });
+  });
+  return { manager, store };
+}
+
+test('S5: a machine knows how far a restored cluster came that has no snapshot yet', async () => {
+  const problems: string[] = [];
+  const { manager, store } = await managerOf(problems);
+  const { catalogue } = await manager.open();
+  await markStore(catalogue.store.objects, { signal });
+  await catalogue.mark({ signal });
+  const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 19, jumps: 2 };
+  await manager.noteRestored({ id: 'elm', coordinator: 'a', members: [], snapshot });
+  expect(await manager.revisionsSeen(signal)).toContain(2_000_000_019);
+  expect(problems).toEqual([]);
+  await rm(store, { recursive: true });
+  expect(await manager.revisionsSeen(signal), 'a rebuild does not wait for a store').toEqual([
+    2_000_000_019,
+  ]);
+  expect(problems).toHaveLength(1);
+});
+
+test('any interval will do', async () => {
+  const { manager } = await managerOf([], { 'snapshot-interval': '1234ms' });
+  expect(manager.scheduledAtMs()).toBeNull();
+});

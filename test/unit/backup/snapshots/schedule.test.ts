@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { SnapshotSchedule } from '../../../../src/backup/snapshots/schedule.ts';
+
+test('a run is due once for each time, a little late, whatever the clock of the day does', () => {
+  const minuteMs = 60_000;
+  let [nowMs, wallMs] = [1_000, Date.UTC(2026, 10, 21, 2, 59)];
+  const clock = { nowMs: () => nowMs, wallTime: () => new Date(wallMs) };
+  const pass = (ms: number) => {
+    nowMs += ms;
+    wallMs += ms;
+  };
+  const schedule = new SnapshotSchedule('0 3 * * *', { clock, lateMs: 30_000 });
+  expect(schedule.latestMs()).toBeNull();
+  pass(minuteMs);
+  expect(schedule.latestMs()).toBeNull();
+  pass(minuteMs / 2);
+  const firstMs = nowMs;
+  expect(schedule.latestMs()).toBe(firstMs);
+  // Somebody puts the clock back: the same time is no second one.
+  wallMs -= 10 * minuteMs;
+  pass(11 * minuteMs);
+  expect(schedule.latestMs()).toBe(firstMs);
+  pass(24 * 60 * minuteMs);
+  expect(schedule.latestMs()).toBe(nowMs);
+});

@@ -1,0 +1,56 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { answerWithinMs, CallLimits, NoAnswer } from '../../../../src/backup/store/call-limits.ts';
+
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+});
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+/** A call that hangs until `answer` is called, and whether it was made. */
+function hanging() {
+  let answer = () => {};
+  const answered = new Promise<void>((resolve) => {
+    answer = resolve;
+  });
+  return { call: vi.fn(() => answered), answer };
+}
+
+test('a third call waits for one of the two before it', async () => {
+  const limits = new CallLimits();
+  const [one, two, three] = [hanging(), hanging(), hanging()];
+  const made = [one, two, three].map(({ call }) => limits.make(call));
+  expect(three.call).not.toHaveBeenCalled();
+  two.answer();
+  await made[1];
+  expect(three.call).toHaveBeenCalled();
+});
+
+test('while a call is overdue no other is made, and once it has come back they are', async () => {
+  const limits = new CallLimits();
+  const [stuck, behind, later] = [hanging(), hanging(), hanging()];
+  const late = vi.fn();
+  const made = [limits.make(stuck.call, late), limits.make(stuck.call), limits.make(behind.call)];
+  const refused = Promise.all(made.map((one) => expect(one).rejects.toThrow(NoAnswer)));
+  vi.advanceTimersByTime(answerWithinMs);
+  await refused;
+  await expect(limits.make(later.call)).rejects.toThrow(NoAnswer);
+  stuck.answer();
+  await vi.waitFor(() => expect(late).toHaveBeenCalledOnce());
+  expect(behind.call).not.toHaveBeenCalled();
+  expect(later.call).not.toHaveBeenCalled();
+  expect(await limits.make(async () => 'there again')).toBe('there again');
+});
+
+test('what is to be released is released once there are answers again', async () => {
+  const limits = new CallLimits();
+  const [stuck, close] = [hanging(), hanging()];
+  const refused = expect(limits.make(stuck.call)).rejects.toThrow(NoAnswer);
+  vi.advanceTimersByTime(answerWithinMs);
+  await refused;
+  await expect(limits.owe(close.call)).rejects.toThrow(NoAnswer);
+  expect(close.call).not.toHaveBeenCalled();
+  stuck.answer();
+  await vi.waitFor(() => expect(close.call).toHaveBeenCalledOnce());
+});

@@ -1,0 +1,52 @@
+import { execFileSync } from 'node:child_process';
+import { closeSync, constants, openSync } from 'node:fs';
+import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { answerWithinMs } from '../../../../src/backup/store/call-limits.ts';
+import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { anyTime, textOf } from '../../../support/store-contract.ts';
+
+/**
+ * A store whose links block as on a share whose server is away: each takes one of Node's threads
+ * for files, until `answer` is called. To open a pipe that nobody writes to does just that.
+ */
+async function hungStore() {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-hung-share-'));
+  const pipe = join(folder, '.pipe');
+  execFileSync('mkfifo', [pipe]);
+  const link = vi.fn(async () => (await open(pipe, 'r')).close());
+  const { objects } = openFileStore(folder, { link });
+  const answer = () => closeSync(openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK));
+  return { folder, objects, link, answer };
+}
+
+test('a share that hangs leaves e2d its own disk, and is used again once it answers (S19)', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const { folder, objects, link, answer } = await hungStore();
+  onTestFinished(async () => {
+    vi.useRealTimers();
+    answer();
+    await rm(folder, { recursive: true });
+  });
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+  const written = keys.map((key) => objects.create(key, textOf(key), anyTime()));
+  const silent = {
+    code: 'E2D_STORE_UNREACHABLE',
+    message: expect.stringContaining('without an answer for 60 s'),
+  };
+  const refused = Promise.all(written.map((one) => expect(one).rejects.toMatchObject(silent)));
+  await expect.poll(() => link.mock.calls.length).toBe(2);
+  expect(await readFile('/proc/self/stat', 'utf8')).not.toBe('');
+  vi.advanceTimersByTime(answerWithinMs);
+  await refused;
+  expect(link).toHaveBeenCalledTimes(2);
+  await expect(objects.list('', anyTime())).rejects.toMatchObject(silent);
+  // Repeat the answer, because a thread that opens the pipe late has missed the earlier ones.
+  const listAfterAnswer = () => {
+    answer();
+    return objects.list('', anyTime());
+  };
+  await expect.poll(listAfterAnswer).toEqual([]);
+});

@@ -1,0 +1,141 @@
+import { expect, test } from 'vitest';
+import { RenewedCredentials } from '../../../../src/backup/store/renewed-credentials.ts';
+
+const minuteMs = 60_000;
+
+/**
+ * Gives key 1, then key 2 and so on, or the one that `only` names; fails while `isAway`, and never
+ * answers while it `hangs`.
+ */
+function given(expiresInMs: number | null) {
+  const state = { nowMs: 0, opened: 0, isAway: false, hangs: false, only: '' };
+  const late = new Set<() => void>();
+  const timers = new Set<() => void>();
+  const credentials = new RenewedCredentials(
+    async () => {
+      if (state.isAway) throw new Error('away');
+      state.opened += 1;
+      const key = { accessKeyId: state.only || String(state.opened), secretAccessKey: 'x' };
+      if (state.hangs) return new Promise((give) => void late.add(() => give(async () => key)));
+      if (expiresInMs === null) return async () => key;
+      return async () => ({ ...key, expiration: new Date(state.nowMs + expiresInMs) });
+    },
+    {
+      nowMs: () => state.nowMs,
+      wallTime: () => new Date(state.nowMs),
+      setTimeout: (run) => {
+        timers.add(run);
+        return run;
+      },
+      clearTimeout: (run) => void timers.delete(run as () => void),
+    },
+  );
+  const { source } = credentials;
+  /** The key of a request at this time, and of one after all questions are answered. */
+  const keysAt = async (minutes: number) => {
+    state.nowMs = minutes * minuteMs;
+    const first = (await source()).accessKeyId;
+    await new Promise(setImmediate);
+    return [first, (await source()).accessKeyId];
+  };
+  const keyAt = async (minutes: number) => (await keysAt(minutes))[1];
+  const endPatience = async () => {
+    for (const run of timers) run();
+    await new Promise(setImmediate);
+  };
+  const answerLate = async () => {
+    for (const give of late) give();
+    await new Promise(setImmediate);
+  };
+  return { state, credentials, source, keysAt, keyAt, endPatience, answerLate };
+}
+
+test.each([
+  ['without an expiry serve for five minutes', null, [0, 4, 6], ['1', '1', '2']],
+  ['are replaced before they expire', 60 * minuteMs, [0, 54, 56], ['1', '1', '2']],
+  [
+    'long expired, by a clock that is ahead, serve for a minute',
+    -1e10,
+    [0, 0.5, 2],
+    ['1', '1', '2'],
+  ],
+])('credentials %s', async (_, expiresInMs, minutes, expected) => {
+  const { keyAt } = given(expiresInMs);
+  const keys: (string | undefined)[] = [];
+  for (const minute of minutes) keys.push(await keyAt(minute));
+  expect(keys).toEqual(expected);
+});
+
+test('credentials are kept while nobody gives others', async () => {
+  const { state, keyAt } = given(null);
+  await keyAt(0);
+  state.isAway = true;
+  expect(await keyAt(6)).toBe('1');
+  state.isAway = false;
+  expect(await keyAt(8)).toBe('2');
+});
+
+test('expired credentials do not serve while others are asked for; lasting ones do', async () => {
+  const session = given(60 * minuteMs);
+  await session.keyAt(0);
+  expect(await session.keysAt(61)).toEqual(['2', '2']);
+  const lasting = given(null);
+  await lasting.keyAt(0);
+  expect(await lasting.keysAt(61)).toEqual(['1', '2']);
+});
+
+test('those that the store accepted come back when it refuses the new ones', async () => {
+  const { state, credentials, keyAt } = given(null);
+  await keyAt(0);
+  credentials.accept('1');
+  expect(await keyAt(6)).toBe('2');
+  expect(credentials.refuse('2')).toBe(true);
+  expect(await keyAt(6.5)).toBe('1');
+  state.only = '1';
+  expect(await keyAt(7.5)).toBe('1');
+  expect(state.opened).toBe(3);
+});
+
+test('a refusal has others asked for, at most once a minute', async () => {
+  const { state, credentials, source, keyAt } = given(60 * minuteMs);
+  await keyAt(0);
+  expect(credentials.refuse('1')).toBe(false);
+  expect(await keyAt(0.5)).toBe('1');
+  state.nowMs = 2 * minuteMs;
+  expect(credentials.refuse('1')).toBe(true);
+  expect((await source()).accessKeyId).toBe('2');
+  expect(credentials.refuse('2')).toBe(false);
+  expect(state.opened).toBe(2);
+});
+
+test('a question that hangs ends, and is asked again', async () => {
+  const { state, source, keyAt, endPatience } = given(null);
+  state.hangs = true;
+  const denied = expect(source()).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
+  await endPatience();
+  await denied;
+  await expect(source()).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
+  expect(state.opened).toBe(1);
+  state.hangs = false;
+  expect(await keyAt(3)).toBe('2');
+});
+
+test('an answer that comes late serves the next request', async () => {
+  const { state, source, endPatience, answerLate } = given(null);
+  state.hangs = true;
+  const denied = expect(source()).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
+  await endPatience();
+  await denied;
+  await answerLate();
+  expect((await source()).accessKeyId).toBe('1');
+});
+
+test('credentials serve while a question for others hangs', async () => {
+  const { state, keyAt, endPatience } = given(null);
+  await keyAt(0);
+  state.hangs = true;
+  expect(await keyAt(6)).toBe('1');
+  await endPatience();
+  state.hangs = false;
+  expect(await keyAt(9)).toBe('3');
+});

@@ -1,0 +1,67 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { checkTls } from '../../../src/certificates/check-tls.ts';
+import type { KeyPairFiles, NodeConfig } from '../../../src/config/node-config.ts';
+import type { Log } from '../../../src/log/create-log.ts';
+import { CertificateAuthority, type LeafOptions } from '../../support/certificates.ts';
+import { load } from '../config/machine.ts';
+
+const host = '10.0.0.5';
+const expired = { from: new Date(Date.now() - 7_200_000), to: new Date(Date.now() - 3_600_000) };
+
+/** A node whose certificates are good, but for what is said otherwise. */
+async function nodeWith(client?: LeafOptions) {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-tls-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const authority = new CertificateAuthority();
+  const file = async (name: string, text: string) => {
+    await writeFile(join(folder, name), text);
+    return join(folder, name);
+  };
+  const pair = async (name: string, options?: LeafOptions): Promise<KeyPairFiles> => {
+    const { certificate, key } = authority.issue(name, [host], options);
+    return { certFile: await file(`${name}.crt`, certificate), keyFile: await file(name, key) };
+  };
+  const caCertFile = await file('ca.crt', authority.certificate);
+  const tls: NodeConfig['tls'] = {
+    caCertFile,
+    peerCaCertFile: caCertFile,
+    clientCertAuth: true,
+    migration: null,
+    server: await pair('server'),
+    peer: await pair('peer'),
+    client: await pair('client', client),
+  };
+  const caKeyFile = await file('ca.key', authority.key);
+  const plain = await load({ flags: { 'data-dir': join(folder, 'data'), host } });
+  return { config: { ...plain, tls }, caKeyFile };
+}
+
+async function giveData({ dataDir }: NodeConfig): Promise<void> {
+  await mkdir(join(dataDir, 'member/wal'), { recursive: true });
+  await writeFile(join(dataDir, 'member/wal/0000000000000000-0000000000000000.wal'), 'a log');
+}
+
+function errorsOf(config: NodeConfig, now = new Date()): Promise<readonly string[]> {
+  const errors: string[] = [];
+  const log = {
+    warn: () => undefined,
+    error: (_: unknown, sentence: string) => errors.push(sentence),
+  };
+  return checkTls(config, { log: log as unknown as Log, now }).then(() => errors);
+}
+
+test('what e2d alone shows prevents no etcd that has data', async () => {
+  const { config } = await nodeWith(expired);
+  await expect(errorsOf(config)).rejects.toMatchObject({ code: 'E2D_TLS_OUT_OF_DATE' });
+  await giveData(config);
+  expect(await errorsOf(config)).toEqual([expect.stringMatching(/client\.crt expired on/)]);
+});
+
+test('a clock that is wrong at the start is told as such, though nothing can be renewed', async () => {
+  const { config, caKeyFile } = await nodeWith();
+  const refused = errorsOf({ ...config, caKeyFile }, new Date('2001-01-01'));
+  await expect(refused).rejects.toMatchObject({ code: 'E2D_TLS_OUT_OF_DATE' });
+});

@@ -1,0 +1,73 @@
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { expiryAdvice } from '../../../src/certificates/expiry-advice.ts';
+import {
+  beginRotation,
+  readRotationState,
+} from '../../../src/certificates/rotation/carry-out-rotation.ts';
+import { openAuthority } from '../../../src/pki/authority.ts';
+import { leadsTo } from '../../../src/pki/examine.ts';
+import { readCertificates } from '../../../src/pki/read-certificates.ts';
+import { callE2d } from '../../support/call-e2d.ts';
+import { Keys } from './rotation/stage.ts';
+
+const dayMs = 86_400_000;
+
+/** An authority as "e2d pki init" makes it, and what is advised when it has this time left. */
+async function advised(leftMs: number, more: readonly string[] = []) {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-advice-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const text = (name: string) => readFile(join(folder, name), 'utf8');
+  /** Runs a line in the folder. */
+  const run = async (line: string) => {
+    const words = line.split(' ').slice(1);
+    const placed = words.map((word) =>
+      /^\w+\.(crt|key)$|^NODE$/.test(word) ? join(folder, word) : word,
+    );
+    expect(await callE2d(...placed)).toMatchObject({ exit: 0 });
+  };
+  await run(`e2d pki init --ca-cert ca.crt --ca-key ca.key ${more.join(' ')}`.trim());
+  const present = { certificate: await text('ca.crt'), key: await text('ca.key') };
+  const certificates = readCertificates(present.certificate);
+  const now = new Date(Number(certificates[0]?.notAfter) - leftMs);
+  const file = { path: 'ca.crt', certificates, signedBy: null, renewedFrom: null, caKeyFile: null };
+  const advice = expiryAdvice(file, now);
+  const lines = [...advice.matchAll(/"(e2d [^"]+)"/g)].map(([, line = '']) => line);
+  return { present, advice, lines, run, text, file, now };
+}
+
+test.each([[[]], [['--name', 'e2d-ca-2']]])(
+  'the authority that is advised can take the place of the present one (%j)',
+  async (named) => {
+    const { present, lines, run, text } = await advised(7 * dayMs, named);
+    const [init = '', rotate] = lines;
+    await run(init);
+    expect(rotate).toBe(
+      'e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key --old-ca-key ca.key',
+    );
+    const pair = { certificate: await text('new.crt'), key: await text('new.key') };
+    const endpoint = new Keys().endpoint([], async () => undefined);
+    const bounds = { timeoutMs: 1_000 };
+    const parts = { endpoint, bounds, authority: openAuthority(pair), mayDropOld: false };
+    const state = await readRotationState(endpoint, bounds);
+    expect(await beginRotation(state, present, { ...parts, now: () => new Date() })).toBe(true);
+  },
+);
+
+test('once the authority has run out, all certificates are to be made anew', async () => {
+  const { lines, run, text } = await advised(0);
+  for (const line of lines) await run(line);
+  expect(leadsTo(await text('NODE/peer.crt'), await text('new.crt'))).toBe(true);
+});
+
+test('no new authority is advised where one that lasts is there already', async () => {
+  const { file, now } = await advised(0);
+  const [old] = file.certificates;
+  if (old === undefined) throw new Error('no certificate was made');
+  const next = { ...old, notAfter: new Date(now.getTime() + 400 * dayMs) };
+  expect(expiryAdvice({ ...file, certificates: [old, next] }, now)).toMatch(
+    /^the file has one that lasts longer/,
+  );
+});

@@ -1,0 +1,121 @@
+import { appendFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { BehaviorSubject, filter, firstValueFrom, map, of, ReplaySubject } from 'rxjs';
+import { expect, onTestFinished, test } from 'vitest';
+import type { RotationWork } from '../../../machines/certificates/facts.ts';
+import type { RotationDemand } from '../../../machines/certificates/progress.ts';
+import { FileCertificateManager } from '../../../src/certificates/manager.ts';
+import { readAuthorities } from '../../../src/certificates/trusted-authorities.ts';
+import { systemClock } from '../../../src/clock/clock.ts';
+import type { KeyPairFiles, TlsFiles } from '../../../src/config/node-config.ts';
+import { CertificateAuthority } from '../../support/certificates.ts';
+import { settledVoter } from '../../support/chart-run.ts';
+
+const authority = new CertificateAuthority('ours');
+const [client, peer] = ['https://127.0.0.1:2379', 'https://127.0.0.1:2380'];
+const urls = {
+  clientListen: [client],
+  clientAdvertise: client,
+  peerListen: [peer],
+  peerAdvertise: peer,
+};
+
+async function filesOfNode(): Promise<TlsFiles> {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-manager-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const pair = async (role: string): Promise<KeyPairFiles> => {
+    const { certificate, key } = authority.issue(role, ['127.0.0.1']);
+    const files = { certFile: join(folder, `${role}.crt`), keyFile: join(folder, `${role}.key`) };
+    await writeFile(files.certFile, certificate);
+    await writeFile(files.keyFile, key);
+    return files;
+  };
+  const caCertFile = join(folder, 'ca.crt');
+  await writeFile(caCertFile, authority.certificate);
+  return {
+    caCertFile,
+    peerCaCertFile: caCertFile,
+    clientCertAuth: true,
+    migration: null,
+    server: await pair('server'),
+    peer: await pair('peer'),
+    client: await pair('client'),
+  };
+}
+
+/** The manager of a node whose etcd was started with the files as they are. */
+async function nodeWith(tls: TlsFiles) {
+  const demand$ = new BehaviorSubject<RotationDemand>(null);
+  const asked = { members: 0 };
+  const manager = new FileCertificateManager({
+    tls,
+    caKeyFile: null,
+    user: null,
+    clock: systemClock,
+    watch: { looks$: of(undefined), warnings: () => [] },
+    follower: { demand$, run: async () => undefined as never, follow: async () => {} },
+    cluster: () => {
+      asked.members += 1;
+      return { urls, others: [], size: 1 };
+    },
+  });
+  manager.noteStarted(await readAuthorities(tls));
+  return { manager, demand$, asked };
+}
+
+test('S14: no etcd is stopped for a file of authorities that it could not start with', async () => {
+  const tls = await filesOfNode();
+  const { manager } = await nodeWith(tls);
+  const refusal = async () =>
+    (await manager.examineTrust([], AbortSignal.timeout(120_000))).refusal?.sentence;
+  const added = new CertificateAuthority('added');
+  await appendFile(tls.caCertFile, added.certificate);
+  expect(await refusal()).toBeUndefined();
+  await appendFile(tls.caCertFile, added.key);
+  expect(await refusal()).toMatch(
+    /^The file of authorities .*ca\.crt holds more than certificates\. Take all .* leaks$/,
+  );
+});
+
+test('of the demands that come during a reading only the latest is read, and none twice', async () => {
+  const tls = await filesOfNode();
+  const { manager, demand$, asked } = await nodeWith(tls);
+  // The other members are asked for each reading from now on.
+  await appendFile(tls.caCertFile, new CertificateAuthority('added').certificate);
+  const read: (RotationWork | null)[] = [];
+  const works$ = new ReplaySubject<RotationWork | null>();
+  works$.subscribe((work) => read.push(work));
+  const works = manager.readings$().pipe(map(({ rotation }) => rotation?.work ?? null));
+  const reading = works.subscribe(works$);
+  onTestFinished(() => reading.unsubscribe());
+  const isRead = (wanted: RotationWork) =>
+    firstValueFrom(works$.pipe(filter((work) => work === wanted)));
+
+  for (const work of ['trust-both', 'take-certificates', 'drop-new'] as const) {
+    demand$.next({ work });
+  }
+  await isRead('drop-new');
+  demand$.next({ work: 'drop-new' });
+  demand$.next({ work: 'drop-old' });
+  await isRead('drop-old');
+  expect(read).toEqual([null, 'drop-new', 'drop-old']);
+  expect(asked.members).toBe(read.length);
+});
+
+test('an etcd of which it is not known whom it trusts is restarted for a change of authorities alone', async () => {
+  const tls = await filesOfNode();
+  const { manager, demand$ } = await nodeWith(tls);
+  manager.noteStarted(null);
+  const isRestarted = async (demand: RotationDemand) => {
+    demand$.next(demand);
+    const reading = await firstValueFrom(manager.readings$());
+    const run = settledVoter().send({ type: 'certificates.read', atMs: 0, reading });
+    return run.running.includes('takeTurn');
+  };
+  expect(await isRestarted(null)).toBe(false);
+  expect(await isRestarted({ work: 'trust-both' }), 'its files come first').toBe(false);
+  expect(await isRestarted({ work: null })).toBe(true);
+  manager.noteStarted(await readAuthorities(tls));
+  expect(await isRestarted({ work: null })).toBe(false);
+});

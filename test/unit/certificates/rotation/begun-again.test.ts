@@ -1,0 +1,77 @@
+import { expect, test } from 'vitest';
+import type { Member } from '../../../../machines/facts.ts';
+import {
+  abortRotation,
+  beginRotation,
+  moveOn,
+  readRotationState,
+} from '../../../../src/certificates/rotation/carry-out-rotation.ts';
+import { writeRotationReport } from '../../../../src/etcd/pki/rotation-register.ts';
+import { issue, now, reportOf, rotationOf, testAuthority } from './authorities.ts';
+import { Keys } from './stage.ts';
+
+const [old, fresh] = [await testAuthority('old'), await testAuthority('new')];
+const { certificate } = await issue(fresh, 'peer');
+const bounds = { timeoutMs: 1_000 };
+
+/** Each member, and whom it trusts since before a restore that forgot the change of authorities. */
+const trusted = {
+  a: [fresh.fingerprint],
+  c: [old.fingerprint, fresh.fingerprint],
+};
+const members: readonly Member[] = Object.keys(trusted).map((name) => ({
+  id: name,
+  name,
+  learner: false,
+  peerUrls: ['https://127.0.0.1:2380'],
+  clientUrls: ['https://127.0.0.1:2379'],
+}));
+
+test('a change that is begun again amid drop-old goes on to there, and cannot be called off', async () => {
+  const endpoint = new Keys().endpoint(members, async () => undefined);
+  const parts = { endpoint, authority: fresh.authority, mayDropOld: true, now: () => now, bounds };
+  const told = async () => {
+    const { rotation } = await readRotationState(endpoint, bounds);
+    for (const [id, authorities] of Object.entries(trusted)) {
+      const facts = { trusted: authorities, certificate };
+      const report = reportOf(rotation ?? rotationOf(old, fresh), facts);
+      await writeRotationReport(endpoint, id, { report, bounds });
+    }
+    const state = await readRotationState(endpoint, bounds);
+    return { ...state, rotation: state.rotation ?? rotationOf(old, fresh) };
+  };
+
+  await told();
+  expect(await beginRotation(await readRotationState(endpoint, bounds), old, parts)).toBe(true);
+  await expect(abortRotation(await told(), parts)).rejects.toThrow(
+    /can only be finished: .* certificates of the new authority already, .* \(a, c\)/,
+  );
+  expect(await moveOn(await told(), parts)).toEqual({ kind: 'advance', to: 'reissue' });
+  expect(await moveOn(await told(), parts)).toEqual({ kind: 'advance', to: 'drop-old' });
+  expect(await moveOn(await told(), parts), 'until c trusts the new one alone').toEqual({
+    kind: 'wait',
+  });
+});
+
+test('of two operators who read the same state, only one reissues the certificates', async () => {
+  const endpoint = new Keys().endpoint(members, async () => undefined);
+  const parts = { endpoint, authority: fresh.authority, mayDropOld: false, now: () => now, bounds };
+  const facts = {
+    trusted: [old.fingerprint, fresh.fingerprint],
+    certificate: (await issue(old, 'peer')).certificate,
+  };
+  const reported = async () => {
+    const { rotation } = await readRotationState(endpoint, bounds);
+    const report = reportOf(rotation ?? rotationOf(old, fresh), facts);
+    for (const { id } of members) await writeRotationReport(endpoint, id, { report, bounds });
+    const state = await readRotationState(endpoint, bounds);
+    return { ...state, rotation: state.rotation ?? rotationOf(old, fresh) };
+  };
+
+  await reported();
+  await beginRotation(await readRotationState(endpoint, bounds), old, parts);
+  expect(await moveOn(await reported(), parts)).toEqual({ kind: 'advance', to: 'reissue' });
+  const state = await reported();
+  expect(await moveOn(state, parts)).toMatchObject({ kind: 'reissue' });
+  expect(await moveOn(state, parts)).toEqual({ kind: 'overtaken' });
+});

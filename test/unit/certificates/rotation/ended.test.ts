@@ -1,0 +1,59 @@
+import { firstValueFrom } from 'rxjs';
+import { expect, test } from 'vitest';
+import { RotationFollower } from '../../../../src/certificates/rotation/follow-rotation.ts';
+import { rotationKey } from '../../../../src/etcd/membership/keys.ts';
+import { issue, now, rotationOf, testAuthority } from './authorities.ts';
+import { Keys } from './stage.ts';
+
+const [old, fresh] = [await testAuthority('old'), await testAuthority('new')];
+const both = `${old.certificate}${fresh.certificate}`;
+
+test.each([
+  ['done', fresh, old],
+  ['aborted', old, fresh],
+] as const)(
+  'after a change that is %s an authority that a person brings back stays, and is warned about',
+  async (phase, kept, gone) => {
+    const disk = new Map([['ca', both]]);
+    disk.set('peer', (await issue(kept, 'peer')).certificate);
+    const own = new Keys().endpoint([], async () => undefined);
+    await own.put(rotationKey, JSON.stringify(rotationOf(old, fresh, phase)));
+    const warnings: string[] = [];
+    /** One look of an e2d that was just started, and the work that it finds. */
+    const workOf = async (follower: RotationFollower) => {
+      await follower.look();
+      return (await firstValueFrom(follower.demand$))?.work ?? null;
+    };
+    const start = () =>
+      new RotationFollower({
+        files: { trusted: ['ca'], pairs: [{ role: 'peer', certFile: 'peer', keyFile: 'key' }] },
+        own,
+        member: () => ({ id: 'a', name: 'a' }),
+        trustOfEtcd: () => null,
+        takeUp: async () => undefined,
+        clock: { wallTime: () => now, setTimeout: () => null, clearTimeout: () => undefined },
+        log: { info: () => undefined, warn: (said: unknown) => void warnings.push(String(said)) },
+        access: {
+          read: async (path) => disk.get(path) ?? '',
+          replace: async (files) => {
+            for (const { path, content } of files) disk.set(path, content);
+          },
+        },
+      });
+
+    const first = start();
+    const work = await workOf(first);
+    expect(work, 'what was away meanwhile').toBe(phase === 'done' ? 'drop-old' : 'drop-new');
+    if (work !== null) await first.follow(work);
+    expect(disk.get('ca')).toBe(kept.certificate);
+
+    disk.set('ca', both);
+    for (const follower of [first, first, start()]) {
+      expect(await workOf(follower)).toBeNull();
+      await follower.follow(phase === 'done' ? 'drop-old' : 'drop-new');
+    }
+    expect(disk.get('ca')).toBe(both);
+    const said = expect.stringContaining(`${gone.fingerprint}, which the cluster has given up, is`);
+    expect(warnings, 'once by each e2d').toEqual([said, said]);
+  },
+);

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { RotationFollower } from '../../../../src/certificates/rotation/follow-rotation.ts';
+import { pkiNodesPrefix } from '../../../../src/etcd/membership/keys.ts';
+import { now } from './authorities.ts';
+import { Keys } from './stage.ts';
+
+test('a node tells once whom it trusts, and again when somebody has deleted that', async () => {
+  const keys = new Keys();
+  let takenUp = 0;
+  const own = keys.endpoint([], async () => undefined);
+  const follower = new RotationFollower({
+    files: { trusted: [], pairs: [] },
+    own,
+    member: () => ({ id: 'a', name: 'a' }),
+    trustOfEtcd: () => null,
+    takeUp: async () => {
+      takenUp += 1;
+    },
+    clock: { wallTime: () => now, setTimeout: () => null, clearTimeout: () => undefined },
+    log: { info: () => undefined, warn: () => undefined },
+  });
+  await follower.look();
+  await follower.look();
+  expect({ told: keys.texts.length, takenUp }).toEqual({ told: 1, takenUp: 1 });
+  const success = [{ kind: 'delete', key: `${pkiNodesPrefix}a` }] as const;
+  await own.transact({ conditions: [], success }, { timeoutMs: 1_000 });
+  expect(keys.texts).toEqual([]);
+  await follower.look();
+  expect(keys.texts).toHaveLength(1);
+});

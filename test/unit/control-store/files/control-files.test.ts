@@ -1,0 +1,115 @@
+import { describe, expect, test } from 'vitest';
+import { readAnswer, readControl } from '../../../../src/control-store/files/read-control.ts';
+import {
+  addCommand,
+  markCreated,
+  removeCommand,
+  writeAnswer,
+  writeOwner,
+  writeSpec,
+} from '../../../../src/control-store/files/write-control.ts';
+import { MemoryStore } from '../../../support/memory-store.ts';
+import { anyTime } from '../../../support/store-contract.ts';
+
+const specKey = 'control/etcd-cluster-spec';
+const spec = { memberCount: 3, etcdVersion: '3.5.7' };
+const now = new Date('2026-11-21T10:00:00.500Z');
+
+function read(objects: Readonly<Record<string, string>>) {
+  return readControl(new MemoryStore(objects), anyTime());
+}
+
+describe('a specification', () => {
+  test.each([
+    ['{"memberCount": 3, "etcdVersion": "3.5.7"}', spec],
+    ['{"member_count":3,"etcd_version":"3.5.7"}', spec],
+    ['{"memberCount":"3"}', { memberCount: 3, etcdVersion: '' }],
+    ['{}', { memberCount: 0, etcdVersion: '' }],
+  ])('is read as any etcd-manager or kops has written it: %s', async (text, expected) => {
+    expect(await read({ [specKey]: text })).toMatchObject({ spec: expected, problems: [] });
+  });
+
+  test.each([
+    ['', 'is not JSON'],
+    ['{"memberCount":3,"quarantine":true}', 'is not what etcd-manager writes'],
+    ['{"memberCount":-3}', 'is not what etcd-manager writes'],
+  ])('that is damaged, or of a later version, says nothing: %s', async (text, problem) => {
+    const { spec: found, problems } = await read({ [specKey]: text });
+    expect(found).toBe('unreadable');
+    expect(problems).toEqual([expect.stringContaining(`${specKey} ${problem}`)]);
+  });
+});
+
+test('an empty mark of creation counts as none', async () => {
+  const key = 'control/etcd-cluster-created';
+  expect(await read({ [key]: '' })).toMatchObject({ isMarkedCreated: false });
+  expect(await read({ [key]: '{"timestamp":1}' })).toMatchObject({ isMarkedCreated: true });
+});
+
+test('commands come in the order in which they were given, whatever else lies there', async () => {
+  const command = (timestamp: unknown, backup: string) =>
+    JSON.stringify({ timestamp, restore_backup: { cluster_spec: { member_count: 3 }, backup } });
+  const { commands, problems } = await read({
+    'control/2019-01-14T16:00:00Z-000000/_command.json': command('1547480961703914946', 'second'),
+    'control/2019-01-14T17:00:00Z-000000/_command.json': command(1547480000000000000, 'first'),
+    'control/2019-01-14T18:00:00Z-000000/_command.json': '{"createNewCluster":{}}',
+    'control/2019-01-14T19:00:00Z-000000/_command.json': '',
+    'control/notes.txt': 'mine',
+    '2019-01-14T15:29:48Z-000003/_command.json': command('1', 'elsewhere'),
+  });
+  expect(commands.map(({ backup }) => backup)).toEqual(['first', 'second']);
+  expect(problems).toHaveLength(2);
+});
+
+test('what is written has only the fields that readers of etcd-manager know', async () => {
+  const store = new MemoryStore();
+  await writeSpec(store, spec, anyTime());
+  await markCreated(store, now, anyTime());
+  const given = { backup: 's1', clusterSpec: spec, lineage: 'oak', now };
+  const commands = [await addCommand(store, given, anyTime())];
+  // In the same second: nothing is written over.
+  commands.push(await addCommand(store, { ...given, backup: 's2', lineage: null }, anyTime()));
+  expect(store.text(specKey)).toBe('{\n  "memberCount": 3,\n  "etcdVersion": "3.5.7"\n}');
+  expect(store.text('control/etcd-cluster-created')).toBe('{"timestamp":1795255200500000000}');
+  const file = 'control/2026-11-21T10:00:00Z-000000/_command.json';
+  expect(JSON.parse(store.text(file) ?? '')).toEqual({
+    timestamp: '1795255200500000000',
+    restoreBackup: { clusterSpec: spec, backup: 's1' },
+  });
+  expect((await readControl(store, anyTime())).commands).toEqual(commands);
+  for (const command of commands) await removeCommand(store, command, anyTime());
+  expect(store.keys).toEqual(['control/etcd-cluster-created', specKey]);
+});
+
+test('S2: a command gives up only what was said with itself, not with another of that second', async () => {
+  const store = new MemoryStore();
+  const commands = [];
+  for (const [backup, lineage] of [
+    ['s1', null],
+    ['s2', 'oak'],
+    ['s3', 'elm'],
+  ] as const) {
+    commands.push(await addCommand(store, { backup, lineage, clusterSpec: null, now }, anyTime()));
+  }
+  expect((await readControl(store, anyTime())).commands).toEqual(commands);
+  for (const command of commands) await removeCommand(store, command, anyTime());
+  expect(store.keys).toEqual([]);
+});
+
+test('the files tell which cluster heeds them', async () => {
+  const store = new MemoryStore();
+  expect(await readControl(store, anyTime())).toMatchObject({ owner: null });
+  await writeOwner(store, 'oak', anyTime());
+  expect(await readControl(store, anyTime())).toMatchObject({ owner: 'oak' });
+  const damaged = await read({ 'control/e2d.owner.json': '{"version":2}' });
+  expect(damaged).toMatchObject({ owner: 'unreadable' });
+});
+
+test('the latest answer stays, for whoever has nothing but the store', async () => {
+  const store = new MemoryStore();
+  expect(await readAnswer(store, anyTime())).toBeNull();
+  const answer = { backup: 's1', sentence: 'no', answeredAt: now.toISOString() };
+  await writeAnswer(store, { ...answer, sentence: 'yes' }, anyTime());
+  await writeAnswer(store, answer, anyTime());
+  expect(await readAnswer(store, anyTime())).toMatchObject(answer);
+});

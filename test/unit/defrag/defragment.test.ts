@@ -1,0 +1,145 @@
+import { describe, expect, test, vi } from 'vitest';
+import { defragment, weighDatabases } from '../../../src/defrag/defragment.ts';
+import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
+import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { lockKey, pauseKey } from '../../../src/etcd/membership/keys.ts';
+import {
+  answerOf,
+  holdE2d,
+  machineAt,
+  settledWorld,
+  type WorldRun,
+} from '../simulation/checkers/run-world.ts';
+
+interface Fragmented {
+  readonly run: WorldRun;
+  readonly pool: EndpointPool;
+  /** Has all members defragmented. */
+  readonly begin: (maxStallMs?: number) => ReturnType<typeof defragment>;
+}
+
+/** Three members whose databases are mostly free, while no e2d sees to it. */
+async function fragmented(diskFreeBytes = 2 ** 37): Promise<Fragmented> {
+  const run = await settledWorld();
+  holdE2d(run.world);
+  const { etcd, time } = run.world;
+  const pool = createEndpointPool({}, (url) => etcd.endpoint('10.0.9.9', url));
+  const url = machineAt(run.world, 0).config.urls.clientAdvertise;
+  const endpoint = pool.at(url);
+  await answerOf(run, etcd.flood('10.0.9.9', url, 500_000_000));
+  await answerOf(run, endpoint.compact(1));
+  const deps = {
+    endpoint,
+    endpoints: pool,
+    clock: time,
+    nodeName: 'ann@db1',
+    peers: () => [],
+    requiredSize: 3,
+    disks: async () =>
+      [0, 1, 2].map((at) => {
+        const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = machineAt(run.world, at)
+          .config.urls;
+        return { peerUrl, clientUrl, liveness: 'alive' as const, diskFreeBytes };
+      }),
+  };
+  const memberIds = [...etcd.clusters().values()].flatMap(({ members }) =>
+    members.map(({ id }) => id),
+  );
+  const begin = (maxStallMs = 30_000) => defragment(deps, { memberIds, maxStallMs });
+  return { run, pool, begin };
+}
+
+test('S14: one member after the other gives space back, the leader last', async () => {
+  const { run, pool, begin } = await fragmented();
+  const cluster = {
+    own: pool.at(machineAt(run.world, 0).config.urls.clientAdvertise),
+    endpoints: pool,
+  };
+  const weighed = await answerOf(run, weighDatabases(cluster, new AbortController().signal));
+  const leaderId = async () => (await answerOf(run, cluster.own.status())).leaderId;
+  expect(weighed.at(-1)?.memberId).toBe(await leaderId());
+  const { members, obstacle } = await answerOf(run, begin(), 30_000);
+  expect(obstacle).toBeUndefined();
+  expect(members.map(({ memberId }) => memberId).toSorted()).toEqual(
+    weighed.map(({ memberId }) => memberId).toSorted(),
+  );
+  expect(members.at(-1)?.memberId).toBe(weighed.at(-1)?.memberId);
+  for (const { laterBytes } of members) expect(laterBytes).toBeLessThan(1_000_000);
+  expect(await leaderId()).not.toBe(weighed.at(-1)?.memberId);
+  expect(await answerOf(run, cluster.own.get(lockKey))).toBeNull();
+});
+
+test('S27: disk space is checked again under the lock', async () => {
+  const { run, begin } = await fragmented(2 ** 20);
+  expect(await answerOf(run, begin(), 30_000)).toMatchObject({
+    members: [],
+    obstacle: { kind: 'refused', refusal: { rule: 'S27' } },
+  });
+});
+
+describe('S14: no member is defragmented', () => {
+  const held = (given: string) => ({ kind: 'put', key: lockKey, value: given }) as const;
+
+  test.each<[string, (cluster: Fragmented) => Promise<unknown>, object]>([
+    [
+      'while another one is away',
+      async ({ run }) => {
+        machineAt(run.world, 2).killEtcd();
+        await run.pass(5_000);
+      },
+      { kind: 'refused', refusal: { sentence: expect.stringContaining('two would be away') } },
+    ],
+    [
+      'while a person has the cluster paused',
+      ({ run, pool }) => answerOf(run, clientIn(run, pool).put(pauseKey, '{}')),
+      { kind: 'refused', refusal: { command: 'e2d cluster resume' } },
+    ],
+    [
+      'while another node has the lock',
+      async ({ run, pool }) => {
+        const etcd = clientIn(run, pool);
+        const leaseId = await answerOf(run, etcd.grantLease(600));
+        const put = { ...held('{"node":"n2","change":"restart"}'), leaseId };
+        await answerOf(run, etcd.transact({ conditions: [], success: [put] }));
+      },
+      { kind: 'busy', holder: 'n2' },
+    ],
+    [
+      'while a copy of its database is on its way',
+      async ({ run, pool }) => {
+        for (const { config } of run.world.machines) {
+          pool.at(config.urls.clientAdvertise).transfers = () => Promise.resolve(1);
+        }
+      },
+      { kind: 'refused', refusal: { sentence: expect.stringContaining('is on its way') } },
+    ],
+  ])('%s', async (_, happen, obstacle) => {
+    const cluster = await fragmented();
+    await happen(cluster);
+    const outcome = await answerOf(cluster.run, cluster.begin(), 30_000);
+    expect(outcome).toMatchObject({ members: [], obstacle });
+  });
+
+  test('that would serve nobody for longer than is allowed', async () => {
+    const { run, begin } = await fragmented();
+    const outcome = await answerOf(run, begin(100), 30_000);
+    expect(outcome).toMatchObject({ members: [], obstacle: { kind: 'tooLong' } });
+  });
+});
+
+function clientIn({ world }: WorldRun, pool: EndpointPool) {
+  return pool.at(machineAt(world, 0).config.urls.clientAdvertise);
+}
+
+test.each([
+  ['transfers', {}],
+  ['defragment', { wasUnderWay: true }],
+] as const)('a timeout in %s says whether the member was stalled', async (call, expected) => {
+  const { run, pool, begin } = await fragmented();
+  const fault = new EtcdFault('deadline', 'No answer came in time.');
+  for (const { config } of run.world.machines) {
+    vi.spyOn(pool.at(config.urls.clientAdvertise), call).mockRejectedValue(fault);
+  }
+  const { obstacle } = await answerOf(run, begin());
+  expect(obstacle).toEqual({ kind: 'failed', fault: fault.fault(), ...expected });
+});

@@ -1,0 +1,77 @@
+import { describe, expect, test } from 'vitest';
+import { defragmentationNews } from '../../../src/defrag/report.ts';
+import { member, settings, status, statuses } from '../../support/builders.ts';
+import { type ChartRun, observed, settledVoter } from '../../support/chart-run.ts';
+
+const members = [member('a'), member('b'), member('c')];
+const free = { dbSizeBytes: 900 * 2 ** 20, dbSizeInUseBytes: 100 * 2 ** 20 };
+const database = {
+  memberId: 'mb',
+  name: 'b',
+  expectedMs: 3_000,
+  sizeBytes: free.dbSizeBytes,
+  inUseBytes: free.dbSizeInUseBytes,
+};
+
+function weighing(): ChartRun {
+  const seen = { ...statuses('a', 'c'), mb: status('b', free) };
+  return settledVoter(settings('a', { defragMaxStallMs: 30_000 })).send(
+    observed(1_000, { members, statuses: seen }),
+  );
+}
+
+/** What is told of the last step of a run. */
+function teller() {
+  const tell = defragmentationNews();
+  return ({ snapshot, events }: ChartRun, started = '') =>
+    tell({
+      snapshot,
+      event: events.at(-1) ?? { type: '' },
+      effects: started === '' ? [] : [{ kind: 'start', id: started, src: started, input: null }],
+    });
+}
+
+describe('a defragmentation', () => {
+  test('is told beforehand with the stall expected, and afterwards with the one measured', () => {
+    const [run, tell] = [weighing(), teller()];
+    expect(tell(run)).toEqual([]);
+    run.done('weighDefragmentation', [database]);
+    expect(tell(run, 'defragment')).toMatchObject([
+      {
+        level: 'info',
+        news: 'database.fragmented',
+        sentence: expect.stringMatching(/^800\.0 MiB of the database of b are free, .* up to 3s$/),
+      },
+    ]);
+    run.done('defragment', { members: [{ ...database, laterBytes: 2 ** 20, stallMs: 1_200 }] });
+    expect(tell(run)).toMatchObject([
+      {
+        news: 'database.defragmented',
+        sentence: 'databases were defragmented: b from 900.0 MiB to 1.0 MiB in 1.2s (expected: 3s)',
+      },
+    ]);
+  });
+
+  test('that takes too long is told once as a warning, with what a person can do', () => {
+    const [run, tell] = [weighing(), teller()];
+    run.done('weighDefragmentation', [{ ...database, expectedMs: 90_000 }]);
+    const warning = {
+      level: 'warn',
+      news: 'database.fragmented',
+      sentence: expect.stringMatching(/about 1m30s, longer than .*: run "e2d defrag" when/),
+    };
+    expect([...tell(run), ...tell(run)]).toMatchObject([warning]);
+    run.send(observed(2_000, { members, statuses: statuses('a', 'b', 'c') }));
+    expect(tell(run)).toEqual([]);
+  });
+
+  test.each([
+    [{ kind: 'busy', holder: 'c' }, /the others wait: c changes/],
+    [{ kind: 'failed', fault: { code: 'deadline', message: 'too late' } }, /wait: too late$/],
+    [{ kind: 'tooLong', database }, /b would serve nobody for about 3s$/],
+  ] as const)('that was held up is told with the reason: %o', (obstacle, expected) => {
+    const [run, tell] = [weighing(), teller()];
+    run.done('weighDefragmentation', [database]).done('defragment', { members: [], obstacle });
+    expect(tell(run)[0]?.sentence).toMatch(expected);
+  });
+});

@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { expireMovedAside } from '../../../src/disk/expire-moved-aside.ts';
+import type { NodeResources } from '../../../src/runtime/resources.ts';
+
+const minuteMs = 60_000;
+
+test('S3: old data is looked at every five minutes, until that is no longer asked for', async () => {
+  let nowMs = 0;
+  const lookedAtMs: number[] = [];
+  const end = new AbortController();
+  const host = {
+    expireMovedAside: async () => {
+      lookedAtMs.push(nowMs / minuteMs);
+      if (lookedAtMs.length === 3) end.abort();
+    },
+  };
+  const clock = {
+    nowMs: () => nowMs,
+    setTimeout: (run: () => void, ms: number) => {
+      nowMs += ms;
+      return setImmediate(run);
+    },
+    clearTimeout: clearImmediate,
+  };
+  const resources = { host, clock } as unknown as NodeResources;
+  await expect(expireMovedAside(resources, end.signal)).rejects.toThrow();
+  expect(lookedAtMs).toEqual([5, 10, 15]);
+});

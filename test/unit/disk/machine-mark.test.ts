@@ -1,0 +1,162 @@
+import { once } from 'node:events';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { dataDirBefore, readMark, writeMark } from '../../../src/disk/machine-mark.ts';
+import { listedIn, missingMount, mountedIn, mountPointOf } from '../../../src/disk/mounts.ts';
+import { LoopbackBlock } from '../../support/loopback.ts';
+
+test('a machine remembers mount, store and reach of a data dir, each by itself', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
+  expect(await readMark(place)).toBeNull();
+  await writeMark(place, { mountPoint: '/mnt/disk' });
+  const store = { url: 'file:///backup', id: 's1' };
+  const reach = { memberId: 'a', clusterId: 'b', index: 9 };
+  const [path] = await Promise.all([writeMark(place, { store }), writeMark(place, { reach })]);
+  expect(path.startsWith(join(folder, 'state'))).toBe(true);
+  expect(await readMark(place)).toEqual({
+    dataDir: place.dataDir,
+    mountPoint: '/mnt/disk',
+    isApart: false,
+    peerUrl: null,
+    store,
+    reach,
+    edition: 3,
+  });
+  expect(await readMark({ ...place, dataDir: join(folder, 'other') })).toBeNull();
+});
+
+test('what a later e2d has added to the mark stays when this one changes it', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
+  const path = await writeMark(place, { mountPoint: '/mnt/disk' });
+  await writeFile(path, JSON.stringify({ ...(await readMark(place)), ofLater: [7] }));
+  await writeMark(place, { mountPoint: '/mnt/other' });
+  const written = JSON.parse(await readFile(path, 'utf8'));
+  expect(written).toMatchObject({ mountPoint: '/mnt/other', ofLater: [7] });
+});
+
+test('S1: a member whose data dir has a new name is found', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const env = { STATE_DIRECTORY: join(folder, 'state') };
+  const dataDir = join(folder, 'old');
+  const renamed = { dataDir: join(folder, 'new'), env };
+  const [peerUrl, other] = ['http://10.0.0.1:2380', 'http://10.0.0.2:2380'];
+  const reach = { memberId: 'a', clusterId: 'b', index: 9 };
+  const rememberedIn = await writeMark({ dataDir, env }, { peerUrl, reach });
+  expect(await dataDirBefore(renamed, peerUrl), 'there is none any more').toBeNull();
+  await mkdir(join(dataDir, 'member'), { recursive: true });
+  expect(await dataDirBefore(renamed, peerUrl)).toEqual({ dataDir, peerUrl, rememberedIn });
+  expect(await dataDirBefore(renamed, other), 'its address has changed, too').toMatchObject({
+    dataDir,
+    peerUrl,
+  });
+  const onLoopback = 'http://127.0.0.2:2380';
+  expect(await dataDirBefore(renamed, onLoopback), 'a trial beside it').toBeNull();
+  expect(await dataDirBefore({ dataDir, env }, peerUrl)).toBeNull();
+});
+
+test('S2: nodes in containers share the name of their data dir, and no mark', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
+  const at = (peerUrl: string) => ({ ...place, peerUrl });
+  const host = new LoopbackBlock().next();
+  const [one, other] = [at(`https://${host}:2380`), at(`https://${host}:12380`)];
+  const etcd = createServer((socket) => socket.resume().end()).listen(2380, host);
+  onTestFinished(() => void etcd.close());
+  await once(etcd, 'listening');
+  const reachOf = (memberId: string) => ({ reach: { memberId, clusterId: 'c', index: 9 } });
+  // As an e2d wrote it that knew one mark for each data dir.
+  const shared = await writeMark(place, { peerUrl: one.peerUrl, ...reachOf('a') });
+  expect(await readMark(other)).toBeNull();
+  expect(await writeMark(other, reachOf('b'))).not.toBe(shared);
+  expect(await writeMark(one, { mountPoint: '/data' })).toBe(shared);
+  expect(await readMark(one)).toMatchObject({ ...reachOf('a'), mountPoint: '/data' });
+  expect(await readMark(other)).toMatchObject({ ...reachOf('b'), mountPoint: null });
+  expect(await readMark(at('http://10.0.0.9:2380')), 'it has moved').toMatchObject(reachOf('a'));
+});
+
+test('S1: a changed port hides no mark while nothing says that it is of another node', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
+  const host = new LoopbackBlock().next();
+  const at = (port: number) => ({ ...place, peerUrl: `http://${host}:${port}` });
+  const markOf = (mountPoint: string) => expect.objectContaining({ mountPoint });
+  await writeMark(at(2380), { mountPoint: '/first' });
+  expect(await readMark(at(2390))).toEqual(markOf('/first'));
+  // A second node of the machine: its mark is found by its port, and by another one as well.
+  const etcd = createServer((socket) => socket.resume().end()).listen(2380, host);
+  await once(etcd, 'listening');
+  await writeMark(at(12380), { mountPoint: '/second' });
+  expect(await readMark(at(12390))).toEqual(markOf('/second'));
+  etcd.close();
+  await once(etcd, 'close');
+  expect(await readMark(at(12380))).toEqual(markOf('/second'));
+  expect(await readMark(at(2380))).toEqual(markOf('/first'));
+});
+
+test('S1: a mark stays off the disk that its data is on, though the first folder is there', async () => {
+  const disk = await mkdtemp('/dev/shm/e2d-mark-');
+  const machine = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(async () => {
+    for (const folder of [disk, machine]) await rm(folder, { recursive: true });
+  });
+  const place = { dataDir: join(disk, 'etcd'), env: { STATE_DIRECTORY: `${disk}:${machine}` } };
+  const path = await writeMark(place, { mountPoint: '/dev/shm' });
+  expect(path.startsWith(machine)).toBe(true);
+  expect(await readMark(place)).toMatchObject({ mountPoint: '/dev/shm' });
+});
+
+test('a damaged memory stops nobody who has his data, and is written anew', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
+  const path = await writeMark(place, { mountPoint: '/mnt/disk' });
+  await writeFile(path, '');
+  await expect(readMark(place)).rejects.toMatchObject({ code: 'E2D_MARK_DAMAGED' });
+  await mkdir(join(place.dataDir, 'member'), { recursive: true });
+  expect(await readMark(place)).toBeNull();
+  await writeMark(place, { mountPoint: '/mnt/disk' });
+  expect(await readMark(place)).toMatchObject({ mountPoint: '/mnt/disk' });
+});
+
+describe('mounts', () => {
+  const mountinfo = [
+    '22 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw',
+    '30 22 8:17 / /mnt/a\\040disk rw - xfs /dev/sdb1 rw',
+  ].join('\n');
+  const fstab = [
+    '# a comment',
+    'UUID=1 / ext4 defaults 0 1',
+    'UUID=2 /srv/etcd/ xfs defaults,nofail 0 2',
+    'UUID=3 /media/stick vfat noauto 0 0',
+    'UUID=4 none swap sw 0 0',
+  ].join('\n');
+
+  test('are found as the kernel and fstab name them', () => {
+    expect(mountedIn(mountinfo)).toEqual(['/', '/mnt/a disk']);
+    expect(listedIn(fstab)).toEqual(['/', '/srv/etcd']);
+  });
+
+  test('a path is on the nearest one at or above it', () => {
+    const mounted = ['/', '/srv', '/srv/etcd'];
+    expect(mountPointOf('/srv/etcd/data', mounted)).toBe('/srv/etcd');
+    expect(mountPointOf('/srv/etcdata', mounted)).toBe('/srv');
+    expect(mountPointOf('/opt', mounted)).toBe('/');
+  });
+
+  test('one that is listed and not there is missing to what lies below it', () => {
+    const mounts = { mounted: mountedIn(mountinfo), listed: listedIn(fstab) };
+    expect(missingMount('/srv/etcd/data', mounts)).toBe('/srv/etcd');
+    expect(missingMount('/srv', mounts)).toBeNull();
+    expect(missingMount('/srv/etcd', { ...mounts, mounted: ['/', '/srv/etcd'] })).toBeNull();
+  });
+});

@@ -1,0 +1,34 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { readMark, writeMark } from '../../../src/disk/machine-mark.ts';
+import { findMissingDisk, rememberDisk } from '../../../src/disk/missing-disk.ts';
+import { LoopbackBlock } from '../../support/loopback.ts';
+
+async function folderIn(parent: string): Promise<string> {
+  const folder = await mkdtemp(join(parent, 'e2d-disk-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  return folder;
+}
+
+test('S1: a container finds the bare folder below a disk that is mounted late', async () => {
+  const env = { STATE_DIRECTORY: await folderIn(tmpdir()) };
+  const onDisk = { dataDir: await folderIn('/dev/shm'), env };
+  await rememberDisk(onDisk);
+  expect(await readMark(onDisk)).toMatchObject({ mountPoint: '/dev/shm', isApart: true });
+  expect(await findMissingDisk(onDisk.dataDir, onDisk)).toBeNull();
+
+  const bare = { dataDir: await folderIn(tmpdir()), env };
+  await writeMark(bare, { isApart: true });
+  const missing = { problem: expect.stringContaining('was on a disk of its own') };
+  expect(await findMissingDisk(bare.dataDir, bare)).toMatchObject(missing);
+  expect(await findMissingDisk(join(bare.dataDir, 'e2d'), bare)).toMatchObject(missing);
+  expect(await findMissingDisk(await folderIn(tmpdir()), bare)).toBeNull();
+
+  // Its mark is of another port by now, and nothing says that it is another node's.
+  const host = new LoopbackBlock().next();
+  await writeMark(bare, { peerUrl: `http://${host}:2380` });
+  const moved = { ...bare, peerUrl: `http://${host}:2390` };
+  expect(await findMissingDisk(bare.dataDir, moved)).toMatchObject(missing);
+});

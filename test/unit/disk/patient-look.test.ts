@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import type { HostSurvey } from '../../../machines/disk-facts.ts';
+import { patientLook } from '../../../src/disk/patient-look.ts';
+import { hostSurvey } from '../../support/builders.ts';
+
+/** A disk that answers when it is told to, under a clock that is turned by hand. */
+function slowDisk() {
+  const answers: ((survey: HostSurvey) => void)[] = [];
+  const timers = new Set<() => void>();
+  const time = { nowMs: 0 };
+  const clock = {
+    nowMs: () => time.nowMs,
+    wallTime: () => new Date(0),
+    setTimeout: (callback: () => void) => {
+      const timer = () => {
+        timers.delete(timer);
+        callback();
+      };
+      timers.add(timer);
+      return timer;
+    },
+    clearTimeout: (timer: unknown) => void timers.delete(timer as () => void),
+  };
+  const look = patientLook(() => new Promise((answer) => answers.push(answer)), {
+    dataDir: '/data',
+    clock,
+  });
+  return { look, answers, timers, time };
+}
+
+test('S1: a disk that hangs is unknown, and is not asked again until it answers', async () => {
+  const { look, answers, timers } = slowDisk();
+  const first = look();
+  for (const runOut of timers) runOut();
+  const unknown = { data: { kind: 'unknown', problem: expect.stringContaining('/data') } };
+  expect(await first).toMatchObject(unknown);
+  expect(await look()).toMatchObject(unknown);
+  expect(answers).toHaveLength(1);
+  answers[0]?.(hostSurvey());
+  await expect.poll(() => timers.size).toBe(0);
+  const next = look();
+  answers[1]?.(hostSurvey({ abandonedStart: true }));
+  expect(await next).toMatchObject({ abandonedStart: true });
+});
+
+test('a disk that answers leaves no timer behind', async () => {
+  const { look, answers, timers } = slowDisk();
+  const seen = look();
+  answers[0]?.(hostSurvey());
+  expect(await seen).toEqual(hostSurvey());
+  expect(timers.size).toBe(0);
+});
+
+test('S17: a disk is not blamed for the time in which this process stood still', async () => {
+  const { look, answers, timers, time } = slowDisk();
+  const seen = look();
+  for (let turn = 0; turn < 20; turn += 1) {
+    time.nowMs += 5_000;
+    for (const runOut of [...timers]) runOut();
+  }
+  answers[0]?.(hostSurvey());
+  expect(await seen).toEqual(hostSurvey());
+});

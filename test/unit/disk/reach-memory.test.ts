@@ -1,0 +1,33 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { markPlaceOf } from '../../../src/disk/machine-mark.ts';
+import { ReachMemory } from '../../../src/disk/reach-memory.ts';
+import { walFrame } from '../../support/wal-frame.ts';
+import { load } from '../config/machine.ts';
+
+/** The first record of a log: member 3 of cluster 5. */
+const metadata = walFrame([0x08, 1, 0x10, 7, 0x1a, 4, 0x08, 3, 0x10, 5]);
+
+test('S22: a machine remembers the member that it ran, unless that was copied with the data', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'e2d-memory-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const dataDir = join(folder, 'data');
+  await mkdir(join(dataDir, 'member/wal'), { recursive: true });
+  await writeFile(join(dataDir, 'member/wal/0000000000000000-0000000000000000.wal'), metadata);
+  const config = await load({ flags: { 'data-dir': dataDir } });
+  const memoryIn = (machine: string) => {
+    const place = { ...markPlaceOf(config), env: { STATE_DIRECTORY: machine } };
+    return new ReachMemory(config, { place, log: { warn: () => undefined } });
+  };
+  const [machine, copied] = [memoryIn(join(folder, 'machine')), memoryIn(join(dataDir, 'marks'))];
+  expect(await machine.hasRunOwnMember()).toBe(false);
+  await machine.rememberMember({ memberId: '4', clusterId: '5' });
+  expect(await machine.hasRunOwnMember()).toBe(false);
+  for (const memory of [machine, copied]) {
+    await memory.rememberMember({ memberId: '3', clusterId: '5' });
+  }
+  expect(await machine.hasRunOwnMember()).toBe(true);
+  expect(await copied.hasRunOwnMember()).toBe(false);
+});

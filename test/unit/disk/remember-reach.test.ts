@@ -1,0 +1,59 @@
+import { expect, test, vi } from 'vitest';
+import type { LogReach } from '../../../machines/disk-facts.ts';
+import { rememberReach } from '../../../src/disk/remember-reach.ts';
+import type { NodeResources } from '../../../src/runtime/resources.ts';
+import { member, status } from '../../support/builders.ts';
+import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
+import { nodeOn } from '../node/scripted-host.ts';
+
+test('S2: an entry that is applied is remembered once the own disk has it, too', async () => {
+  const { resources } = await nodeOn({});
+  const told: number[] = [];
+  const sizes: (number | undefined)[] = [];
+  let index = 20;
+  // As etcd does: it answers a read through the quorum once all before it is in its log.
+  const waiting: (() => void)[] = [];
+  const own = scriptedEndpoint('http://a', {
+    status: async () => ({ ...status('a', { raftAppliedIndex: index }), alarms: [] }),
+    linearizableRead: () => new Promise((resolve) => waiting.push(resolve)),
+  });
+  const looks: (() => void)[] = [];
+  const clock = {
+    nowMs: () => 0,
+    setTimeout: (look: () => void) => looks.push(look),
+    clearTimeout: () => undefined,
+  };
+  const host = {
+    ...resources.host,
+    rememberReach: async ({ index, requiredSize }: LogReach) => {
+      told.push(index);
+      sizes.push(requiredSize);
+    },
+  };
+  const end = new AbortController();
+  const belonging = { clusterId: 'c1', lineage: 'l1' };
+  const node = {
+    ...resources,
+    belonging,
+    own,
+    clock,
+    host,
+    voters: ['a', 'b'].map((name) => member(name)),
+  };
+  const reason = { rule: 'S2', sentence: 'an older copy must be told' } as const;
+  const ended = rememberReach(
+    node as unknown as NodeResources,
+    { requiredSize: 1, reason },
+    end.signal,
+  );
+  looks.shift()?.();
+  await vi.waitFor(() => expect(waiting).toHaveLength(1));
+  expect(told).toEqual([]);
+  index = 21;
+  waiting.shift()?.();
+  await vi.waitFor(() => expect(looks).toHaveLength(1));
+  expect(told).toEqual([20]);
+  expect(sizes, 'S8: who has joined counts before the order is carried out').toEqual([3]);
+  end.abort(new Error('over'));
+  await expect(ended).rejects.toThrow('over');
+});

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { compareMembers } from '../../../src/member/compare-members.ts';
+import { membersKnownTo } from '../../../src/runtime/cadence.ts';
+import { clientUrlOf, member, peer, status } from '../../support/builders.ts';
+import { ChartRun, prepared } from '../../support/chart-run.ts';
+import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
+
+test('a node that stands by has the members of the cluster beside it compared', async () => {
+  const members = ['b', 'c'].map((name) => member(name));
+  const serving = members.map(({ name }) =>
+    scriptedEndpoint(clientUrlOf(name), {
+      memberList: async () => ({ clusterId: 'c1', members }),
+      status: async () => ({ ...status(name, { leaderId: 'mb' }), alarms: [] }),
+      hashKv: async () => ({ hash: 7, compactRevision: 1, revision: 900 }),
+    }),
+  );
+  const peers = ['b', 'c'].map((name) => peer(name, { status: 'running', data: 'readable' }));
+  const standby = new ChartRun()
+    .done('prepare', prepared())
+    .send({ type: 'gossip.changed', atMs: 0, peers });
+  const compared = await compareMembers(scriptedPool(...serving), membersKnownTo(standby.snapshot));
+  expect(compared).toMatchObject({ members: [{ name: 'b' }, { name: 'c' }], differences: [] });
+});
+
+test('hashes are compared only where history is compacted to the same revision', async () => {
+  const members = ['a', 'b', 'c'].map((name) => member(name));
+  let asked = 0;
+  const serving = members.map(({ name }) =>
+    scriptedEndpoint(clientUrlOf(name), {
+      memberList: async () => ({ clusterId: 'c1', members }),
+      status: async () => ({ ...status(name, { leaderId: 'mb' }), alarms: [] }),
+      hashKv: async () => {
+        if (name !== 'c') return { hash: 7, compactRevision: 5, revision: 900 };
+        asked += 1;
+        // It compacts a moment later than the others.
+        return asked === 1
+          ? { hash: 8, compactRevision: 1, revision: 900 }
+          : { hash: 7, compactRevision: 5, revision: 900 };
+      },
+    }),
+  );
+  const compared = await compareMembers(scriptedPool(...serving), [clientUrlOf('a')]);
+  expect(compared.differences).toEqual([]);
+  expect(asked).toBe(2);
+});

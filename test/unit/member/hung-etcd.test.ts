@@ -1,0 +1,157 @@
+import { expect, test } from 'vitest';
+import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { endHungEtcd } from '../../../src/member/hung-etcd.ts';
+import type { NodeResources } from '../../../src/runtime/resources.ts';
+import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
+import { nodeOn, runningEtcd } from '../node/scripted-host.ts';
+
+interface Scene {
+  readonly signs: Awaited<ReturnType<NodeResources['host']['vitalSigns']>>;
+  readonly hasServed?: boolean;
+  readonly answers?: boolean;
+  /** Who changes or restarts a member of the cluster now. */
+  readonly holder?: string;
+  /** True where that member has no turn to give, because the cluster is paused. */
+  readonly isPaused?: boolean;
+  /** The cluster of the etcd that answers at the other member's address. */
+  readonly answering?: string;
+  /** Other members that answer nothing. */
+  readonly unresponsive?: readonly string[];
+}
+
+/** How its etcd was stopped, if it was, and why not. */
+async function endedOn({
+  signs,
+  hasServed = true,
+  answers = false,
+  holder,
+  isPaused = false,
+  answering = 'ours',
+  unresponsive = [],
+}: Scene) {
+  const stopped: unknown[] = [];
+  const { resources } = await nodeOn({});
+  const pausesMs: number[] = [];
+  const clock = {
+    setTimeout: (act: () => void, delayMs: number) => {
+      pausesMs.push(delayMs);
+      queueMicrotask(act);
+    },
+    clearTimeout: () => undefined,
+  } as unknown as NodeResources['clock'];
+  const own = {
+    url: 'http://m',
+    status: async () => {
+      if (!answers) throw new EtcdFault('deadline', 'no answer in time');
+    },
+  } as unknown as NodeResources['own'];
+  const held = JSON.stringify({ node: holder, change: 'restart' });
+  const busy = scriptedEndpoint('http://b', {
+    status: async () => ({ clusterId: answering }) as never,
+    linearizableRead: async () => undefined,
+    grantLease: async () => '1',
+    revokeLease: async () => undefined,
+    transact: async () => ({
+      succeeded: isPaused,
+      found: (isPaused ? [[], [], [{ value: '' }]] : [[{ key: 'lock', value: held }]]) as never,
+      revision: '1',
+    }),
+  });
+  const etcd = { ...runningEtcd, stop: async (options: unknown) => stopped.push(options) };
+  const host = { ...resources.host, vitalSigns: async () => signs };
+  const silent = unresponsive.map((url) => scriptedEndpoint(url, {}));
+  const endpoints = holder === undefined ? unresponsive : [busy.url];
+  const reason = { rule: 'S14', sentence: 'does it hang?' } as const;
+  const { spared } = await endHungEtcd(
+    { ...resources, clock, own, etcd, host, endpoints: scriptedPool(busy, ...silent) },
+    { hasServed, endpoints, clusterId: 'ours', reason },
+    new AbortController().signal,
+  );
+  return { stopped, spared, pausesMs };
+}
+
+test('an etcd that was stopped is killed at once, one that hangs may end in order', async () => {
+  const stopped = await endedOn({
+    signs: { condition: 'stopped', responds: false, serves: false },
+  });
+  const halted = expect.stringContaining('SIGSTOP');
+  expect(stopped.stopped).toEqual([{ graceMs: 0, hang: halted }]);
+  const hung = await endedOn({ signs: { condition: 'other', responds: false, serves: false } });
+  expect(hung.stopped).toEqual([
+    { graceMs: 5_000, hang: expect.stringContaining('answered nothing') },
+  ]);
+});
+
+test.each<[string, Scene, string | null]>([
+  [
+    'it answers again',
+    { signs: { condition: 'stopped', responds: false, serves: false }, answers: true },
+    null,
+  ],
+  [
+    'a debugger holds it',
+    { signs: { condition: 'traced', responds: false, serves: false } },
+    'a debugger',
+  ],
+  [
+    'it waits for a disk',
+    { signs: { condition: 'disk', responds: false, serves: false } },
+    'waits for a disk',
+  ],
+  [
+    'nobody knows where it listens',
+    { signs: { condition: 'other', responds: null, serves: false } },
+    'addresses at which it listens',
+  ],
+  [
+    'one of its ports answers',
+    { signs: { condition: 'other', responds: true, serves: false } },
+    'a firewall',
+  ],
+  [
+    'it waits for quorum',
+    { signs: { condition: 'other', responds: true, serves: false }, hasServed: false },
+    'waits for quorum',
+  ],
+  [
+    'it has not served yet',
+    { signs: { condition: 'other', responds: false, serves: false }, hasServed: false },
+    'reading its data',
+  ],
+  [
+    'another member has its turn',
+    { signs: { condition: 'other', responds: false, serves: false }, holder: 'node-b' },
+    'node-b changes or restarts',
+  ],
+  [
+    'the cluster is paused',
+    {
+      signs: { condition: 'stopped', responds: false, serves: false },
+      holder: 'node-b',
+      isPaused: true,
+    },
+    'the cluster is paused',
+  ],
+])('S1: it is spared when %s', async (_, scene, why) => {
+  const { stopped, spared } = await endedOn(scene);
+  expect(stopped).toEqual([]);
+  if (why === null) expect(spared).toBeNull();
+  else expect(spared).toContain(why);
+});
+
+test('S22: another cluster’s etcd at a member’s address has no say', async () => {
+  const signs = { condition: 'other', responds: false, serves: false } as const;
+  const { stopped } = await endedOn({ signs, holder: 'node-b', answering: 'theirs' });
+  expect(stopped).toHaveLength(1);
+});
+
+test('S14: where nobody can give a turn, the nodes take theirs one after the other', async () => {
+  const signs = { condition: 'other', responds: false, serves: false } as const;
+  const alone = await endedOn({ signs });
+  const first = await endedOn({ signs, unresponsive: ['http://n', 'http://o'] });
+  const last = await endedOn({ signs, unresponsive: ['http://k', 'http://l'] });
+  expect([alone, first, last].map(({ pausesMs }) => pausesMs)).toEqual([[], [], [60_000]]);
+  expect([alone, first, last].map(({ stopped }) => stopped.length)).toEqual([1, 1, 1]);
+  const halted = { condition: 'stopped', responds: false, serves: false } as const;
+  expect((await endedOn({ signs: halted, unresponsive: ['http://k'] })).pausesMs).toEqual([]);
+});

@@ -1,0 +1,97 @@
+import { asapScheduler, of } from 'rxjs';
+import { describe, expect, test } from 'vitest';
+import type { Identity, Peer } from '../../../machines/facts.ts';
+import { createEffects } from '../../../src/node/effects.ts';
+import { hostSurvey, identity, peer } from '../../support/builders.ts';
+import { type HostScript, nodeOn } from '../node/scripted-host.ts';
+
+/** What is done to a host to launch etcd on it. */
+async function launchOn(
+  script: HostScript,
+  premise: 'data' | 'no-data' = 'no-data',
+): Promise<readonly string[]> {
+  const { resources, done } = await nodeOn(script);
+  const launch = { clusterState: 'new', initialCluster: '', clusterToken: 't' } as const;
+  const reason = { rule: 'S7', sentence: 'it was planned' } as const;
+  const { signal } = new AbortController();
+  await createEffects(resources).launchEtcd({ launch, name: 'a', premise, reason }, signal);
+  return done;
+}
+
+test('what a first start left is moved aside before the next', async () => {
+  const survey = hostSurvey({ abandonedStart: true });
+  expect(await launchOn({ survey })).toEqual(['clear', 'launch']);
+});
+
+test('data is left where it is', async () => {
+  const survey = hostSurvey({ data: { kind: 'readable', member: null } });
+  expect(await launchOn({ survey }, 'data')).toEqual(['launch']);
+});
+
+test('etcd is not started on data, or without, where it was decided otherwise', async () => {
+  const refused = { code: 'E2D_DATA_CHANGED' };
+  const survey = hostSurvey({ data: { kind: 'readable', member: null } });
+  await expect(launchOn({ survey }, 'no-data')).rejects.toMatchObject(refused);
+  await expect(launchOn({}, 'data')).rejects.toMatchObject(refused);
+  const unknown = hostSurvey({ data: { kind: 'unknown', problem: 'no disk is mounted there' } });
+  await expect(launchOn({ survey: unknown })).rejects.toThrow('no disk is mounted there');
+});
+
+interface Neighbourhood {
+  readonly peers: readonly Peer[];
+  readonly own?: Identity;
+}
+
+describe('what was restored by hand in the place of a cluster', () => {
+  const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, replaces: 'l1' };
+  const plan = { id: 'p1', coordinator: 'id-a', members: [], snapshot };
+  const restored = identity('a', { plan: { stage: 'launched', plan } });
+  const survey = hostSurvey({ data: { kind: 'readable', member: null } });
+  const launch = { clusterState: 'new', initialCluster: '', clusterToken: 't' } as const;
+  const reason = { rule: 'S9', sentence: 'it has data' } as const;
+
+  async function startBeside({ peers, own = restored }: Neighbourhood) {
+    const { resources: found, done } = await nodeOn({ identity: own, survey });
+    const readOwner = async () => ({ memberId: 'ma', clusterId: 'c2' });
+    const resources = { ...found, host: { ...found.host, readOwner } };
+    const gossip = { peers$: () => of(peers) } as never;
+    const effects = createEffects({ ...resources, gossip, scheduler: asapScheduler });
+    const request = { launch, name: 'a', premise: 'data', reason } as const;
+    await effects.launchEtcd(request, new AbortController().signal);
+    return done;
+  }
+
+  test('is not started while that one serves (S2)', async () => {
+    const serving = peer('b', { status: 'running', data: 'readable', lineage: 'l1' });
+    await expect(startBeside({ peers: [serving] })).rejects.toMatchObject({
+      code: 'E2D_DATA_AT_STAKE',
+      message: expect.stringContaining('b serves that one: a second cluster is not started'),
+    });
+    expect(await startBeside({ peers: [{ ...serving, status: 'starting' }] })).toEqual(['launch']);
+    expect(await startBeside({ peers: [{ ...serving, lineage: 'l2' }] })).toEqual(['launch']);
+  });
+
+  test('is not started either beside one that was restored in the same way (S7)', async () => {
+    const mine = { id: 's1', sha256: '1'.repeat(64), revision: 9, isByHand: true } as const;
+    const planned = (id: string) => ({ id, coordinator: 'id-a', members: [], snapshot: mine });
+    const own = identity('a', {
+      parentLineage: 'l1',
+      plan: { stage: 'launched', plan: planned('p1') },
+    });
+    const proposal = { nonce: 'n', nodeIds: ['id-b'], snapshot: mine };
+    const twin = peer('b', { plan: { id: 'p2', stage: 'launched', proposal } });
+    const refused = { code: 'E2D_DATA_AT_STAKE', message: expect.stringContaining('so was b') };
+    await expect(startBeside({ peers: [twin], own })).rejects.toMatchObject(refused);
+    const begun = peer('b', { status: 'running', data: 'readable', parentLineage: 'l1' });
+    await expect(startBeside({ peers: [begun], own })).rejects.toMatchObject(refused);
+    expect(await startBeside({ peers: [peer('b')], own })).toEqual(['launch']);
+    const ofFile = identity('a', { plan: own.plan });
+    const settled = peer('b', { status: 'running', data: 'readable', lineage: 'l2' });
+    await expect(startBeside({ peers: [settled], own: ofFile })).rejects.toMatchObject({
+      code: 'E2D_DATA_AT_STAKE',
+      message: expect.stringContaining('does not tell its cluster, and b serves already'),
+    });
+    const joined = { ...settled, clusterId: 'c2' };
+    expect(await startBeside({ peers: [joined], own: ofFile }), 'of our own').toEqual(['launch']);
+  });
+});

@@ -1,0 +1,13 @@
+import { firstValueFrom } from 'rxjs';
+import { expect, test } from 'vitest';
+import { createObservers } from '../../../src/node/observers.ts';
+import type { NodeResources } from '../../../src/runtime/resources.ts';
+
+test('the end of the etcd that is watched is told, also when e2d had asked for it in vain', async () => {
+  const reason = { kind: 'stopped', sentence: 'it was stopped' } as const;
+  const exited = Promise.resolve({ requested: true, reason });
+  const etcd = { pid: 7, exited, stop: async () => null, release: () => undefined };
+  const resources = { etcd, clock: { nowMs: () => 5 } } as unknown as NodeResources;
+  const told = await firstValueFrom(createObservers(resources).watchEtcd({ pid: 7 }));
+  expect(told).toEqual({ type: 'etcd.exited', atMs: 5, reason });
+});

@@ -1,0 +1,135 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { asyncScheduler, NEVER, of, Subject } from 'rxjs';
+import { expect, onTestFinished, test } from 'vitest';
+import type { NodeEvent } from '../../../machines/node/events.ts';
+import { eventSentence } from '../../../src/journal/replay/event-words.ts';
+import { createObservers } from '../../../src/node/observers.ts';
+import { askUnheard$ } from '../../../src/peers/unheard.ts';
+import { unheardFile } from '../../../src/peers/unheard-file.ts';
+import type { UnheardEtcd } from '../../../src/runtime/host.ts';
+import type { NodeResources } from '../../../src/runtime/resources.ts';
+
+const url = 'http://10.0.0.4:2379';
+
+/** A node that hears nobody at these addresses, and asks them for etcd. */
+function asking({ own, clusterId }: { own: string | null; clusterId: string }) {
+  const silent: string[] = [];
+  const unheard = new Map<string, UnheardEtcd | null>();
+  const written: (readonly string[])[] = [];
+  const etcd = { isUp: true };
+  const status = async () => {
+    if (etcd.isUp) return { clusterId };
+    throw new Error('connection refused');
+  };
+  const write = async (etcds: ReadonlyMap<string, UnheardEtcd>) => {
+    written.push([...etcds.keys()]);
+  };
+  const resources = {
+    unheard,
+    voters: [],
+    belonging: { clusterId: own, lineage: null },
+    scheduler: asyncScheduler,
+    config: { urls: { clientAdvertise: 'http://10.0.0.1:2379' }, requiredSize: 1 },
+    gossip: { search: () => ({ silent }), peers: () => [] },
+    host: { unheard: { write } },
+    endpoints: { at: () => ({ status }) },
+  } as unknown as NodeResources;
+  const node = { silent, unheard, written, etcd, rounds: 0 };
+  const subscription = askUnheard$(resources).subscribe(() => {
+    node.rounds += 1;
+  });
+  onTestFinished(() => subscription.unsubscribe());
+  return node;
+}
+
+test('an address that falls silent after a round without any is asked, and forgotten once heard', async () => {
+  const node = asking({ own: null, clusterId: 'c' });
+  await expect.poll(() => node.rounds).toBeGreaterThan(0);
+  node.silent.push('10.0.0.4:7980');
+  await expect.poll(() => [...node.unheard]).toEqual([[url, { clusterId: 'c' }]]);
+  node.silent.pop();
+  await expect.poll(() => [...node.unheard]).toEqual([]);
+  expect(node.written).toEqual([[url], []]);
+});
+
+test.each([
+  ['stays, to a node without a cluster', null, { clusterId: 'c' }, [[url]]],
+  ['stays, to a node that has lost another cluster', 'b', { clusterId: 'c' }, [[url]]],
+  ['is gone where it was of the cluster that this node has lost', 'c', null, []],
+])('S7: an etcd that falls silent %s', async (_, own, left, written) => {
+  const node = asking({ own, clusterId: 'c' });
+  node.silent.push('10.0.0.4:7980');
+  await expect.poll(() => node.unheard.get(url)).toEqual({ clusterId: 'c' });
+  node.etcd.isUp = false;
+  const { rounds } = node;
+  await expect.poll(() => node.rounds).toBeGreaterThan(rounds + 1);
+  expect(node.unheard.get(url)).toEqual(left);
+  expect(node.written).toEqual(written);
+});
+
+test('a source of --peer-discovery that fails is a fact when that begins and when it ends', async () => {
+  const problems = ['--peer-discovery dns cannot tell where the others are: no answer'];
+  const looks = { count: 0 };
+  const discoveryProblems = () => {
+    looks.count += 1;
+    return looks.count < 3 ? problems : [];
+  };
+  const gossip = { peers: () => [], peers$: () => NEVER, looks$: NEVER, discoveryProblems };
+  const resources = {
+    unheard: new Map(),
+    voters: [],
+    scheduler: asyncScheduler,
+    clock: { nowMs: () => 0 },
+    config: { requiredSize: 3 },
+    gossip,
+    gossip$: of(gossip),
+  } as unknown as NodeResources;
+  const events: NodeEvent[] = [];
+  const watching = createObservers(resources)
+    .observePeers(null)
+    .subscribe((event) => events.push(event));
+  onTestFinished(() => watching.unsubscribe());
+  await expect.poll(() => looks.count).toBeGreaterThan(3);
+  const changed = { type: 'gossip.changed', atMs: 0, peers: [] };
+  expect(events).toEqual([{ ...changed, undiscovered: problems }, changed]);
+  expect(events.map(eventSentence)).toEqual([
+    `Gossip shows no other node. ${problems[0]}`,
+    'Gossip shows no other node.',
+  ]);
+});
+
+test('that a source has answered is a fact at once', () => {
+  let problems = ['--peer-discovery dns has yet to tell where the others are'];
+  const looks$ = new Subject<void>();
+  const discoveryProblems = () => problems;
+  const gossip = { peers: () => [], peers$: () => NEVER, looks$, discoveryProblems };
+  const resources = {
+    unheard: new Map(),
+    voters: [],
+    scheduler: asyncScheduler,
+    clock: { nowMs: () => 0 },
+    config: { requiredSize: 3 },
+    gossip,
+    gossip$: of(gossip),
+  } as unknown as NodeResources;
+  const events: NodeEvent[] = [];
+  const watching = createObservers(resources)
+    .observePeers(null)
+    .subscribe((event) => events.push(event));
+  onTestFinished(() => watching.unsubscribe());
+  looks$.next();
+  problems = [];
+  looks$.next();
+  expect(events).toHaveLength(2);
+});
+
+test('what was found is remembered in the state dir', async () => {
+  const stateDir = await mkdtemp(join(tmpdir(), 'e2d-unheard-'));
+  onTestFinished(() => rm(stateDir, { recursive: true }));
+  expect((await unheardFile(stateDir).read()).size).toBe(0);
+  const etcds = new Map([[url, { clusterId: null }]]);
+  await unheardFile(stateDir).write(etcds);
+  expect(await unheardFile(stateDir).read()).toEqual(etcds);
+});
