@@ -113,7 +113,7 @@ export const space = nodeSetup.createStateConfig({
     shutOut: {
       description: 'A restore shut clients out, and nobody works on it: gossip may only be late.',
       after: {
-        hearsay: [
+        defragHearsay: [
           { guard: 'shutOutIsAbandoned', target: 'readmitting', meta: { rule: 'S18' } },
           { target: 'enough' },
         ],

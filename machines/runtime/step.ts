@@ -11,6 +11,7 @@ import {
 } from 'xstate';
 import type { NodeContext, NodeSettings } from '../node/context.ts';
 import { type NodeMachine, nodeMachine } from '../node/machine.ts';
+import { delayNameOf, timerEvent, timerNameOf } from './timers.ts';
 
 export type NodeSnapshot = SnapshotFrom<NodeMachine>;
 
@@ -69,11 +70,22 @@ export function transition(
   event: AnyEventObject,
 ): [NodeSnapshot, Action[]] {
   const actions: Action[] = [];
-  const next = machine.transition(snapshot, event as EventFromLogic<NodeMachine>, {
+  const timer = timerNameOf(event.type);
+  const state = timer === null ? null : timerState(snapshot, timer);
+  const chartEvent = state === null ? event : { type: `xstate.after.${timer}.${state}` };
+  const next = machine.transition(snapshot, chartEvent as EventFromLogic<NodeMachine>, {
     ...scope,
     actionExecutor: (action) => void actions.push(action),
   });
   return [next, actions];
+}
+
+/**
+ * Returns the id of the active state that has this delay, or null. States that can be active
+ * together never share the name of a delay.
+ */
+export function timerState(snapshot: NodeSnapshot, name: string): string | null {
+  return snapshot._nodes.find(({ config }) => config.after?.[name] !== undefined)?.id ?? null;
 }
 
 /** A chart at rest, as plain data: enough to go on folding events from there. */
@@ -118,11 +130,14 @@ function effectOf(action: Action): readonly StepEffect[] {
     case 'xstate.stopChild':
       return action.params === undefined ? [] : [{ kind: 'stop', id }];
     case 'xstate.raise': {
-      const event = params['event'] as AnyEventObject;
-      return [{ kind: 'schedule', id, delayMs: Number(params['delay'] ?? 0), event }];
+      const name = delayNameOf(id);
+      const event = name === null ? (params['event'] as AnyEventObject) : timerEvent(name);
+      return [{ kind: 'schedule', id: name ?? id, delayMs: Number(params['delay'] ?? 0), event }];
     }
-    case 'xstate.cancel':
-      return [{ kind: 'cancel', id: String(params['sendId']) }];
+    case 'xstate.cancel': {
+      const sendId = String(params['sendId']);
+      return [{ kind: 'cancel', id: delayNameOf(sendId) ?? sendId }];
+    }
     default:
       return [];
   }

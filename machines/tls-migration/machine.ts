@@ -53,11 +53,11 @@ export const tlsMigration = nodeSetup.createStateConfig({
       description: 'The member list is about to say whether it is done; if not, it is tried again.',
       // A node that is restarted at once for the next step must know that the last one is done.
       always: { guard: 'listingIsNew', target: 'remembering' },
-      after: { refusalRetry: { target: 'watching' } },
+      after: { relistRetry: { target: 'watching' } },
     },
     pausing: {
       description: 'It did not come through; it is tried again.',
-      after: { refusalRetry: { target: 'watching' } },
+      after: { relistRetry: { target: 'watching' } },
     },
   },
 });

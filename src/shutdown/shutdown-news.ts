@@ -34,7 +34,7 @@ function failureIn({ event, snapshot: { context } }: Step): string | null {
   if (/^xstate\.error\.actor\.(reportStop|recordShutdown)$/.test(event.type)) {
     return faultOf(event['error']).message;
   }
-  if (/^xstate\.after\.(stopReport|shutdownRecord)Deadline/.test(event.type)) {
+  if (/^timer\.(stopReport|shutdownRecord)Deadline/.test(event.type)) {
     return 'the backup store took too long';
   }
   if (event.type !== 'xstate.done.actor.stopEtcd' || context.settings.snapshots === null) {

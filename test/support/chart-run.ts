@@ -85,22 +85,16 @@ export class ChartRun {
 
   /** The delay in milliseconds of the timer of this name. */
   delayOf(name: string): number | undefined {
-    return this.#timerOf(name)?.delayMs;
+    return this.#timers.get(name)?.delayMs;
   }
 
   /** A delay of the chart runs out. */
   elapse(name: string): this {
-    const timer = this.#timerOf(name);
+    const timer = this.#timers.get(name);
     if (timer === undefined)
       throw new Error(`no timer ${name}; ${[...this.#timers.keys()].join()}`);
     this.#timers.delete(timer.id);
     return this.#step(timer.event);
-  }
-
-  #timerOf(name: string) {
-    const isOfName = ({ id }: { readonly id: string }) =>
-      id === name || id.includes(`after.${name}.`);
-    return [...this.#timers.values()].find(isOfName);
   }
 
   #step(event: AnyEventObject): this {

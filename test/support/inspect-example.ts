@@ -71,9 +71,8 @@ export class InspectedRun {
 
   /** The delay of this name runs out. */
   elapse(name: string): this {
-    const id = [...this.#timers.keys()].find((timer) => timer.includes(`after.${name}.`));
-    if (id === undefined) throw new Error(`no timer ${name}`);
-    return this.send({ type: id });
+    if (!this.#timers.has(name)) throw new Error(`no timer ${name}`);
+    return this.send({ type: `timer.${name}` });
   }
 
   report(since?: number, warnings: readonly string[] = []): InspectReport {

@@ -37,7 +37,7 @@ function lastChangesNews({ event, snapshot }: Step): News | null {
     return { level: 'info', news: 'snapshot.last', rule: 'S6', sentence };
   }
   const hasFailed = event.type === 'xstate.error.actor.storeLastChanges';
-  if (!hasFailed && !event.type.startsWith('xstate.after.lastChangesDeadline')) return null;
+  if (!hasFailed && event.type !== 'timer.lastChangesDeadline') return null;
   const why = hasFailed && fault !== undefined ? fault.message : 'It took too long.';
   const sentence = `this node stops without having stored the last changes: until a node runs that does, they are on the disks of the members alone. ${why}`;
   return { level: 'warn', news: 'snapshot.last', rule: 'S19', sentence };

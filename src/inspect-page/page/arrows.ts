@@ -44,11 +44,10 @@ function passingThrough<A extends Arrow>(
 
 /** Pictures use labels such as `done: prepare` and `after retry` for XState's internal events. */
 function matchesEvent(name: string, event: string): boolean {
+  if (event.startsWith('timer.')) return name === event.replace('timer.', 'after ');
   const [, family, subject = ''] =
-    /^xstate\.(after|done|error)\.(?:actor\.|state\.)?(.+)$/.exec(event) ?? [];
+    /^xstate\.(done|error)\.(?:actor\.|state\.)?(.+)$/.exec(event) ?? [];
   switch (family) {
-    case 'after':
-      return name.startsWith('after ') && subject.startsWith(`${name.slice(6)}.`);
     case 'done':
     case 'error':
       return name === `${family}: ${subject}` || (name === family && subject !== '');

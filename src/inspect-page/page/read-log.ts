@@ -207,7 +207,7 @@ class LogReader {
       seq,
       atMs,
       wallMs: Date.parse(this.#header.begunAt) + atMs - this.#header.begunAtMs,
-      event: event.type,
+      event: event.type.replace(/^xstate\.after\.([^.]+)\..+$/, 'timer.$1'),
       summary: summaryOf(event),
       from: this.#state ?? state,
       to: state,
@@ -268,7 +268,7 @@ class LogReader {
   }
 }
 
-/** A timer's id holds the delay's name and the state: `xstate.after.<delay>.<state id>`. */
+/** A timer's id is its name. Format 1 adds the state: `xstate.after.<delay>.<state id>`. */
 function timerOf({ id, delayMs }: ScheduleEffect, atMs: number): LogTimer {
   const [, name = id, state = ''] = /^xstate\.after\.([^.]+)\.(.+)$/.exec(id) ?? [];
   return { id, name, state, atMs, delayMs };

@@ -50,5 +50,5 @@ export function eventName(event: string): string {
   return event
     .replace(/^xstate\.init$/, 'start')
     .replace(/^xstate\.(done|error)\.actor\./, '$1: ')
-    .replace(/^xstate\.after\.([^.]+)\..*$/, 'after $1');
+    .replace(/^timer\./, 'after ');
 }

@@ -5,7 +5,7 @@ type RecordedEvent = Entry['event'];
 /** An event in a word or two, for a line: `done launchEtcd`, `after restartBackoff`. */
 export function eventName({ type }: RecordedEvent): string {
   const [, kind, rest = ''] =
-    /^xstate\.(init|done\.actor|error\.actor|after)\.?(.*)$/.exec(type) ?? [];
+    /^(?:xstate\.)?(init|done\.actor|error\.actor|timer)\.?(.*)$/.exec(type) ?? [];
   switch (kind) {
     case 'init':
       return 'start';
@@ -13,8 +13,8 @@ export function eventName({ type }: RecordedEvent): string {
       return `done ${rest}`;
     case 'error.actor':
       return `failed ${rest}`;
-    case 'after':
-      return `after ${rest.split('.')[0]}`;
+    case 'timer':
+      return `after ${rest}`;
     default:
       return type;
   }
@@ -25,14 +25,14 @@ export function eventSentence(event: RecordedEvent): string {
   const words = sentences[event.type];
   if (words !== undefined) return words(event);
   const [, kind, rest = ''] =
-    /^xstate\.(done\.actor|error\.actor|after)\.(.*)$/.exec(event.type) ?? [];
+    /^(?:xstate\.)?(done\.actor|error\.actor|timer)\.(.*)$/.exec(event.type) ?? [];
   switch (kind) {
     case 'done.actor':
       return `The effect ${rest} came back${outcomeWords(event['output'])}.`;
     case 'error.actor':
       return `The effect ${rest} failed${faultWords(event['error'])}.`;
-    case 'after':
-      return `The delay ${rest.split('.')[0]} ran out.`;
+    case 'timer':
+      return `The delay ${rest} ran out.`;
     default:
       return `${event.type} came in.`;
   }

@@ -6,6 +6,7 @@ import {
   type Step,
   snapshotOf,
 } from '../../../machines/runtime/step.ts';
+import { timerNameOf } from '../../../machines/runtime/timers.ts';
 import type { Entry, Header } from '../entry.ts';
 import { areAlike, type Outcome, outcomeOf } from './outcome.ts';
 import { RemovalCap } from './removal-cap.ts';
@@ -86,7 +87,7 @@ export class WhatIf {
       const recorded = outcomeOf({ snapshot: before, effects: [] });
       const instead = outcomeOf(step);
       if (!areAlike(recorded, instead)) {
-        const because = `${delayOf(id)} would have run out by then`;
+        const because = `the delay ${id} would have run out by then`;
         const { seq } = entry;
         return { seq, atMs: timer.dueMs, event: timer.event, because, recorded, instead };
       }
@@ -103,10 +104,11 @@ export class WhatIf {
       return areAlike(recorded, instead) ? null : { seq, atMs, event, because, recorded, instead };
     };
     const before = this.#snapshot;
-    if (before !== null && this.#timers.has(entry.event.type)) {
+    const timer = timerNameOf(entry.event.type);
+    if (before !== null && timer !== null && this.#timers.has(timer)) {
       // It fires by the log's clock, and has its own turn.
       const stays = outcomeOf({ snapshot: before, effects: [] });
-      return differing(stays, `${delayOf(entry.event.type)} would have run out at another time`);
+      return differing(stays, `the delay ${timer} would have run out at another time`);
     }
     const recordedCap = this.#settings?.policy.maxRemovalsPerHour ?? 0;
     const other = before === null ? null : this.#cap.judge(entry, before, recordedCap);
@@ -145,11 +147,6 @@ export class WhatIf {
       else this.#timers.set(id, { dueMs: entry.atMs + delayMs, event, hasFired: false });
     }
   }
-}
-
-/** Describes a delay by its name in the chart, which is part of the timer's id. */
-function delayOf(timerId: string): string {
-  return `the delay ${/^xstate\.after\.([^.]+)/.exec(timerId)?.[1] ?? timerId}`;
 }
 
 function resized(value: unknown, sizes: { readonly from: number; readonly to: number }): unknown {

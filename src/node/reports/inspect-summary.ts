@@ -3,18 +3,19 @@ import type { ClusterAnswer, Fault, MembersObservation, Peer } from '../../../ma
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { leaderStatus } from '../../../machines/quorum.ts';
+import { timerNameOf } from '../../../machines/runtime/timers.ts';
 
 /**
  * Describes an event in one line for a person. Leaves out what differs from one probe to the next
  * without meaning anything (revisions, indexes), so that events with equal summaries say the same.
  */
 export function summaryOf(event: AnyEventObject): string {
+  const timer = timerNameOf(event.type);
+  if (timer !== null) return `${timer} has run out`;
   const [, family, subject = ''] = internal.exec(event.type) ?? [];
   switch (family) {
     case 'init':
       return 'the node begins its life';
-    case 'after':
-      return `${timerNameOf(event.type).name} has run out`;
     case 'done.actor':
       return `${subject} came back${outcomeOf(event['output'])}`;
     case 'error.actor':
@@ -26,13 +27,7 @@ export function summaryOf(event: AnyEventObject): string {
   }
 }
 
-const internal = /^xstate\.(init|after|done\.actor|error\.actor|snapshot)\.?(.*)$/;
-
-/** Splits the id of a delayed transition, `xstate.after.<delay>.<state id>`. */
-export function timerNameOf(id: string): { readonly name: string; readonly state: string } {
-  const [, name = id, state = ''] = /^xstate\.after\.([^.]+)\.(.+)$/.exec(id) ?? [];
-  return { name, state };
-}
+const internal = /^xstate\.(init|done\.actor|error\.actor|snapshot)\.?(.*)$/;
 
 function factSummary(event: NodeEvent): string {
   switch (event.type) {

@@ -9,6 +9,7 @@ import type { Reason } from '../../../machines/node/effects.ts';
 import { nodeMachine } from '../../../machines/node/machine.ts';
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import { timerState } from '../../../machines/runtime/step.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { DriverEntry, PendingTimer } from '../../runtime/driver.ts';
@@ -16,7 +17,6 @@ import { type Chart, withDescendants } from '../../visualize/chart.ts';
 import { definitionHash } from '../../visualize/definition-hash.ts';
 import { activeStates, readChart } from '../../visualize/read-chart.ts';
 import { InspectSteps, inspectedDecision, type StepBounds } from './inspect-steps.ts';
-import { timerNameOf } from './inspect-summary.ts';
 import { StateSince } from './state-since.ts';
 
 /** The inputs of a report besides the steps. */
@@ -83,7 +83,12 @@ export class Inspection {
       path: status.node.path,
       decision: decision && inspectedDecision(decision),
       waitingFor: status.waitingFor,
-      timers: timers.map(({ id, leftMs }) => ({ id, ...timerNameOf(id), leftMs })),
+      timers: timers.map(({ id, leftMs }) => ({
+        id,
+        name: id,
+        state: timerState(snapshot, id) ?? '',
+        leftMs,
+      })),
       actors: this.#runningActors(),
       recent: this.#steps.after(since),
       etcd: status.etcd,

@@ -14,7 +14,6 @@ import { namesOf } from '../../membership/member-reports.ts';
 import type { PendingTimer } from '../../runtime/driver.ts';
 import { credentialsWarning } from './causes.ts';
 import { type Judged, verdictOf } from './health.ts';
-import { timerNameOf } from './inspect-summary.ts';
 import { keptWarning } from './kept-warning.ts';
 
 /** The rest of the report, which the outlook must not contradict. */
@@ -221,7 +220,7 @@ function warned({ warnings, snapshots, timers }: Reported): string | null {
   const isOfSnapshots = gravest === snapshotWarnings(snapshots)[0];
   if (!isOfSnapshots || snapshots?.failures === 0)
     return `nothing by itself, but look at this: ${gravest}`;
-  const retry = timers.find(({ id }) => timerNameOf(id).name === 'snapshotRetry');
+  const retry = timers.find(({ id }) => id === 'snapshotRetry');
   const due = retry === undefined ? '' : ` in ${wholeSeconds(retry.leftMs)}`;
   return `try the snapshot again${due}: ${gravest}`;
 }

@@ -41,7 +41,7 @@ describe('the arrows that a step took', () => {
     expect(arrowsTaken(arrows, ['n', 'n.a'], ['n', 'n.b'], 'xstate.done.actor.work')).toEqual([
       wanted,
     ]);
-    const retried = arrowsTaken(arrows, ['n.a'], ['n.b'], 'xstate.after.retry.n.a');
+    const retried = arrowsTaken(arrows, ['n.a'], ['n.b'], 'timer.retry');
     expect(retried).toEqual([arrows[0]]);
   });
 
@@ -147,6 +147,6 @@ test('times, sizes and events are said as people say them', () => {
   ]);
   expect([12, 4096, 5_500_000].map(bytes)).toEqual(['12 B', '4.0 KiB', '5.2 MiB']);
   expect(eventName('xstate.error.actor.prepare')).toBe('error: prepare');
-  expect(eventName('xstate.after.retry.node.active')).toBe('after retry');
+  expect(eventName('timer.retry')).toBe('after retry');
   expect(eventName('etcd.probed')).toBe('etcd.probed');
 });

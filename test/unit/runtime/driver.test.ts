@@ -228,7 +228,7 @@ describe('the driver', () => {
     driver.send({ type: 'gossip.changed', atMs: 0, peers: [peer('b')] });
     expect(clock.pending).toBe(1);
     clock.advance(1_800_000);
-    expect(entries.at(-1)?.event.type).toContain('xstate.after.bootstrapTimeout');
+    expect(entries.at(-1)?.event.type).toBe('timer.bootstrapTimeout');
     driver.send({ type: 'operator.stop.requested' });
     await driver.ended;
     expect(clock.pending).toBe(0);

@@ -86,7 +86,7 @@ export class RecordedRun {
   elapse(name: string): this {
     const event = this.entries
       .flatMap(({ effects }) => effects)
-      .findLast((one) => one.kind === 'schedule' && one.id.includes(`after.${name}.`));
+      .findLast((one) => one.kind === 'schedule' && one.id === name);
     if (event?.kind !== 'schedule') throw new Error(`no delay ${name}`);
     return this.send(event.event);
   }

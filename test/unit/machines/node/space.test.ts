@@ -86,7 +86,7 @@ describe('S2: clients that a restore shut out', () => {
   test('are let in again where nobody works on it', () => {
     const run = shutOut(peer('b', mate), peer('c', { ...mate, liveness: 'failed' }));
     expect(run.running).not.toContain('readmitClients');
-    run.elapse('hearsay');
+    run.elapse('defragHearsay');
     expect(run.input('readmitClients')).toMatchObject({ reason: { rule: 'S18' } });
     run.done('readmitClients', null).send(probed());
     expect(run.elapse('spaceRetry').state).toContain('space.enough');
@@ -110,7 +110,7 @@ describe('S2: clients that a restore shut out', () => {
     run.send({ type: 'gossip.changed', atMs: 1, peers: [peer('b', mate), peer('c', mate)] });
     expect(run.state).toContain('space.shutOut');
     const again = [peer('b', { ...mate, ...change }), peer('c', mate)];
-    run.send({ type: 'gossip.changed', atMs: 2, peers: again }).elapse('hearsay');
+    run.send({ type: 'gossip.changed', atMs: 2, peers: again }).elapse('defragHearsay');
     expect(run.running).not.toContain('readmitClients');
   });
 });

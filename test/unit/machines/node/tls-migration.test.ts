@@ -40,7 +40,7 @@ describe('on the way from plain HTTP to TLS', () => {
       .send(listed([plain]))
       .fails('rememberListing', 'EIO');
     expect(run.running).not.toContain('relist');
-    run.elapse('refusalRetry');
+    run.elapse('relistRetry');
     expect(run.running).toContain('rememberListing');
   });
 
@@ -53,7 +53,7 @@ describe('on the way from plain HTTP to TLS', () => {
     const run = remembering(settledVoter(inMigration).send(listed([plain])));
     run.done('changeMembership', { kind: 'busy', holder: 'b' }, 'relist');
     expect(run.running).not.toContain('relist');
-    expect(run.elapse('refusalRetry').running).toContain('relist');
+    expect(run.elapse('relistRetry').running).toContain('relist');
   });
 
   test('an etcd of an earlier step is adopted, and stays listed where it listens', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { summaryOf, timerNameOf } from '../../../../src/node/reports/inspect-summary.ts';
+import { summaryOf } from '../../../../src/node/reports/inspect-summary.ts';
 import { member, peer, status, statuses } from '../../../support/builders.ts';
 import { healthyProbe, observed, probed } from '../../../support/chart-run.ts';
 
@@ -16,7 +16,7 @@ const nameless = member('', { id: 'mx', learner: true });
 
 test.each([
   [{ type: 'xstate.init' }, 'the node begins its life'],
-  [{ type: 'xstate.after.planRetry.node.active.x' }, 'planRetry has run out'],
+  [{ type: 'timer.planRetry' }, 'planRetry has run out'],
   [done('prepare', { identity: {} }), 'prepare came back'],
   [done('promote', { kind: 'done', memberId: 'ma' }), 'promote came back: done'],
   [
@@ -67,8 +67,4 @@ test.each([
   [{ type: 'of.a.later.chart' }, 'of.a.later.chart'],
 ])('%j', (event, summary) => {
   expect(summaryOf(event)).toBe(summary);
-});
-
-test('the id of a timer that is none of the chart stays whole', () => {
-  expect(timerNameOf('other')).toEqual({ name: 'other', state: '' });
 });

@@ -77,11 +77,11 @@ describe('the report', () => {
     });
   });
 
-  test('takes the ids of delays apart', () => {
+  test('names the state that each timer belongs to', () => {
     const run = new InspectedRun().done('prepare', prepared()).after(1_000);
     expect(run.report().timers).toEqual([
       {
-        id: 'xstate.after.bootstrapTimeout.node.active.deciding.surveying',
+        id: 'bootstrapTimeout',
         name: 'bootstrapTimeout',
         state: 'node.active.deciding.surveying',
         leftMs: 1_799_000,
@@ -136,7 +136,7 @@ describe('the recent steps', () => {
       'xstate.done.actor.launchEtcd 1 moved',
       'etcd.probed 1 moved',
       'members.observed 1',
-      'xstate.after.establishment.node.active.running.succession.recent 1 moved',
+      'timer.establishment 1 moved',
       'etcd.probed 1',
       'members.observed 1',
       'gossip.changed 1',

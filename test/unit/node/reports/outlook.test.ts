@@ -247,7 +247,7 @@ describe('what comes next', () => {
       .send(probed())
       .elapse('snapshotPause')
       .fails('takeSnapshot');
-    const timers = [{ id: 'xstate.after.snapshotRetry.node.active', leftMs: 25_000 }];
+    const timers = [{ id: 'snapshotRetry', leftMs: 25_000 }];
     expect(statusReport(run.snapshot, { ...inputs, timers }).next).toBe(
       'try the snapshot again in 25s: the latest snapshot failed; the cluster goes on without (rule S19): takeSnapshot failed',
     );
