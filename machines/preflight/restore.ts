@@ -1,3 +1,6 @@
+import type { RestoreOrder } from '../facts.ts';
+import { isBesideReported } from '../membership/untended.ts';
+import type { StatusReport } from '../status-report.ts';
 import { misfitOnData, stepBetween } from '../versions/fit.ts';
 import { checkDiskSpace } from './disk-space.ts';
 import { blocker, type Finding, warning } from './finding.ts';
@@ -34,6 +37,30 @@ export function checkRestore(
       ? []
       : checkDiskSpace({ ...demand, directory: disk.dataDir }, disk.freeBytes)),
   ];
+}
+
+/**
+ * S27: checks the disks of the other nodes of the cluster, as far as they report them. In a rebuild
+ * they join afterwards and receive one copy of the database, so they cannot block it.
+ */
+export function checkPeerDisks(
+  { neededBytes }: RestoreSource,
+  kind: RestoreOrder['kind'],
+  { members, peers }: Pick<StatusReport, 'members' | 'peers'>,
+): readonly Finding[] {
+  const joinsLater = kind === 'rebuild';
+  const demand = joinsLater
+    ? { bytes: neededBytes / 2, operation: 'joining the new cluster' }
+    : { bytes: neededBytes, operation: 'the restore' };
+  return peers
+    .filter(({ liveness }) => liveness === 'alive')
+    .filter((peer) => members.some((member) => isBesideReported(peer, member)))
+    .flatMap(({ name, diskFreeBytes }) =>
+      diskFreeBytes === undefined
+        ? []
+        : checkDiskSpace({ ...demand, directory: `the data directory of ${name}` }, diskFreeBytes),
+    )
+    .map((finding) => (joinsLater ? warning(finding.cause, finding.remedy) : finding));
 }
 
 function checkVersion(

@@ -3,6 +3,7 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { RestoreOrder } from '../../../machines/facts.ts';
 import { blocker } from '../../../machines/preflight/finding.ts';
 import {
+  checkPeerDisks,
   checkRestore,
   type RestoreDisk,
   type RestoreSource,
@@ -41,7 +42,11 @@ export async function preflightRestore(
     'Nothing was changed. "e2d status" shows what the node is waiting for.',
     'E2D_RESTORE_REFUSED',
   );
-  const findings = checkRestore(source ?? ownData(disk), report.etcd.version, disk);
+  const data = source ?? ownData(disk);
+  const findings = [
+    ...checkRestore(data, report.etcd.version, disk),
+    ...checkPeerDisks(data, order.kind, report),
+  ];
   enforcePreflight(obstacle === null ? findings : [refusal, ...findings], invocation.terminal.err);
 }
 
