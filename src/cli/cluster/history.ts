@@ -9,12 +9,13 @@ import { throughQuorum } from './through-quorum.ts';
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   return inSession(invocation, (session) =>
-    throughQuorum(invocation, session, async (etcd, bounds) => {
+    throughQuorum(invocation, session, async (etcd, bounds, { report }) => {
+      const failedOn = report?.cluster.restarts?.refusedBy;
       const { orders } = await readOrders(etcd, bounds);
       const lines =
         orders.length === 0
           ? ['Nobody has ordered anything.']
-          : orders.toReversed().map(orderInWords);
+          : orders.toReversed().map((order) => orderInWords(order, failedOn));
       const text = isOn('json', invocation)
         ? JSON.stringify(orders, null, 2)
         : lines.map(harmless).join('\n');

@@ -1,9 +1,18 @@
 import type { ClusterOrder } from '../../etcd/membership/member-orders.ts';
 
-/** `2026-12-22T03:40:11.000Z  ann@db1: from 3 to 5 members; under way` */
-export function orderInWords({ by, at, what, outcome, endedAt = '' }: ClusterOrder): string {
+/**
+ * Returns a line such as `2026-12-22T03:40:11.000Z  ann@db1: from 3 to 5 members; under way`.
+ * `failedOn` names the nodes where the requested settings failed.
+ */
+export function orderInWords(
+  { by, at, what, about, outcome, endedAt = '' }: ClusterOrder,
+  failedOn: readonly string[] = [],
+): string {
+  const hasFailed = about === 'settings' && failedOn.length > 0;
   const end = {
-    'under way': '; under way',
+    'under way': hasFailed
+      ? `; failed on ${failedOn.join(', ')}, and is still requested`
+      : '; under way',
     reached: `; reached ${endedAt}`,
     forgotten: '; forgotten when the cluster was restored',
     replaced: `; called off, or replaced by another order, ${endedAt}`,

@@ -16,6 +16,7 @@ import { harmless } from '../../errors/shown.ts';
 import { lookAtCluster } from '../../etcd/membership/hand-over.ts';
 import { readOrders } from '../../etcd/membership/member-orders.ts';
 import type { Terminal } from '../output/terminal.ts';
+import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
 import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
 
@@ -93,6 +94,7 @@ export async function untilRestarted(
 ): Promise<void> {
   let told = '';
   const watch = new OperatorWatch();
+  const lock = new LockWatch(terminal.err);
   for (;;) {
     const orders = everywhere.map((etcd) => readOrders(etcd, bounds));
     const found = await Promise.any(orders).catch(() => null);
@@ -116,6 +118,7 @@ export async function untilRestarted(
       if (isKnown) told = sentence;
     }
     watch.check(report, unmanagedMember(report));
+    await lock.check(everywhere, bounds);
     await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
       throw new E2dError('The members still restart, and that goes on without you.', {
         code: 'E2D_INTERRUPTED',

@@ -22,6 +22,7 @@ import type { Terminal } from '../output/terminal.ts';
 import { isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { callerOf } from './caller.ts';
+import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch } from './operator-watch.ts';
 import { underWayInWords } from './order-in-words.ts';
 import { standingBy } from './standing-by.ts';
@@ -115,6 +116,7 @@ async function untilReached(
 ): Promise<void> {
   let told = '';
   const watch = new OperatorWatch();
+  const lock = new LockWatch(terminal.err);
   for (;;) {
     // Any of them may be the one that leaves.
     const found = await Promise.any(asked.map((etcd) => look(etcd, bounds))).catch(() => null);
@@ -131,6 +133,7 @@ async function untilReached(
     }
     const report = await askAgain();
     watch.check(report, null, found && report && missingNode(found, report));
+    await lock.check(asked, bounds);
     await pause(lookEveryMs, systemClock, bounds.signal).catch(() => {
       throw new E2dError('The size is still being changed, and that goes on without you.', {
         code: 'E2D_INTERRUPTED',

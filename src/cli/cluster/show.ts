@@ -32,7 +32,10 @@ export async function run(invocation: Invocation): Promise<number> {
             ...inWords(ordered, members),
             ...(version === undefined ? [] : [`Every member is to run etcd ${version}.`]),
             ...etcdInWords(report),
-            ...ordered.orders.slice(-5).toReversed().map(orderInWords),
+            ...ordered.orders
+              .slice(-5)
+              .toReversed()
+              .map((order) => orderInWords(order, restarts?.refusedBy)),
           ]
             .map(harmless)
             .join('\n');

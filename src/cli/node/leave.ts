@@ -11,6 +11,7 @@ import { type ClusterSight, lookAtCluster } from '../../etcd/membership/hand-ove
 import { orderDeparture, readOrders } from '../../etcd/membership/member-orders.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { callerOf } from '../cluster/caller.ts';
+import { LockWatch } from '../cluster/lock-watch.ts';
 import { memberMeant } from '../cluster/member-meant.ts';
 import { OperatorWatch, unmanagedMember } from '../cluster/operator-watch.ts';
 import { standingBy } from '../cluster/standing-by.ts';
@@ -80,7 +81,8 @@ export async function sendAway(
       if (isAwaited) {
         const keepGoing = alarm === null ? async () => {} : () => endCorruptAlarm(other, bounds);
         const needsMe = alarm !== null;
-        await untilGone(member, { known, keepGoing, needsMe }, bounds);
+        const lock = new LockWatch(invocation.terminal.err);
+        await untilGone(member, { known, keepGoing, needsMe, lock }, bounds);
         // A check that had begun before may raise it once more.
         await keepGoing().catch(() => undefined);
       }
@@ -123,11 +125,12 @@ interface Watch {
   readonly keepGoing: () => Promise<void>;
   /** Nobody else does that. */
   readonly needsMe: boolean;
+  readonly lock: LockWatch;
 }
 
 async function untilGone(
   member: Member,
-  { known: { everywhere: asked, askAgain }, keepGoing, needsMe }: Watch,
+  { known: { everywhere: asked, askAgain }, keepGoing, needsMe, lock }: Watch,
   bounds: Bounds,
 ): Promise<void> {
   const watch = new OperatorWatch();
@@ -143,6 +146,7 @@ async function untilGone(
     // With a corruption alarm, this command is the operator's help, so it must keep running.
     const report = needsMe ? null : await askAgain();
     watch.check(report, unmanagedMember(report, memberName(member)));
+    await lock.check(asked, bounds);
     await pause(500, systemClock, bounds.signal).catch(() => {
       const name = memberName(member);
       throw needsMe

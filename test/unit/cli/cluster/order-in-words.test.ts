@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import { orderInWords } from '../../../../src/cli/cluster/order-in-words.ts';
+
+test('a request whose settings failed is not listed as under way', () => {
+  const resize = {
+    by: 'ann',
+    at: '2026-12-22T03:40:11Z',
+    what: 'x',
+    outcome: 'under way',
+  } as const;
+  const settings = { ...resize, about: 'settings' } as const;
+  expect(orderInWords(settings, ['n1'])).toMatch(/x; failed on n1, and is still requested$/);
+  expect(orderInWords(settings, [])).toMatch(/x; under way$/);
+  expect(orderInWords(resize, ['n1'])).toMatch(/x; under way$/);
+  expect(orderInWords({ ...settings, outcome: 'reached' }, ['n1'])).toContain('x; reached');
+});
