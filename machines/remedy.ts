@@ -6,6 +6,10 @@ type Action =
   | 'stop-node'
   /** Restart e2d with other options. */
   | 'change-flags'
+  /** Restart e2d so that etcd listens for members over TLS. */
+  | 'enable-tls'
+  /** Restart e2d with the current CA and certificates from it, where it has a retired CA. */
+  | 'replace-certificates'
   /** Attach the right disk, or make the current one usable. */
   | 'repair-disk'
   /** Stop e2d, move the directory `member` out of the data directory, and start e2d again. */

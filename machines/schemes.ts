@@ -1,6 +1,6 @@
-import type { Member } from './facts.ts';
-import { memberName } from './quorum.ts';
-import { advise, takeAction } from './remedy.ts';
+import type { Member, Peer } from './facts.ts';
+import { memberName, runsWithQuorum } from './quorum.ts';
+import { advise, type Remedy, takeAction } from './remedy.ts';
 import type { Refusal } from './rules.ts';
 
 /** Tells whether a URL is for TLS. */
@@ -19,6 +19,35 @@ export function schemeOf(url: string): string {
 
 /** The options that make a node listen over TLS. */
 export const tlsOptions = '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key';
+
+/**
+ * S28: returns the remedy for nodes that listen for members over plain HTTP. A node at the step
+ * `prepare` is one of them, although it already has all TLS options.
+ */
+export function enableTls(on?: readonly string[]): Remedy {
+  return takeAction(
+    'enable-tls',
+    `Restart ${on?.join(', ') ?? 'this node'} with certificates from the cluster's CA: ${tlsOptions}. Change --tls-migration=prepare, if set, to --tls-migration=switch. If a node has no data and refuses to start with E2D_TLS_MIGRATION, run "e2d reset" there first.`,
+    on,
+  );
+}
+
+/**
+ * S28: returns the remedy for a failed TLS handshake with these peers. If they have quorum, this
+ * node is the one to change. Otherwise either side may have the retired CA.
+ */
+export function replaceCertificates(own: string, peers: readonly Peer[]): Remedy {
+  const names = peers.map(({ name }) => name);
+  const cause = `The TLS handshake with ${names.join(', ')} fails, possibly because of a missed CA rotation.`;
+  const fix = `with the cluster's current CA and with certificates from that CA: ${tlsOptions}.`;
+  return peers.some(runsWithQuorum)
+    ? takeAction('replace-certificates', `${cause} Restart this node ${fix}`)
+    : takeAction(
+        'replace-certificates',
+        `${cause} Run "e2d pki status" on both sides. Restart each node that has the retired CA ${fix}`,
+        [own, ...names],
+      );
+}
 
 /**
  * S13: nobody joins members that are listed by the other scheme only. While a cluster goes from one
@@ -40,12 +69,12 @@ export function refuseOtherScheme(
     rule: 'S13',
     sentence: `${names} of the cluster ${are} reached over ${schemeOf(first)} only, and this node over ${schemeOf(peerUrl)}: it does not join them`,
     ...advise(
-      takeAction(
-        'change-flags',
-        isSecure(peerUrl)
-          ? 'Restart this node without certificates, or migrate the cluster to TLS first (docs/tls.md).'
-          : `Restart this node with ${tlsOptions}.`,
-      ),
+      isSecure(peerUrl)
+        ? takeAction(
+            'change-flags',
+            'Restart this node without certificates, or migrate the cluster to TLS first (docs/tls.md).',
+          )
+        : enableTls(),
     ),
   };
 }

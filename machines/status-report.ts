@@ -96,6 +96,8 @@ interface EtcdReport {
   readonly log: LogReport | null;
   /** Alarms that are raised in the cluster, e.g. `nospace`; null while it does not answer. */
   readonly alarms: readonly string[] | null;
+  /** The members that the data on disk lists. Present only while etcd itself lists none. */
+  readonly membersInData?: readonly Pick<MemberReport, 'id' | 'name' | 'peerUrl'>[];
   readonly room: RoomReport | null;
   /** Absent in reports of earlier versions. */
   readonly crashes?: CrashReport;

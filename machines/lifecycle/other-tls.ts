@@ -1,6 +1,6 @@
 import type { Peer } from '../facts.ts';
 import { advise, type Remedy, takeAction } from '../remedy.ts';
-import { isSecure, schemeOf, tlsOptions } from '../schemes.ts';
+import { enableTls, isSecure, replaceCertificates, schemeOf } from '../schemes.ts';
 import type { Decision } from './decision.ts';
 import {
   cite,
@@ -22,15 +22,7 @@ export function askForOneScheme(facts: LifecycleFacts): Decision | null {
     kind: 'ask',
     rule: 'S7',
     reason: `${names} ${speak} ${schemeOf(first.peerUrl)}, and this node ${schemeOf(peerUrl)}: they form no cluster together`,
-    ...advise(
-      isSecure(peerUrl)
-        ? takeAction(
-            'change-flags',
-            `Restart ${names} with ${tlsOptions}, like this node.`,
-            others.map(({ name }) => name),
-          )
-        : takeAction('change-flags', `Restart this node with ${tlsOptions}, like ${names}.`),
-    ),
+    ...advise(isSecure(peerUrl) ? enableTls(others.map(({ name }) => name)) : enableTls()),
     facts: cite(facts, { present: presentNodes(facts), otherScheme: names }),
   };
 }
@@ -73,16 +65,13 @@ export function askForTrust(facts: LifecycleFacts): Decision | null {
   const problem = isSecure(identity.peerUrl)
     ? 'this node and they do not accept one another’s certificates'
     : 'this node speaks plain HTTP';
+  const lacksTls =
+    !isSecure(identity.peerUrl) && barred.some(({ clientUrl }) => isSecure(clientUrl));
   return {
     kind: 'ask',
     rule: 'S2',
     reason: `${names} ${barred.length === 1 ? 'runs' : 'run'} etcd over HTTPS, and ${problem}`,
-    ...advise(
-      takeAction(
-        'change-flags',
-        `Restart this node with certificates from the same CA: ${tlsOptions}.`,
-      ),
-    ),
+    ...advise(lacksTls ? enableTls() : replaceCertificates(identity.name, barred)),
     facts: cite(facts, { dataHolders: names }),
   };
 }
@@ -93,11 +82,7 @@ export function askForTrust(facts: LifecycleFacts): Decision | null {
  */
 export function certificateRemedy(awaited: readonly Peer[], facts: LifecycleFacts): Remedy | null {
   const barred = distrustedAmong(awaited, facts);
-  if (barred.length === 0) return null;
-  return takeAction(
-    'change-flags',
-    `The TLS handshake with ${namesOf(barred)} fails, possibly because this node missed a CA rotation. Restart it with the cluster's current CA and with certificates from that CA: ${tlsOptions}.`,
-  );
+  return barred.length === 0 ? null : replaceCertificates(facts.identity.name, barred);
 }
 
 function distrustedAmong(peers: readonly Peer[], { answer }: LifecycleFacts): readonly Peer[] {

@@ -18,6 +18,8 @@ export interface DistrustParts {
 
 export interface DistrustWatch {
   warnings(): readonly string[];
+  /** Returns the peers with which the last TLS handshake failed because of a certificate. */
+  peers(): readonly Peer[];
   readonly stop: () => void;
 }
 
@@ -28,41 +30,48 @@ export interface DistrustWatch {
  */
 export function watchDistrust({ tls, witnesses, clock, log }: DistrustParts): DistrustWatch {
   let told: string | null = null;
+  let distrusted: readonly Peer[] = [];
   const look = async (signal: AbortSignal) => {
-    const sentence = await reasonFor(witnesses(), tls, signal).catch(textOf);
+    const { sentence, peers } = await findDistrust(witnesses(), tls, signal).catch((problem) => ({
+      sentence: textOf(problem),
+      peers: [],
+    }));
     signal.throwIfAborted();
     if (sentence !== null && sentence !== told) log.warn({ rule: 'S18' }, `${sentence}.`);
     told = sentence;
+    distrusted = peers;
     return lookEveryMs;
   };
   const { stop } = startLooking(look, { clock, firstAfterMs: lookEveryMs });
-  return { stop, warnings: () => (told === null ? [] : [told]) };
+  return { stop, warnings: () => (told === null ? [] : [told]), peers: () => distrusted };
 }
 
 /**
- * Returns a sentence about the first of these nodes whose certificate the present files refuse;
- * null when they refuse none. A node that does not answer is not refused.
+ * Returns the nodes with which a certificate is refused, and a message about the first of them. A
+ * node that does not answer is not refused.
  */
-async function reasonFor(
+async function findDistrust(
   witnesses: readonly Peer[],
   tls: TlsFiles,
   signal: AbortSignal,
-): Promise<string | null> {
+): Promise<{ readonly sentence: string | null; readonly peers: readonly Peer[] }> {
   const members = witnesses.map(({ name, peerUrl, clientUrl }) => ({
     id: name,
     peerUrls: [peerUrl],
     clientUrls: [clientUrl],
   }));
   const refused = await refusedCertificates(members, { tls, signal });
-  const [first] = refused.filter(({ problem }) => /certificate|signed|unknown ca/i.test(problem));
-  if (first === undefined) return null;
+  const failed = refused.filter(({ problem }) => /certificate|signed|unknown ca/i.test(problem));
+  const peers = witnesses.filter(({ name }) => failed.some(({ id }) => id === name));
+  const [first] = failed;
+  if (first === undefined) return { sentence: null, peers };
   const { id, url, problem, refusedBy } = first;
   const told =
     refusedBy === 'this'
       ? `${id} shows at ${url} a certificate that this node does not accept`
       : `${id} does not accept at ${url} the certificate of this node`;
-  return (
+  const sentence =
     `${told} (${problem}): if the authority of the cluster was changed while this node was away, ` +
-    'give it the present one and certificates of it'
-  );
+    'give it the present one and certificates of it';
+  return { sentence, peers };
 }

@@ -177,6 +177,7 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
       ...inspection.since.ages(),
       warnings: [...warnings(), ...recordingWarnings(journal), ...config.warnings],
       certificates: reach.watch?.report() ?? [],
+      distrusted: distrust?.peers() ?? [],
       installing: host.installing,
       ...host.snapshots?.told(driver.snapshot.context),
       diskFreeBytes: host.disk.freeBytes(),

@@ -40,6 +40,8 @@ export interface SharedWorld {
    * reached.
    */
   issuerAt(host: string): Issuer | null;
+  /** Tells whether a connection between two hosts gets through, and fails in the TLS handshake. */
+  distrusts(from: string, to: string): boolean;
   /** Resolves when this much time has passed. */
   passed(delayMs: number): Promise<void>;
 }

@@ -1,17 +1,24 @@
+import { quorumWitnesses } from '../../machines/member/status.ts';
 import type { NodeSnapshot } from '../../machines/runtime/step.ts';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { statusReport } from '../node/reports/status.ts';
+import { hostOf } from './etcd/world.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 
 /** Returns what `e2d status --json` prints on a machine; null if e2d does not run there. */
-export function statusOf({ life }: SimulatedMachine, earlier?: NodeSnapshot): StatusReport | null {
+export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): StatusReport | null {
+  const { life, world, address } = machine;
   if (life === null) return null;
-  return statusReport(earlier ?? life.node.driver.snapshot, {
+  const snapshot = earlier ?? life.node.driver.snapshot;
+  return statusReport(snapshot, {
     processId: 0,
     stateSinceMs: 0,
     faultAgeMs: 0,
     quorumSinceMs: 0,
     certificates: [],
+    distrusted: quorumWitnesses(snapshot.context).filter(({ peerUrl }) =>
+      world.distrusts(address, hostOf(peerUrl)),
+    ),
     search: null,
     room: null,
     warnings: [],

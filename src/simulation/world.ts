@@ -96,6 +96,7 @@ export class World implements SharedWorld {
         clock: this.time,
         random: this.random.fork(),
         reaches: (from, to) => this.links.reaches(from, to) && this.#isTrusted(from, to),
+        distrusts: (from, to) => this.distrusts(from, to),
         latencyMs: (from, to) => this.links.latencyMs(from, to),
       },
       {
@@ -173,6 +174,13 @@ export class World implements SharedWorld {
   issuerAt(host: string): Issuer | null {
     const machine = this.machines.find(({ address }) => address === host);
     return machine?.etcd?.isRunning === true ? machine.certificates.issuer : null;
+  }
+
+  distrusts(from: string, to: string): boolean {
+    if (this.#isTrusted(from, to)) return false;
+    return (
+      this.issuerAt(to) !== null && this.links.reaches(from, to) && this.links.reaches(to, from)
+    );
   }
 
   /**

@@ -1,9 +1,10 @@
+import { isSameAddress } from '../../../machines/quorum.ts';
 import type {
   RankedSource,
   RankedSources,
   Source,
 } from '../../../machines/recovery/rank-sources.ts';
-import type { StatusReport } from '../../../machines/status-report.ts';
+import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { ageInWords, sizeInWords } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
@@ -31,7 +32,8 @@ const spare = ['TERM', 'INDEX', 'SIZE', 'PROVEN', 'REVISION', 'AGE'];
 /** S15: what is left of the cluster, side by side, and what each choice would lose. */
 export function renderRemains(view: RecoveryView): string {
   const { report, latest, ranked, storeProblem, olderSnapshots, movedAside } = view;
-  const { members, peers, node, cluster } = report;
+  const { peers, node, cluster } = report;
+  const members = report.etcd.membersInData ?? report.members;
   const alive = new Set([node.name, ...peers.filter(isAlive).map(({ name }) => name)]);
   const silent = members.filter(({ name }) => !alive.has(name));
   return [
@@ -57,7 +59,7 @@ export function renderRemains(view: RecoveryView): string {
           `Data that was moved aside here is not compared. It may be older or newer: ${movedAside.join(', ')}`,
         ]),
     '',
-    ...(allAreHere(report) ? [] : silentLines(silent.map(({ name, id }) => name || id))),
+    ...(allAreHere(report, members) ? [] : silentLines(silent.map(({ name, id }) => name || id))),
     proposalInWords(ranked),
     '',
   ].join('\n');
@@ -70,11 +72,24 @@ function proposalInWords({ best, unfathomed }: RankedSources): string {
     : `Proposed: ${sourceName(best.source)}, the most complete source that is known.`;
 }
 
-/** Tells whether every member of the cluster is accounted for by a live node with data. */
-function allAreHere({ etcd, cluster, peers }: StatusReport): boolean {
-  const members = peers.filter((peer) => isAlive(peer) && peer.clusterId === cluster.id);
-  const holders = [etcd, ...members].filter(({ data }) => data !== 'none');
-  return holders.length >= cluster.requiredSize;
+/**
+ * Tells whether every member of the cluster is accounted for by a live node with data. The required
+ * size counts only if the members are unknown, because it does not drop when a member leaves.
+ */
+function allAreHere(
+  { etcd, cluster, peers }: StatusReport,
+  members: readonly Pick<MemberReport, 'id' | 'peerUrl'>[],
+): boolean {
+  const hasData = ({ data }: Pick<StatusReport['etcd'], 'data'>) => data !== 'none';
+  const holders = peers
+    .filter((peer) => isAlive(peer) && peer.clusterId === cluster.id)
+    .filter(hasData);
+  if (members.length === 0) return holders.length + Number(hasData(etcd)) >= cluster.requiredSize;
+  return members.every(({ id, peerUrl }) =>
+    id === etcd.memberId
+      ? hasData(etcd)
+      : holders.some((peer) => isSameAddress(peer.peerUrl, peerUrl)),
+  );
 }
 
 function isAlive({ liveness }: StatusReport['peers'][number]): boolean {

@@ -1,5 +1,5 @@
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
-import type { PeerLog } from '../../../machines/facts.ts';
+import type { Peer, PeerLog } from '../../../machines/facts.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { lackingIn } from '../../../machines/lifecycle/older-copy.ts';
 import { etcdTrustsOthers, ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
@@ -13,6 +13,7 @@ import { checkOf } from '../../../machines/recovery/survivor.ts';
 import { recoversFromOwnData } from '../../../machines/restore-requests/refuse-request.ts';
 import { restartsUnderWay, versionToCopyFor } from '../../../machines/rolling-restart/progress.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import { replaceCertificates } from '../../../machines/schemes.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type {
   CertificateReport,
@@ -70,6 +71,8 @@ export interface StatusInputs extends BackupInputs {
   readonly faultAgeMs: number;
   readonly warnings: readonly string[];
   readonly certificates: readonly CertificateReport[];
+  /** The peers with quorum whose TLS handshake with this node fails. */
+  readonly distrusted?: readonly Peer[];
   /** Null where there is no gossip. */
   readonly search: GossipSearch | null;
   /** Null while etcd does not tell. */
@@ -112,7 +115,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     ? reports.map((member) => ({ ...member, health: 'unknown' as const, silentMs: null }))
     : withOwnHealth(reports, { ...etcd, quorum });
   const untended = untendedMembers({ members, peers, etcd });
-  const waiting = waitWithCause(snapshot, inputs.memberMetrics ?? []);
+  const waiting = waitReport(snapshot, inputs);
   const warnings = allWarnings(snapshot, inputs, { snapshots, untended });
   const report = {
     node: {
@@ -264,6 +267,28 @@ function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
   ];
 }
 
+/** S28: a member with a retired CA never catches up, so its wait needs a remedy. */
+function waitReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport['waitingFor'] {
+  const { memberMetrics = [], distrusted = [] } = inputs;
+  const wait = waitWithCause(snapshot, memberMetrics);
+  if (wait === null || wait.remedies !== undefined || distrusted.length === 0) return wait;
+  return { ...wait, remedies: [replaceCertificates(snapshot.context.identity.name, distrusted)] };
+}
+
+/** etcd does not list its members if it starts without quorum, but its data does. */
+function membersInData(context: NodeContext): Pick<StatusReport['etcd'], 'membersInData'> {
+  const { data, observation } = context;
+  const isCurrent = observation === null && logFor(context).log !== undefined;
+  if (!isCurrent || data.kind !== 'readable' || data.members === undefined) return {};
+  return {
+    membersInData: data.members.map(({ id, name, peerUrls: [peerUrl = ''] }) => ({
+      id,
+      name,
+      peerUrl,
+    })),
+  };
+}
+
 function etcdReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport['etcd'] {
   const { context } = snapshot;
   const status = ownStatus(context);
@@ -276,6 +301,7 @@ function etcdReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport[
     clientUrl: context.settings.clientUrl,
     data: context.data.kind,
     ...(check && { check }),
+    ...membersInData(context),
     log: logReport(logFor(context)),
     alarms: status === null ? null : [...new Set(context.probe?.alarms)],
     room: roomNow(context, inputs),

@@ -90,7 +90,10 @@ class Call<T> {
   send(): void {
     const { world, fromHost, host, options } = this.#input;
     options.signal?.addEventListener('abort', this.#onAbort);
-    if (!world.reaches(fromHost, host)) this.#wait();
+    if (world.distrusts?.(fromHost, host)) {
+      const fault = new EtcdFault('unavailable', 'unable to verify the first certificate');
+      this.#at(2 * world.latencyMs(fromHost, host), () => this.#finish(fault));
+    } else if (!world.reaches(fromHost, host)) this.#wait();
     else this.#at(world.latencyMs(fromHost, host), () => this.#arrive());
   }
 

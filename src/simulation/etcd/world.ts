@@ -13,6 +13,8 @@ export interface EtcdWorld {
    * be one-way. Whoever changes an answer of this then calls `EtcdModel.linksChanged`.
    */
   reaches(from: string, to: string): boolean;
+  /** Tells whether a connection gets through, and then fails in the TLS handshake. */
+  distrusts?(from: string, to: string): boolean;
   /** The one-way latency of one message sent now. */
   latencyMs(from: string, to: string): number;
 }

@@ -1,7 +1,7 @@
 import { filesOfOld } from '../certificates/trust.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
-import { type Node, risks, type Step } from './step.ts';
+import type { Node } from './step.ts';
 
 /** The time after which a service manager kills a service that it is stopping. */
 const stopTimeoutMs = 30_000;
@@ -60,22 +60,6 @@ export function forgetCluster(machine: SimulatedMachine): void {
   machine.tlsListing = null;
   machine.unheard = new Map();
   machine.etcdSettings = undefined;
-}
-
-/** Whoever rotates the CA must issue certificates for the nodes that were not members meanwhile. */
-export function finishRotation({ authorityPhase, absentFromRotation }: World): readonly Step[] {
-  if (authorityPhase !== 'done') return [];
-  return [...absentFromRotation]
-    .filter(({ isGone, certificates }) => !isGone && certificates.issuer === 'old')
-    .map((machine) => ({
-      text: `issue new certificates for ${machine.name}`,
-      risk: risks.none,
-      take: async () => {
-        const start = machine.powerOff();
-        machine.certificates = { trusted: 'new', issuer: 'new', inEtcd: 'new' };
-        start();
-      },
-    }));
 }
 
 /** Sets up an empty machine with the name and the address of a lost one. */

@@ -1,7 +1,6 @@
 import { E2dError, textWithRemedy } from '../../errors/e2d-error.ts';
 import { statusOf } from '../status-of.ts';
 import type { World } from '../world.ts';
-import { finishRotation } from './actions.ts';
 import { RestoreFailed } from './commands.ts';
 import { stepsFor } from './remedy-steps.ts';
 import type { Node, Step } from './step.ts';
@@ -14,8 +13,8 @@ const mostRepeats = 3;
 
 /**
  * An operator who reads `e2d status` on every node, and follows the remedies in it. It decides only
- * from status reports, the snapshot list, the output of commands, its own CA rotation, and which
- * machines it can log in to.
+ * from status reports, the snapshot list, the output of commands, and which machines it can log in
+ * to.
  */
 export class Operator {
   /** What the operator did, and what e2d refused, in order. */
@@ -51,7 +50,7 @@ export class Operator {
       return report === null ? [] : [{ machine, report }];
     });
     const remedies = await Promise.all(nodes.map((node) => stepsFor(node, nodes, world)));
-    const offered = [...remedies.flat(), ...finishRotation(world)];
+    const offered = remedies.flat();
     const nowMs = world.time.nowMs();
     for (const { text } of offered) {
       if (!this.#offeredAtMs.has(text)) this.#offeredAtMs.set(text, nowMs);

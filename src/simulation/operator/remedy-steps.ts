@@ -6,6 +6,7 @@ import { listedBackups, pointsIn } from './choose-backup.ts';
 import { RestoreFailed, runE2d } from './commands.ts';
 import { resetNodes } from './reset.ts';
 import { type Node, risks, type Step } from './step.ts';
+import { certificateSteps, enableTlsStep } from './tls-steps.ts';
 
 interface Scene {
   /** The node whose status shows the remedy. */
@@ -91,6 +92,10 @@ async function actionSteps(
       return startSteps(world);
     case 'change-flags':
       return flagSteps(flags ?? [], scene);
+    case 'enable-tls':
+      return nodesNamed(on, scene).map((one) => enableTlsStep(world, one));
+    case 'replace-certificates':
+      return certificateSteps(world, nodesNamed(on, scene));
     case 'move-data-aside':
       return [moveStep(nodesNamed(on, scene), world)];
     case 'choose-cluster':

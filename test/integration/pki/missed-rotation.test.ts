@@ -44,6 +44,9 @@ test('S18: a node with certificates of before says so, and comes back once it ha
   await expect
     .poll(async () => (await away.report()).warnings)
     .toContainEqual(expect.stringContaining('give it the present one'));
+  await expect
+    .poll(async () => (await away.report()).waitingFor?.remedies)
+    .toMatchObject([{ action: 'replace-certificates' }]);
 
   const pid = away.etcdPid;
   filesOf(tls, away.host, tls.authority);

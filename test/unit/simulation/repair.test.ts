@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Fault, inject } from '../../../src/simulation/faults.ts';
+import { forgetCluster } from '../../../src/simulation/operator/actions.ts';
 import { isOneHealthyCluster, repair } from '../../../src/simulation/repair.ts';
 import { emptyWorld, loseAll, machineAt, settledWorld } from './checkers/run-world.ts';
 
@@ -65,4 +66,39 @@ test('adopts the running members of another manager without restarting them', as
   expect(isOneHealthyCluster(world)).toBe(true);
   expect(pids()).toEqual(before);
   expect(inject(world, faultOf('members-adopted', [0]))).toBeNull();
+});
+
+test.each([
+  ['its data', false],
+  ['no data', true],
+])('issues certificates for a node with a retired CA and %s', async (_, isEmpty) => {
+  const { world, pass } = await settledWorld([], { healthCheckTimeoutMs: 600_000 });
+  const away = machineAt(world, 2);
+  const start = away.powerOff();
+  if (isEmpty) away.disk.wipe();
+  world.authorityPhase = 'done';
+  for (const machine of world.machines.filter((one) => one !== away)) {
+    machine.certificates = { trusted: 'new', issuer: 'new', inEtcd: 'new' };
+  }
+  start();
+  await pass(20_000);
+  const { log, violations } = await repair(world, ignore);
+  expect([log, violations]).toEqual([['issue new certificates for n3'], []]);
+});
+
+test.each([
+  ['has never been a member', true, 'restart n3 with TLS'],
+  ['remembers a plain cluster', false, 'reset n3, and restart it with TLS'],
+])('enables TLS on an empty node that %s', async (_, isNew, step) => {
+  const { world, pass } = isNew ? emptyWorld() : await settledWorld();
+  const starts = world.machines.map((machine) => machine.powerOff());
+  for (const machine of world.machines) machine.disk.wipe();
+  for (const machine of world.machines.slice(0, 2)) {
+    forgetCluster(machine);
+    machine.tlsStep = 'done';
+  }
+  for (const start of starts) start();
+  await pass(10_000);
+  const { log, violations } = await repair(world, ignore);
+  expect([log.at(-1), violations]).toEqual([step, []]);
 });

@@ -192,6 +192,18 @@ Proposed: data of m1 (this node), the most complete source that is known.
     );
   });
 
+  test('warns of a second cluster only if a current member is missing', () => {
+    const warns = (over: Partial<StatusReport>) =>
+      renderRemains({ ...view, report: { ...running, ...over } }).includes('second cluster');
+    const members = running.members.slice(0, 2);
+    expect(warns({ members })).toBe(false);
+    expect(warns({ members: [], etcd: { ...running.etcd, membersInData: members } })).toBe(false);
+    expect(warns({ members: [] })).toBe(true);
+    // A node that has left still has its old data, but does not stand for a missing member.
+    const left = running.peers.map((peer) => ({ ...peer, name: 'm4', peerUrl: 'http://m4:2380' }));
+    expect(warns({ peers: [...running.peers, ...left] })).toBe(true);
+  });
+
   test('keeps to a narrow terminal, and to what each choice would lose', () => {
     onTestFinished(narrowTo(85));
     const lines = renderRemains(view).split('\n');

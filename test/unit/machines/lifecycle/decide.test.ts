@@ -828,14 +828,15 @@ describe('nodes of which some talk TLS, and some plain HTTP', () => {
         kind: 'ask',
         rule: 'S7',
         reason: 'c speaks plain HTTP, and this node HTTPS: they form no cluster together',
-        command: `Restart c with ${options}, like this node.`,
+        remedies: [{ action: 'enable-tls', on: ['c'], text: expect.stringContaining(options) }],
       });
       const plain = lifecycleFacts({ peers: [overTls('b'), overTls('c')], store });
       expect(decide(plain)).toMatchObject({
         kind: 'ask',
         rule: 'S7',
         reason: 'b, c speak HTTPS, and this node plain HTTP: they form no cluster together',
-        command: `Restart this node with ${options}, like b, c.`,
+        // A prepared node has all of these options already.
+        command: expect.stringMatching(/^Restart this node with .*--tls-migration=switch/),
       });
     },
   );
@@ -908,8 +909,10 @@ test('S28: a removed member that missed a CA rotation is told to get new certifi
   expect(decide(facts)).toMatchObject({
     kind: 'wait',
     rule: 'S1',
-    remedies: [{ action: 'change-flags', text: expect.stringContaining('--ca-cert') }],
+    remedies: [{ action: 'replace-certificates', text: expect.stringContaining('--ca-cert') }],
   });
+  const peers = [{ ...running, status: 'starting' as const }];
+  expect(decide({ ...facts, peers })).toMatchObject({ remedies: [{ on: ['a', 'b'] }] });
 });
 
 test.each([

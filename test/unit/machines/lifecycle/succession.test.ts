@@ -153,7 +153,7 @@ describe('S15: data of a cluster that was given up for one that has no quorum no
     expect(distrusting(there)).toMatchObject({
       kind: 'wait',
       rule: 'S15',
-      remedies: [{ action: 'change-flags', text: expect.stringContaining('--ca-cert') }],
+      remedies: [{ action: 'replace-certificates', text: expect.stringContaining('--ca-cert') }],
     });
     expect(distrusting(peer('x'))).toMatchObject({
       remedies: [{ action: 'start-members' }, { args: ['recover', '--source', 'this-node'] }],
