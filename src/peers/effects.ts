@@ -1,10 +1,18 @@
 import type { Effects } from '../runtime/driver.ts';
-import type { NodeSight } from '../runtime/resources.ts';
+import { type NodeResources, type NodeSight, trackUnderWay } from '../runtime/resources.ts';
 
-/** Creates the effects on gossip, which are the same for a shadow. */
-export function gossipEffects(
-  resources: NodeSight,
-): Pick<Effects, 'useGossipKeys' | 'leaveGossip'> {
+export function peerEffects(resources: NodeResources) {
+  return {
+    ...gossipEffects(resources),
+    meetPeers: async ({ identity }) => {
+      resources.gossip ??= await trackUnderWay(resources, resources.meetPeers(identity));
+      return null;
+    },
+  } satisfies Partial<Effects>;
+}
+
+/** The effects that a node in shadow mode runs too. */
+export function gossipEffects(resources: NodeSight) {
   return {
     useGossipKeys: async ({ ids }) => {
       resources.gossipKeys?.use(ids);
@@ -14,5 +22,5 @@ export function gossipEffects(
       await resources.gossip?.leave();
       return null;
     },
-  };
+  } satisfies Partial<Effects>;
 }

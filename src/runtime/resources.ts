@@ -76,3 +76,15 @@ export type NodeSight = NodeResources<HostSight>;
 export function peersOf({ gossip, belonging }: NodeSight): readonly Peer[] {
   return (gossip?.peers() ?? []).filter((peer) => !isStranger(peer, belonging));
 }
+
+/** Adds work that a stop must wait for. It can outlast the state of the chart that started it. */
+export function trackUnderWay<T>(resources: NodeSight, work: Promise<T>): Promise<T> {
+  resources.underWay = Promise.allSettled([resources.underWay, work]).then(() => undefined);
+  return work;
+}
+
+/** The location of this machine, as a field to spread. Empty until the cloud has identified it. */
+export function knownPlace({ ownPlace }: NodeSight): { readonly place?: CloudPlace } {
+  const place = ownPlace?.();
+  return place?.machine === undefined ? {} : { place };
+}

@@ -305,7 +305,7 @@ export const nodeGuards: readonly Guard[] = [
     rule: 'S16',
     guard: 'a stop looks for the etcd of an e2d before, where none was adopted yet',
     prevents: 'An etcd that runs on, with nobody beside it, after the service was stopped.',
-    file: 'src/node/effects.ts',
+    file: 'src/member/effects.ts',
     find: ' ?? (await leftRunning(resources))',
     without: '',
     caughtBy: {
@@ -341,7 +341,7 @@ export const nodeGuards: readonly Guard[] = [
     rule: 'S17',
     guard: 'a loop that was late is told to the chart',
     prevents: 'A node that never doubts itself.',
-    file: 'src/node/observers.ts',
+    file: 'src/runtime/observe-loop.ts',
     find: 'delayMs > loopDelayMaxMs',
     without: 'false',
     caughtBy: {
@@ -354,7 +354,7 @@ export const nodeGuards: readonly Guard[] = [
     rule: 'S17',
     guard: 'a loop that is late is told to gossip',
     prevents: 'A slow node that accuses all others in gossip.',
-    file: 'src/node/observers.ts',
+    file: 'src/runtime/observe-loop.ts',
     find: 'gossip?.setLocalDelay(delayMs);',
     without: '',
     caughtBy: {

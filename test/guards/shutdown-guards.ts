@@ -66,7 +66,7 @@ export const shutdownGuards: readonly Guard[] = [
     rule: 'S29',
     guard: 'new machines claim the record before they commit the restore',
     prevents: 'A restore after an old member has returned and accepted writes.',
-    file: 'src/node/effects.ts',
+    file: 'src/backup/restore/effects.ts',
     find: 'takeover !== undefined',
     without: 'false',
     caughtBy: simulated('the first claim wins'),

@@ -1,0 +1,55 @@
+import type { NodeEffects } from '../../../machines/node/effects.ts';
+import { endOf } from '../../clock/end-of.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { checkOrder, writeOrder } from '../../etcd/membership/restore-order.ts';
+import type { Effects } from '../../runtime/driver.ts';
+import { type NodeResources, trackUnderWay } from '../../runtime/resources.ts';
+import { takeOver } from '../../shutdown/take-over.ts';
+import { confirmAbsence, confirmLoss } from './confirm-loss.ts';
+import { chooseAsOfNow, refuseLaterWrites } from './later-writes.ts';
+import { takeDataBack } from './way-back.ts';
+
+export function restoreEffects(resources: NodeResources) {
+  const { host, own } = resources;
+  return {
+    chooseSnapshot: (request, signal) =>
+      request.order?.kind === 'rebuild'
+        ? chooseAsOfNow(host, request, signal)
+        : host.chooseSnapshot(request, signal),
+    fetchAhead: async ({ lineages }, signal) => ({ fit: await host.fetchAhead(lineages, signal) }),
+    stageSnapshot: async ({ plan }, signal) => {
+      await host.stageSnapshot(plan, signal);
+      return { planId: plan.id };
+    },
+    discardStaged: async () => {
+      await host.discardStaged(null);
+      return null;
+    },
+    vouchForOrder: async (order, signal) => {
+      await confirmRestoreRequest(order, own, signal);
+      return { planId: order.plan.id };
+    },
+    awaitMachinesGone: ({ machines }, signal) =>
+      machines.length === 0 ? endOf(signal) : resources.awaitMachinesGone(machines, signal),
+    confirmLoss: async ({ formerMembers, takeover, ...request }, signal) => {
+      if (formerMembers === undefined) return confirmLoss(resources, request, signal);
+      await confirmAbsence(formerMembers, resources, signal);
+      if (takeover !== undefined) await takeOver(resources, takeover, signal);
+      return null;
+    },
+    installSnapshot: async ({ plan }) => {
+      if (plan.snapshot?.isRebuild) refuseLaterWrites(await host.surveyData(), plan.snapshot);
+      return host.installSnapshot(plan);
+    },
+    takeDataBack: () => trackUnderWay(resources, takeDataBack(host)),
+  } satisfies Partial<Effects>;
+}
+
+/** Writes this node's restore request to etcd, or checks that etcd holds another node's request. */
+export function confirmRestoreRequest(
+  { plan, isOwn }: Omit<NodeEffects['vouchForOrder']['input'], 'reason'>,
+  own: EtcdEndpoint,
+  signal: AbortSignal,
+): Promise<void> {
+  return (isOwn ? writeOrder : checkOrder)(own, plan, { signal });
+}

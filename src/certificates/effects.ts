@@ -1,0 +1,18 @@
+import { endOf } from '../clock/end-of.ts';
+import type { Effects } from '../runtime/driver.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+
+export function certificateEffects({ host: { certificates } }: NodeResources) {
+  return {
+    publishCertificates: ({ member }, signal) =>
+      certificates?.publish(member, signal) ?? endOf(signal),
+    renewCertificates: async ({ roles }) => {
+      await certificates?.renew(roles);
+      return null;
+    },
+    followRotation: async ({ work }) => {
+      await certificates?.follow(work);
+      return null;
+    },
+  } satisfies Partial<Effects>;
+}

@@ -1,0 +1,10 @@
+import { map, merge, NEVER, type Observable } from 'rxjs';
+import type { NodeEvent } from '../../machines/node/events.ts';
+import type { NodeSight } from '../runtime/resources.ts';
+
+export function observeCertificates({ host, clock }: NodeSight): Observable<NodeEvent> {
+  const readings$ = host.certificates?.readings$() ?? NEVER;
+  return merge(readings$, NEVER).pipe(
+    map((reading) => ({ type: 'certificates.read', atMs: clock.nowMs(), reading })),
+  );
+}

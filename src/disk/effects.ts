@@ -1,0 +1,17 @@
+import type { Effects } from '../runtime/driver.ts';
+import { type NodeResources, trackUnderWay } from '../runtime/resources.ts';
+import { expireMovedAside } from './expire-moved-aside.ts';
+import { rememberReach } from './remember-reach.ts';
+
+export function diskEffects(resources: NodeResources) {
+  const { host } = resources;
+  return {
+    writeIdentity: async ({ identity }) => {
+      await trackUnderWay(resources, host.writeIdentity(identity));
+      return identity;
+    },
+    moveDataAside: async ({ cause }) => ({ movedTo: await host.moveDataAside(cause) }),
+    expireMovedAside: (_, signal) => expireMovedAside(resources, signal),
+    rememberReach: (input, signal) => rememberReach(resources, input, signal),
+  } satisfies Partial<Effects>;
+}

@@ -1,0 +1,19 @@
+import { distinctUntilChanged, from, map, type Observable, of, switchMap } from 'rxjs';
+import type { NodeEvent } from '../../machines/node/events.ts';
+import { repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
+import { knownPlace, type NodeSight } from '../runtime/resources.ts';
+import { withCheck$ } from './with-check.ts';
+
+const hostSurveyEveryMs = 1_000;
+
+/** Checks the disks repeatedly, because a disk may be mounted late or be repaired. */
+export function surveyHost(resources: NodeSight, isRejected: boolean): Observable<NodeEvent> {
+  const { host, clock, scheduler } = resources;
+  const check = () =>
+    from(host.surveyData()).pipe(map((survey) => ({ ...survey, ...knownPlace(resources) })));
+  return repeatProbe$({ everyMs$: of(hostSurveyEveryMs), scheduler }, check).pipe(
+    distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
+    switchMap((survey) => withCheck$(survey, resources, isRejected)),
+    map((survey) => ({ type: 'host.surveyed', atMs: clock.nowMs(), survey })),
+  );
+}

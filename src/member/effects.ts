@@ -1,0 +1,33 @@
+import { EtcdFault } from '../etcd/client/etcd-fault.ts';
+import { handOverOwn } from '../etcd/membership/hand-over.ts';
+import type { Effects } from '../runtime/driver.ts';
+import type { EtcdProcess } from '../runtime/host.ts';
+import { type NodeResources, trackUnderWay } from '../runtime/resources.ts';
+import { endHungEtcd } from './hung-etcd.ts';
+import { launchOwnEtcd } from './launch-own-etcd.ts';
+
+export function memberEffects(resources: NodeResources) {
+  return {
+    launchEtcd: (request, signal) => {
+      const launch = launchOwnEtcd(resources, request, { before: resources.underWay, signal });
+      return trackUnderWay(resources, launch);
+    },
+    handOverLeadership: ({ passedBy = [] }, signal) => handOverOwn(resources, passedBy, signal),
+    stopEtcd: async ({ graceMs, untilMs }) => {
+      if (untilMs !== undefined && resources.clock.nowMs() >= untilMs) {
+        throw new EtcdFault('deadline', 'The turn to restart etcd was over before it began.');
+      }
+      // A launch or an adoption may still be running, and its etcd must be stopped too.
+      await resources.underWay?.catch(() => null);
+      await (resources.etcd ?? (await leftRunning(resources)))?.stop({ graceMs });
+      return null;
+    },
+    endHungEtcd: (request, signal) => endHungEtcd(resources, request, signal),
+  } satisfies Partial<Effects>;
+}
+
+/** Finds the etcd that a previous e2d left running, if this node stops before adopting it. */
+async function leftRunning({ host, config }: NodeResources): Promise<EtcdProcess | null> {
+  const identity = await host.readIdentity();
+  return identity === null ? null : host.adoptEtcd(config.name ?? identity.name);
+}

@@ -1,0 +1,62 @@
+import {
+  distinctUntilChanged,
+  from,
+  map,
+  merge,
+  NEVER,
+  type Observable,
+  switchMap,
+  throwError,
+} from 'rxjs';
+import { roundFreeBytes } from '../../machines/defrag/disk-space.ts';
+import type { NodeEvent } from '../../machines/node/events.ts';
+import type { OwnProbe } from '../../machines/probe-facts.ts';
+import { probeOwn$ } from '../etcd/probes/probe-own.ts';
+import type { Observers } from '../runtime/driver.ts';
+import { probeTiming } from '../runtime/probe-timing.ts';
+import { knownPlace, type NodeSight } from '../runtime/resources.ts';
+import { dataVerdicts } from './data-verdict.ts';
+
+export function memberObservers(resources: NodeSight) {
+  return {
+    observeEtcd: () => observeEtcd(resources),
+    watchEtcd: ({ pid }) => watchEtcd(resources, pid),
+  } satisfies Partial<Observers>;
+}
+
+function observeEtcd(resources: NodeSight): Observable<NodeEvent> {
+  const verdictAt = dataVerdicts(resources);
+  return resources.ownEveryMs$.pipe(
+    distinctUntilChanged(),
+    switchMap((intervalMs) => probeOwn$(resources.own, { ...probeTiming(resources), intervalMs })),
+    map(({ atMs, probe }) => ({
+      type: 'etcd.probed',
+      atMs,
+      probe: { ...probe, ...verdictAt(probe), ...hostFacts(resources) },
+    })),
+  );
+}
+
+/** The fields of a probe that come from the host and not from etcd. */
+function hostFacts(resources: NodeSight): Partial<OwnProbe> {
+  const scheduledAtMs = resources.host.snapshots?.scheduledAtMs() ?? null;
+  const freeBytes = resources.host.disk?.freeBytes() ?? null;
+  return {
+    ...(freeBytes === null ? {} : { diskFreeBytes: roundFreeBytes(freeBytes) }),
+    ...(resources.host.snapshots?.areMissed() ? { snapshotsAreMissed: true } : {}),
+    ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
+    ...knownPlace(resources),
+  };
+}
+
+function watchEtcd(resources: NodeSight, pid: number): Observable<NodeEvent> {
+  const { etcd, clock } = resources;
+  if (pid === 0) return NEVER;
+  if (etcd?.pid !== pid) return throwError(() => new Error(`process ${pid} is not watched`));
+  return merge(
+    from(etcd.exited).pipe(
+      map(({ reason }): NodeEvent => ({ type: 'etcd.exited', atMs: clock.nowMs(), reason })),
+    ),
+    NEVER,
+  );
+}

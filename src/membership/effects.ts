@@ -1,0 +1,112 @@
+import type { ChangeOutcome } from '../../machines/node/effects.ts';
+import { versionsOrdered } from '../../machines/rolling-restart/next-settings.ts';
+import type { Refusal } from '../../machines/rules.ts';
+import { requireQuorumOf } from '../etcd/client/quorum-of.ts';
+import { changeMembership, replaceMember } from '../etcd/membership/change-membership.ts';
+import { readClusterRecord } from '../etcd/membership/cluster-record.ts';
+import { readClusterVersions } from '../etcd/membership/cluster-versions.ts';
+import { concludeSize } from '../etcd/membership/conclude.ts';
+import { leaderTimeoutMs, type MembershipDeps } from '../etcd/membership/locked-work.ts';
+import { writeRestoredRecord } from '../etcd/membership/restored-record.ts';
+import { endRestoredDowngrade } from '../rolling-restart/downgrade.ts';
+import type { Effects } from '../runtime/driver.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import { toFault } from '../runtime/to-fault.ts';
+import { keepRecord, recordCluster } from './keep-record.ts';
+import { leaveCluster } from './leave-cluster.ts';
+import { type LockRequest, lockDeps, lockHolderName } from './lock-deps.ts';
+
+type Change = (deps: MembershipDeps) => Promise<ChangeOutcome>;
+
+export function membershipEffects(resources: NodeResources) {
+  const { host, own, clock } = resources;
+  return {
+    addLearner: ({ peerUrl, ...request }, signal) =>
+      admitSelf(resources, request, signal, (deps) =>
+        changeMembership({ kind: 'addLearner', peerUrl }, deps),
+      ),
+    replaceMember: ({ memberId, peerUrl, ...request }, signal) =>
+      admitSelf(resources, request, signal, (deps) => replaceMember({ memberId, peerUrl }, deps)),
+    changeMembership: (request, signal) =>
+      changeWithQuorum(resources, request, signal, (deps) =>
+        changeMembership(request.change, deps),
+      ),
+    leaveCluster: ({ name }, signal) => leaveCluster(resources, name, signal),
+    concludeSize: async ({ size }, signal) => {
+      const deps = { endpoint: own, nodeName: lockHolderName(resources) };
+      await concludeSize(deps, { size, at: clock.wallTime() }, signal);
+      return null;
+    },
+    recordCluster: async ({ record, restored }, signal) => {
+      if (restored === null) return recordCluster(resources, record, signal);
+      await endRestoredDowngrade(own, { signal });
+      const written = await writeRestoredRecord(own, { record, restored }, { signal });
+      await host.concludeRestore(written, own);
+      return written;
+    },
+    keepRecord: ({ record }, signal) => keepRecord(resources, record, signal),
+  } satisfies Partial<Effects>;
+}
+
+/** Makes a change that adds this node, after checking that it could start as a member. */
+function admitSelf(
+  resources: NodeResources,
+  request: LockRequest,
+  signal: AbortSignal,
+  change: Change,
+): Promise<ChangeOutcome> {
+  return changeWithQuorum(resources, request, signal, async (deps) => {
+    try {
+      // S8: a node that cannot write its identity file must not be added.
+      const identity = await resources.host.readIdentity();
+      if (identity !== null) await resources.host.writeIdentity(identity);
+      const refusal = await refuseVersion(resources, deps.endpoint, signal);
+      if (refusal !== null) return { kind: 'refused', refusal };
+    } catch (problem) {
+      return { kind: 'failed', fault: toFault(problem) };
+    }
+    return change(deps);
+  });
+}
+
+/** S23: returns a refusal if this node's version of etcd cannot join the cluster. */
+async function refuseVersion(
+  { host, endpoints }: NodeResources,
+  endpoint: MembershipDeps['endpoint'],
+  signal: AbortSignal,
+): Promise<Refusal | null> {
+  const bounds = { signal, timeoutMs: leaderTimeoutMs };
+  const versions = await readClusterVersions(endpoint, endpoints, bounds);
+  if ((await host.fitEtcd(versions, signal)) === null) return null;
+  // The version requested for the cluster takes precedence over this node's configuration.
+  const ordered = versionsOrdered(await readClusterRecord(endpoint, bounds));
+  const misfit = await host.fitEtcd({ ...versions, ordered }, signal);
+  return misfit && { rule: 'S23', sentence: `${misfit.sentence}: ${misfit.remedy}` };
+}
+
+/**
+ * Makes a change through the first endpoint that has quorum. Once the change has begun, no other
+ * endpoint is tried.
+ */
+async function changeWithQuorum(
+  resources: NodeResources,
+  request: LockRequest,
+  signal: AbortSignal,
+  change: Change,
+): Promise<ChangeOutcome> {
+  for (const url of request.endpoints) {
+    const endpoint = resources.endpoints.at(url);
+    if (signal.aborted) break;
+    const bounds = { signal, timeoutMs: leaderTimeoutMs };
+    // Without quorum, an attempt would only wait until the lock times out.
+    const hasQuorum = await requireQuorumOf(request.clusterId, endpoint, bounds).then(
+      () => true,
+      () => false,
+    );
+    if (hasQuorum) return change(lockDeps(resources, request, { endpoint, signal }));
+  }
+  return {
+    kind: 'failed',
+    fault: { code: 'unavailable', message: 'no other member is known to ask' },
+  };
+}

@@ -1,0 +1,38 @@
+import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import { type NodeResources, peersOf } from '../runtime/resources.ts';
+
+/** The fields of every effect that works under the membership lock. */
+export type LockRequest = Pick<
+  NodeEffects['changeMembership']['input'],
+  'requiredSize' | 'policy' | 'endpoints' | 'clusterId' | 'place'
+>;
+
+/** The name under which this node holds the membership lock. */
+export function lockHolderName({ gossip, config }: NodeResources): string {
+  return gossip?.name ?? config.host;
+}
+
+/** Collects what work under the membership lock needs. */
+export function lockDeps(
+  resources: NodeResources,
+  { requiredSize, policy, place }: LockRequest,
+  { endpoint, signal }: { readonly endpoint: EtcdEndpoint; readonly signal: AbortSignal },
+) {
+  const { clock, endpoints, machines } = resources;
+  return {
+    endpoint,
+    signal,
+    endpoints,
+    clock,
+    requiredSize,
+    policy,
+    ...(place && { place }),
+    nodeName: lockHolderName(resources),
+    peers: () => peersOf(resources),
+    isTerminated: async (name: string, until: AbortSignal) => {
+      const machine = machines.get(name);
+      return machine !== undefined && resources.isTerminated(machine, until);
+    },
+  };
+}

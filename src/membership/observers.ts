@@ -1,0 +1,113 @@
+import { distinctUntilChanged, filter, map, type Observable, of, switchMap } from 'rxjs';
+import type { ClusterAnswer, Peer } from '../../machines/facts.ts';
+import type { Seeker } from '../../machines/lifecycle/choose-cluster.ts';
+import type { NodeEvent } from '../../machines/node/events.ts';
+import { runsWithQuorum } from '../../machines/quorum.ts';
+import { firstToList, probeMembers$ } from '../etcd/probes/probe-members.ts';
+import { type SurveyTarget, surveyCluster$, surveyOnce$ } from '../etcd/probes/survey-cluster.ts';
+import { pauseOf } from '../runtime/cadence.ts';
+import type { Observers } from '../runtime/driver.ts';
+import { probeTimeoutMs, probeTiming } from '../runtime/probe-timing.ts';
+import type { NodeSight } from '../runtime/resources.ts';
+
+const surveyPauseMs = 100;
+const successorPauseMs = 3_000;
+
+export function membershipObservers(resources: NodeSight) {
+  return {
+    observeMembers: () => observeMembers(resources),
+    surveyCluster: (seeker) =>
+      surveyClusters(resources, seeker, { pauseMs: pauseOf(resources.config, surveyPauseMs) }),
+    surveySuccessor: (seeker) =>
+      surveyClusters(resources, seeker, { pauseMs: successorPauseMs, isRelevant: showsCluster }),
+    // The local cluster is healthy, so its own members are not probed.
+    surveyRivals: ({ seeker, clientUrls }) =>
+      surveyClusters(resources, seeker, {
+        pauseMs: successorPauseMs,
+        isRelevant: showsCluster,
+        isTarget: ({ clusterId, clientUrl }) =>
+          clusterId !== seeker.clusterId && clientUrls.includes(clientUrl),
+      }),
+  } satisfies Partial<Observers>;
+}
+
+function observeMembers(resources: NodeSight): Observable<NodeEvent> {
+  const { endpoints } = resources;
+  return resources.listFrom$.pipe(
+    distinctUntilChanged((before, after) => before.join() === after.join()),
+    switchMap((urls) =>
+      probeMembers$({
+        ...probeTiming(resources),
+        endpoint: firstToList(urls.map((url) => endpoints.at(url))),
+        endpoints,
+        everyMs$: resources.membersEveryMs$,
+        now$: livenessChanges$(resources),
+      }),
+    ),
+    map(({ atMs, members, asked, statuses, progress }) =>
+      'members' in members
+        ? {
+            type: 'members.observed',
+            atMs,
+            observation: { members: members.members, statuses, progress },
+          }
+        : { type: 'members.unlisted', atMs, fault: members, members: asked, statuses },
+    ),
+  );
+}
+
+interface SurveyPlan {
+  readonly pauseMs: number;
+  /** Selects the peers to probe. Default: all. */
+  readonly isTarget?: (peer: Peer) => boolean;
+  /** Selects the answers to report. Default: all. */
+  readonly isRelevant?: (answer: ClusterAnswer) => boolean;
+}
+
+/** Repeatedly asks the peers' etcds which cluster they belong to. */
+function surveyClusters(
+  resources: NodeSight,
+  seeker: Seeker,
+  { pauseMs, isTarget = () => true, isRelevant = () => true }: SurveyPlan,
+): Observable<NodeEvent> {
+  const { config, clock, endpoints, scheduler } = resources;
+  // S22: an etcd at this node's own address is never another member.
+  const isElsewhere = ({ clientUrl }: SurveyTarget) => clientUrl !== config.urls.clientAdvertise;
+  return surveyCluster$({
+    targets$: peers$(resources).pipe(
+      map((peers) => targetsIn(peers.filter(isTarget)).filter(isElsewhere)),
+    ),
+    pauseMs,
+    scheduler,
+    survey$: surveyOnce$({ endpoints, seeker }, probeTimeoutMs),
+  }).pipe(
+    filter(isRelevant),
+    map((answer) => ({ type: 'cluster.surveyed', atMs: clock.nowMs(), answer })),
+  );
+}
+
+function showsCluster(answer: ClusterAnswer): boolean {
+  return answer.kind === 'answers' || (answer.kind === 'silent' && answer.heir !== undefined);
+}
+
+/** Selects the nodes that run etcd or have data. Dead ones count: gossip may be wrong about them. */
+function targetsIn(peers: readonly Peer[]): readonly SurveyTarget[] {
+  return peers
+    .filter(({ status, data }) => status === 'running' || data === 'readable')
+    .map((peer) => {
+      const { clientUrl, clusterId } = peer;
+      return { clientUrl, clusterId, serves: runsWithQuorum(peer) };
+    });
+}
+
+function livenessChanges$(resources: NodeSight): Observable<string> {
+  return peers$(resources).pipe(
+    map((peers) => peers.map(({ name, liveness, status }) => `${name} ${liveness} ${status}`)),
+    map((lines) => lines.join()),
+    distinctUntilChanged(),
+  );
+}
+
+function peers$({ gossip$ }: NodeSight): Observable<readonly Peer[]> {
+  return gossip$.pipe(switchMap((gossip) => gossip?.peers$() ?? of([])));
+}

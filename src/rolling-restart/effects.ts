@@ -1,0 +1,53 @@
+import type { NodeEffects, TurnOutcome } from '../../machines/node/effects.ts';
+import { confirmRestoreRequest } from '../backup/restore/effects.ts';
+import { concludeSettings } from '../etcd/membership/conclude.ts';
+import { lockDeps, lockHolderName } from '../membership/lock-deps.ts';
+import type { Effects } from '../runtime/driver.ts';
+import type { CertificateManager } from '../runtime/host.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import { endDowngrade, lowerStorage } from './downgrade.ts';
+import { checkFetched, restartGate } from './preflight/before-restart.ts';
+import { takeTurn, yieldTurn } from './restart-turn.ts';
+
+export function rollingRestartEffects(resources: NodeResources) {
+  const { host, own, clock } = resources;
+  const blockerOf = restartGate(resources);
+  return {
+    fetchEtcd: async (request, signal) => {
+      const { version, order } = request;
+      if (order !== undefined) await confirmRestoreRequest(order, own, signal);
+      await host.fetchEtcd(version, signal);
+      await checkFetched(host, request, signal);
+      return version;
+    },
+    lowerStorage: async (to, signal) => {
+      await lowerStorage(own, to, { clock, signal });
+      return null;
+    },
+    takeTurn: async (request, signal) =>
+      (await blockerOf(request, signal)) ?? takeRestartLock(resources, request, signal),
+    yieldTurn: async ({ leaseId }, signal) => {
+      await yieldTurn(own, leaseId, signal);
+      return null;
+    },
+    concludeSettings: async ({ settings }, signal) => {
+      if (settings.version !== undefined) await endDowngrade(own, { signal });
+      const deps = { endpoint: own, nodeName: lockHolderName(resources) };
+      await concludeSettings(deps, { settings, at: clock.wallTime() }, signal);
+      return null;
+    },
+  } satisfies Partial<Effects>;
+}
+
+/** Uses only the local etcd, so a node that cannot reach it does not get the lock. */
+async function takeRestartLock(
+  resources: NodeResources,
+  request: NodeEffects['takeTurn']['input'],
+  signal: AbortSignal,
+): Promise<TurnOutcome> {
+  const { certificates } = resources.host;
+  const deps = lockDeps(resources, request, { endpoint: resources.own, signal });
+  const examineTrust: CertificateManager['examineTrust'] = async (members, until) =>
+    certificates?.examineTrust(members, until) ?? { refusal: null, trustedAnew: [] };
+  return takeTurn({ ...deps, examineTrust });
+}

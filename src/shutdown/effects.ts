@@ -1,0 +1,12 @@
+import type { Effects } from '../runtime/driver.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import { recordShutdown, reportStop } from './record-shutdown.ts';
+import { awaitSilence } from './take-over.ts';
+
+export function shutdownEffects(resources: NodeResources) {
+  return {
+    awaitSilence: (request, signal) => awaitSilence(resources, request, signal),
+    reportStop: (request, signal) => reportStop(resources, request, signal),
+    recordShutdown: (request, signal) => recordShutdown(resources, request, signal),
+  } satisfies Partial<Effects>;
+}
