@@ -27,6 +27,7 @@ const direct = {
   'https-proxy-agent': 'a proxy for S3 alone',
   pino: 'the log',
   pkijs: 'certificates',
+  protobufjs: "etcd's messages; gRPC already depends on it",
   rxjs: 'streams of facts',
   xstate: 'the charts',
   yaml: 'the configuration file',

@@ -1,6 +1,13 @@
-import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect,
+  type IncomingHttpHeaders,
+} from 'node:http2';
 import { connect as dialSocket } from 'node:net';
 import { type EndpointTls, socketTls } from './connection.ts';
+import type { EtcdFault } from './etcd-fault.ts';
+import { faultOfGrpcStatus } from './grpc-status.ts';
 
 /** The most bytes that etcd may send before we have read them. */
 const windowBytes = 2 * 1024 * 1024;
@@ -49,4 +56,27 @@ export function grpcRequest(
   request.write(Buffer.concat([prefix, message]));
   if (!stays) request.end();
   return request;
+}
+
+/** Reads the one message of a response. Rejects with an `EtcdFault` if etcd sent an error. */
+export function grpcResponse(request: ClientHttp2Stream, maxBytes = Infinity): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let sizeBytes = 0;
+    let fault: EtcdFault | null | undefined;
+    const noteStatus = (headers: IncomingHttpHeaders) => {
+      fault = faultOfGrpcStatus(headers);
+    };
+    request.once('response', noteStatus).once('trailers', noteStatus);
+    request.on('data', (chunk: Buffer) => {
+      sizeBytes += chunk.length;
+      if (sizeBytes > maxBytes) request.destroy(new Error('the answer is too long'));
+      else chunks.push(chunk);
+    });
+    request.on('error', (problem) => reject(fault ?? problem));
+    request.once('close', () => {
+      if (fault === null) resolve(Buffer.concat(chunks).subarray(prefixBytes));
+      else reject(fault ?? new Error('the connection ended'));
+    });
+  });
 }

@@ -1,5 +1,8 @@
-/** The vendor modules that a connection is made of. */
+/** The large packages that talk to etcd, and the code that needs them. Loaded on first use. */
 export { InterceptingCall } from '@grpc/grpc-js';
 export { noop as noRetries } from 'cockatiel';
 export { Etcd3 } from 'etcd3';
 export { withoutIpServerName } from '../../e2db/ip-server-name.ts';
+export { decodeMessage, encodeMessage } from './messages.ts';
+export { answersIn } from './watch-answers.ts';
+export { encodeWatch } from './watch-messages.ts';

@@ -1,5 +1,5 @@
+import protobuf from 'protobufjs';
 import { EtcdFault } from './etcd-fault.ts';
-import { MessageReader } from './message-reader.ts';
 import { decodeWatchAnswer, type WatchAnswer } from './watch-messages.ts';
 
 const prefixBytes = 5;
@@ -57,10 +57,10 @@ async function* piecesIn(
 }
 
 function endOfWholeFields(bytes: Buffer): number {
-  const reader = new MessageReader(bytes);
+  const reader = protobuf.Reader.create(bytes);
   let end = 0;
   try {
-    for (; reader.next(); end = reader.offset) reader.skip();
+    for (; end < bytes.length; end = reader.pos) reader.skipType(reader.uint32() & 7);
   } catch {
     // The last field is incomplete. If it is malformed instead, decoding it will fail.
   }

@@ -3,8 +3,8 @@ import type { EndpointTls } from './connection.ts';
 import { CompactedFault, EtcdFault, faultAt } from './etcd-fault.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
 import { faultOfGrpcStatus } from './grpc-status.ts';
-import { answersIn } from './watch-answers.ts';
-import { encodeWatch, type WatchAnswer } from './watch-messages.ts';
+import { loadEtcd3 } from './load-etcd3.ts';
+import type { WatchAnswer } from './watch-messages.ts';
 
 export interface WatchCall {
   readonly tls?: EndpointTls | undefined;
@@ -50,6 +50,7 @@ async function* answersOf(
   { tls, from, signal }: WatchCall,
   inFragments: boolean,
 ): AsyncGenerator<WatchAnswer> {
+  const { answersIn, encodeWatch } = await loadEtcd3();
   const failed = (text: string, cause?: unknown) =>
     new EtcdFault(signal.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
   if (signal.aborted) throw failed('the call was ended by its caller.');

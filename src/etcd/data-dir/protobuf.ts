@@ -1,8 +1,8 @@
+import protobuf from 'protobufjs';
+
 /** The number of a field, and what is in it: a number, or bytes such as those of a message. */
 export type Field = readonly [number: number, value: number | bigint | Uint8Array];
 
-/** The most bytes in front of a value: its field's number, and its length. */
-const headBytes = 20;
 const batchFields = 1_000;
 
 /** Encodes a protobuf message. What etcd puts in its log is made of numbers and bytes alone. */
@@ -23,36 +23,16 @@ export function messageOf(fields: Iterable<Field>): Buffer {
 }
 
 function encode(fields: readonly Field[]): Buffer {
-  let room = 0;
-  for (const [, value] of fields) {
-    room += headBytes + (typeof value === 'object' ? value.length : 0);
-  }
-  const bytes = Buffer.allocUnsafe(room);
-  let at = 0;
+  const writer = protobuf.Writer.create();
   for (const [number, value] of fields) {
-    if (typeof value === 'object') {
-      at = putVarint(bytes, at, number * 8 + 2);
-      at = putVarint(bytes, at, value.length);
-      bytes.set(value, at);
-      at += value.length;
-    } else {
-      at = putVarint(bytes, at, number * 8);
-      at = putVarint(bytes, at, value);
-    }
+    if (typeof value === 'object') writer.uint32(number * 8 + 2).bytes(value);
+    else writer.uint32(number * 8).uint64(typeof value === 'bigint' ? halvesOf(value) : value);
   }
-  return bytes.subarray(0, at);
+  // In Node.js the writer always returns a Buffer.
+  return writer.finish() as Buffer;
 }
 
-function putVarint(bytes: Buffer, start: number, value: number | bigint): number {
-  let at = start;
-  if (typeof value === 'bigint') {
-    let rest = BigInt.asUintN(64, value);
-    for (; rest >= 0x80n; rest >>= 7n) bytes[at++] = Number(rest & 0x7fn) | 0x80;
-    bytes[at++] = Number(rest);
-    return at;
-  }
-  let rest = value;
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes[at++] = (rest % 0x80) | 0x80;
-  bytes[at++] = rest;
-  return at;
+function halvesOf(value: bigint): protobuf.Long {
+  const [low, high] = [BigInt.asUintN(32, value), BigInt.asUintN(32, value >> 32n)];
+  return { low: Number(low), high: Number(high), unsigned: true };
 }

@@ -1,8 +1,7 @@
-import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';
+import type { ClientHttp2Session } from 'node:http2';
 import { EtcdFault } from '../../../etcd/client/etcd-fault.ts';
-import { dialHttp2, grpcRequest } from '../../../etcd/client/grpc-over-http2.ts';
-import { faultOfGrpcStatus } from '../../../etcd/client/grpc-status.ts';
-import { MessageReader } from '../../../etcd/client/message-reader.ts';
+import { dialHttp2, grpcRequest, grpcResponse } from '../../../etcd/client/grpc-over-http2.ts';
+import { decodeMessage, type Responses } from '../../../etcd/client/messages.ts';
 import { stallMs } from './replay.ts';
 
 export interface TransactionResult {
@@ -12,13 +11,6 @@ export interface TransactionResult {
   /** The number of deleted keys, including those of nested transactions. */
   readonly deleted: number;
 }
-
-const prefixBytes = 5;
-/** The fields of `TxnResponse` and `ResponseOp`. */
-const responseFields = { header: 1, succeeded: 2, responses: 3 };
-const operationFields = { deleteRange: 3, transaction: 4 };
-const headerRevision = 3;
-const deletedCount = 2;
 
 /** Sends encoded transactions to a scratch etcd. The usual client limits a response to 4 MB. */
 export class TransactionClient {
@@ -37,23 +29,14 @@ export class TransactionClient {
     const lost = (cause?: unknown) =>
       new EtcdFault('unavailable', 'The connection to the scratch etcd was lost.', cause);
     if (this.#session.closed || this.#session.destroyed) throw lost();
-    const response = await new Promise<Buffer>((resolve, reject) => {
-      const request = grpcRequest(this.#session, 'KV/Txn', { message, token: this.#token });
-      const chunks: Buffer[] = [];
-      let fault: EtcdFault | null | undefined;
-      const noteStatus = (headers: IncomingHttpHeaders) => {
-        fault = faultOfGrpcStatus(headers);
-      };
-      request.setTimeout(stallMs, () => request.destroy(new Error('etcd did not respond')));
-      request.once('response', noteStatus).once('trailers', noteStatus);
-      request.on('data', (chunk: Buffer) => chunks.push(chunk));
-      request.on('error', (problem) => reject(fault ?? lost(problem)));
-      request.once('close', () => {
-        if (fault === null) resolve(Buffer.concat(chunks));
-        else reject(fault ?? lost());
-      });
+    const request = grpcRequest(this.#session, 'KV/Txn', { message, token: this.#token });
+    request.setTimeout(stallMs, () => request.destroy(new Error('etcd did not respond')));
+    const bytes = await grpcResponse(request).catch((problem) => {
+      throw problem instanceof EtcdFault ? problem : lost(problem);
     });
-    return decodeResult(new MessageReader(response, prefixBytes));
+    const response = decodeMessage('TxnResponse', bytes);
+    const revision = response.header?.revision.toNumber() ?? 0;
+    return { revision, succeeded: response.succeeded, deleted: deletedBy(response) };
   }
 
   close(): void {
@@ -61,30 +44,10 @@ export class TransactionClient {
   }
 }
 
-function decodeResult(reader: MessageReader): TransactionResult {
-  let [revision, succeeded, deleted] = [0, false, 0];
-  while (reader.next()) {
-    const { field } = reader;
-    if (field === responseFields.header) revision = numberIn(reader.message(), headerRevision);
-    else if (field === responseFields.succeeded) succeeded = reader.number() === 1;
-    else if (field === responseFields.responses) deleted += deletedBy(reader.message());
-    else reader.skip();
+function deletedBy({ responses }: Responses['TxnResponse']): number {
+  let count = 0;
+  for (const { deleteRange, transaction } of responses) {
+    count += transaction === null ? (deleteRange?.deleted.toNumber() ?? 0) : deletedBy(transaction);
   }
-  return { revision, succeeded, deleted };
-}
-
-/** A `ResponseOp` has exactly one field. */
-function deletedBy(reader: MessageReader): number {
-  if (!reader.next()) return 0;
-  if (reader.field === operationFields.transaction) return decodeResult(reader.message()).deleted;
-  if (reader.field === operationFields.deleteRange) return numberIn(reader.message(), deletedCount);
-  return 0;
-}
-
-function numberIn(reader: MessageReader, field: number): number {
-  while (reader.next()) {
-    if (reader.field === field) return reader.number();
-    reader.skip();
-  }
-  return 0;
+  return count;
 }

@@ -5,7 +5,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { watchAllKeys } from '../../../../src/etcd/client/watch-stream.ts';
 
 test('a watch can be ended while it is being connected, without an error that nobody hears', async () => {
-  const server = createServer().listen(0, '127.0.0.1');
+  let connections = 0;
+  const server = createServer(() => {
+    connections += 1;
+  }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -23,5 +26,6 @@ test('a watch can be ended while it is being connected, without an error that no
     await expect(first).rejects.toMatchObject({ code: 'aborted' });
   }
   await moment();
+  expect(connections).toBeGreaterThan(0);
   expect(unheard).toEqual([]);
 });
