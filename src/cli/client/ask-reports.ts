@@ -53,10 +53,6 @@ const logPositionShape = {
   fields: { revision: 'number', raftTerm: 'number', raftIndex: 'number' },
 } satisfies Shape<LogPosition>;
 
-function isLogPosition(value: unknown): value is LogPosition {
-  return fits(value, logPositionShape);
-}
-
 /**
  * Has a node ask its etcd at this moment how far the cluster has come. Returns null when there is
  * no answer: then the latest writes are not known.
@@ -66,7 +62,7 @@ export async function askLogPosition(
   options: AskOptions,
 ): Promise<LogPosition | null> {
   const position = await askOrNull(node, { method: 'standing' }, options);
-  return isLogPosition(position) ? position : null;
+  return fits<LogPosition>(position, logPositionShape) ? position : null;
 }
 
 const memberViewShape = {
@@ -90,10 +86,6 @@ const comparisonShape = {
   },
 } satisfies Shape<MemberComparison>;
 
-function isComparison(value: unknown): value is MemberComparison {
-  return fits(value, comparisonShape);
-}
-
 /**
  * Has a node ask every member of its cluster. Throws as `askNode` does, and `E2D_CONTROL_MISMATCH`.
  */
@@ -103,14 +95,8 @@ export async function askMembers(
 ): Promise<MemberComparison> {
   const request = { method: 'members', ...(isBrief ? { isBrief } : {}) };
   const comparison = await askNode(wayTo(node), request, options);
-  if (isComparison(comparison)) return comparison;
+  if (fits<MemberComparison>(comparison, comparisonShape)) return comparison;
   throw otherVersion(node);
-}
-
-const obstacleShape = { fields: { sentence: 'text' } } satisfies Shape<{ sentence: string }>;
-
-function isObstacle(value: unknown): value is { readonly sentence: string } {
-  return fits(value, obstacleShape);
 }
 
 /**
@@ -124,7 +110,9 @@ export async function askObstacle(
 ): Promise<string | null> {
   const request = { method: 'obstacle', order };
   const answer = await askOrNull(node, request, options);
-  return isObstacle(answer) ? answer.sentence : null;
+  return fits<{ sentence: string }>(answer, { fields: { sentence: 'text' } })
+    ? answer.sentence
+    : null;
 }
 
 const restoreDiskShape = {
@@ -136,17 +124,13 @@ const restoreDiskShape = {
   },
 } satisfies Shape<RestoreDisk>;
 
-function isRestoreDisk(value: unknown): value is RestoreDisk {
-  return fits(value, restoreDiskShape);
-}
-
 /** Returns null if the node does not say, as with older versions. It checks the space later. */
 export async function askRestoreDisk(
   node: NodeAddress,
   options: AskOptions,
 ): Promise<RestoreDisk | null> {
   const answer = await askOrNull(node, { method: 'restoreDisk' }, options);
-  return isRestoreDisk(answer) ? answer : null;
+  return fits<RestoreDisk>(answer, restoreDiskShape) ? answer : null;
 }
 
 interface WrittenReceipt {
@@ -174,10 +158,6 @@ const receiptShape = {
   },
 } satisfies Shape<WrittenReceipt>;
 
-function isReceipt(value: unknown): value is WrittenReceipt {
-  return fits(value, receiptShape);
-}
-
 /**
  * Returns the receipt that a node has written of the restore that began its lineage. Returns null
  * when there is none, or no answer.
@@ -187,7 +167,7 @@ export async function askReceipt(
   options: AskOptions,
 ): Promise<WrittenReceipt | null> {
   const written = await askOrNull(node, { method: 'receipt' }, options);
-  return isReceipt(written) ? written : null;
+  return fits<WrittenReceipt>(written, receiptShape) ? written : null;
 }
 
 export interface InspectionOptions extends AskOptions {
@@ -223,7 +203,7 @@ function isTooOld(error: unknown): boolean {
   );
 }
 
-function otherVersion(node: NodeAddress, cause?: unknown): E2dError {
+export function otherVersion(node: NodeAddress, cause?: unknown): E2dError {
   return new E2dError(
     `The e2d of ${placeOf(node)} reports in a form that this e2d does not know.`,
     {

@@ -25,10 +25,6 @@ const storeShape = {
   },
 } satisfies Shape<StoreReport>;
 
-function isStoreReport(value: unknown): value is StoreReport {
-  return fits(value, storeShape);
-}
-
 /**
  * Asks a node for the settings of its backup store. Returns null if it has none. An older e2d only
  * reports the URL, in its status. Throws as `askStatus` does.
@@ -44,7 +40,7 @@ export async function askStore(
     if (problem instanceof E2dError && rejections.includes(problem.code)) return undefined;
     throw problem;
   });
-  if (answer === null || isStoreReport(answer)) return answer;
+  if (answer === null || fits<StoreReport>(answer, storeShape)) return answer;
   const url = (status ?? (await askStatus(node, options))).snapshots?.storeUrl ?? null;
   if (url === null) return null;
   return {

@@ -2,7 +2,8 @@ import type { StateValue } from 'xstate';
 
 /**
  * The description of all values of a type. It is complete by construction: it does not compile when
- * a field is left out that every version sends.
+ * a field is left out that every version sends. It is used instead of zod because `e2d status`
+ * must start without loading a package.
  */
 export type Shape<T> = [T] extends [string]
   ? 'text'
@@ -44,7 +45,7 @@ export const maybeText = { maybe: 'text' } as const;
 export const maybeNumber = { maybe: 'number' } as const;
 
 /** Tells whether a value has a shape. The value may have more fields than the shape. */
-export function fits(value: unknown, shape: AnyShape): boolean {
+export function fits<T>(value: unknown, shape: Shape<T> & AnyShape): value is T {
   try {
     return fitsAll(value, shape);
   } catch (error) {

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { thisMachine } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { controlSocketOf, resolvePaths } from '../../config/paths.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
 import type { GossipKeysReport } from '../../peers/gossip-keys.ts';
+import { otherVersion } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
@@ -34,11 +34,4 @@ export function renderKeys({ source, ids, problem }: GossipKeysReport): string {
   const lines = ids.map((id, index) => `${id}  ${index === 0 ? 'sends and accepts' : 'accepts'}`);
   const trouble = problem === null ? [] : [`They stay as they were: ${problem}`];
   return `${[`Keys of ${source}:`, ...lines, ...trouble].join('\n')}\n`;
-}
-
-function otherVersion(stateDir: string): E2dError {
-  return new E2dError(`The e2d of ${stateDir} reports in a form that this e2d does not know.`, {
-    code: 'E2D_CONTROL_MISMATCH',
-    remedy: 'Use the version of e2d that runs there: its log says which.',
-  });
 }

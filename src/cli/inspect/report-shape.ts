@@ -62,7 +62,7 @@ const inspectReport: Shape<InspectReport> = {
  * known here.
  */
 export function isInspectReport(value: unknown): value is InspectReport {
-  return fits(value, inspectReport) && hasKnownRules(value as InspectReport);
+  return fits<InspectReport>(value, inspectReport) && hasKnownRules(value);
 }
 
 /** A rule of another version has no sentence here. */

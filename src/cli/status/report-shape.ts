@@ -128,5 +128,5 @@ export const statusReport: Shape<StatusReport> = {
  * known here.
  */
 export function isStatusReport(value: unknown): value is StatusReport {
-  return fits(value, statusReport);
+  return fits<StatusReport>(value, statusReport);
 }

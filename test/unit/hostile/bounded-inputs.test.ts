@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { StateValue } from 'xstate';
 import { storeError } from '../../../src/backup/store/store-error.ts';
 import { parseStoreUrl } from '../../../src/backup/store/store-url.ts';
 import { fits } from '../../../src/cli/client/shape.ts';
@@ -141,7 +142,7 @@ describe('what comes from elsewhere', () => {
   test('may nest as deep as a parser goes', () => {
     const objects = `${'{"a":'.repeat(20_000)}1${'}'.repeat(20_000)}`;
     const nested: unknown = JSON.parse(objects);
-    expect(fits(nested, 'state')).toBe(false);
+    expect(fits<StateValue>(nested, 'state')).toBe(false);
     const head = `"format":"${formatName}"`;
     const problemOf = (line: string) => {
       const header = decodeHeader(Buffer.from(line));
