@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { jsonOrNull } from '../errors/json-or-null.ts';
 
 const line = z.object({
   msg: z.string(),
@@ -56,11 +57,7 @@ export function fromLog(text: string): string | null {
 }
 
 function parse(text: string): z.infer<typeof line> | null {
-  try {
-    return line.safeParse(JSON.parse(text)).data ?? null;
-  } catch {
-    return null;
-  }
+  return line.safeParse(jsonOrNull(text)).data ?? null;
 }
 
 function behind(rule: string | null | undefined): string {

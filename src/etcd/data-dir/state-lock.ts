@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import { takesNoWrites } from '../../errors/disk-trouble.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { identifyProcess, isSameProcessAlive } from '../process/proc.ts';
 import { ensureStateDir } from './ensure-data-dir.ts';
 import { readSmallFile } from './small-file.ts';
@@ -133,11 +134,7 @@ async function idOf(folder: string): Promise<string> {
 }
 
 function parseHolder(text: string): Holder | null {
-  try {
-    return holderSchema.parse(JSON.parse(text));
-  } catch {
-    return null;
-  }
+  return holderSchema.safeParse(jsonOrNull(text)).data ?? null;
 }
 
 async function linkUnlessThere(from: string, to: string): Promise<boolean> {

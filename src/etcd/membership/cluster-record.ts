@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { ClusterRecord } from '../../../machines/facts.ts';
 import { fieldsOfLater } from '../../errors/fields-of-later.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue } from '../client/endpoint.ts';
 import { clusterRecordKey } from './keys.ts';
@@ -132,10 +133,8 @@ export function nextRecord(record: ClusterRecord, before = ''): string {
  * is replaced by one.
  */
 export function parseClusterRecord({ value }: Pick<KeyValue, 'value'>): ClusterRecord | null {
-  try {
-    const { parent, ...record } = clusterRecordSchema.parse(JSON.parse(value));
-    return parent === undefined ? record : { ...record, parent };
-  } catch {
-    return null;
-  }
+  const { data } = clusterRecordSchema.safeParse(jsonOrNull(value));
+  if (data === undefined) return null;
+  const { parent, ...record } = data;
+  return parent === undefined ? record : { ...record, parent };
 }

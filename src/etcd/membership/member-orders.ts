@@ -4,6 +4,7 @@ import type { ClusterRecord } from '../../../machines/facts.ts';
 import { seatsOf } from '../../../machines/membership/size.ts';
 import { nextSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue, Revision } from '../client/endpoint.ts';
 import { EtcdFault } from '../client/etcd-fault.ts';
@@ -295,9 +296,5 @@ async function find(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<Found>
 
 /** What else somebody wrote there is as good as nothing: it tells only of the past. */
 function parseOrders(value: string | undefined): readonly ClusterOrder[] {
-  try {
-    return z.array(orderSchema).parse(JSON.parse(value ?? '[]'));
-  } catch {
-    return [];
-  }
+  return z.array(orderSchema).safeParse(jsonOrNull(value ?? '')).data ?? [];
 }

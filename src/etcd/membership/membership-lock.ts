@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { ClusterOrders } from '../../../machines/cluster-orders.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import type { Pause } from '../../../machines/pause-facts.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type {
   CallOptions,
@@ -147,11 +148,7 @@ const replacementSchema = z.object({ kind: z.literal('sameAddress'), peerUrl: z.
 
 /** Returns the peer URL in the ground of a removal (S12); null for another ground. */
 function replacedAt(value: string): string | null {
-  try {
-    return replacementSchema.parse(JSON.parse(value)).peerUrl;
-  } catch {
-    return null;
-  }
+  return replacementSchema.safeParse(jsonOrNull(value)).data?.peerUrl ?? null;
 }
 
 /** What a client wrote back has no lease: it would count for ever, and not for an hour. */
@@ -219,10 +216,5 @@ export async function releaseLock(endpoint: EtcdEndpoint, lock: MembershipLock):
 /** Reads who holds the lock from the value of its key. */
 export function parseHolder(value: string | undefined): LockHolder {
   const unknownHolder = { node: 'unknown', change: 'unknown' };
-  if (value === undefined) return unknownHolder;
-  try {
-    return holderSchema.parse(JSON.parse(value));
-  } catch {
-    return unknownHolder;
-  }
+  return holderSchema.safeParse(jsonOrNull(value ?? '')).data ?? unknownHolder;
 }

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { ordersIn } from '../../../machines/cluster-orders.ts';
 import type { Pause } from '../../../machines/pause-facts.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue } from '../client/endpoint.ts';
 import { parseClusterRecord } from './cluster-record.ts';
@@ -12,11 +13,7 @@ const pauseSchema = z.object({ by: told, why: told, at: z.iso.datetime().exactOp
 
 /** Reads the value of the pause's key. Whatever else stands there pauses the cluster, too (S1). */
 export function parsePause(value: string): Pause {
-  try {
-    return pauseSchema.parse(JSON.parse(value));
-  } catch {
-    return { by: null, why: null };
-  }
+  return pauseSchema.safeParse(jsonOrNull(value)).data ?? { by: null, why: null };
 }
 
 /** A new leader gives every lease its whole time again, so the end of a pause is asked for anew. */

@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import type { MemberId } from '../../../machines/facts.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
 import type {
   CallOptions,
   EtcdEndpoint,
@@ -140,9 +141,5 @@ function reissuedIn(found: readonly KeyValue[] = []): Reissued {
 }
 
 function parsed<T>(schema: z.ZodType<T>, text: string): T | null {
-  try {
-    return schema.safeParse(JSON.parse(text)).data ?? null;
-  } catch {
-    return null;
-  }
+  return schema.safeParse(jsonOrNull(text)).data ?? null;
 }

@@ -82,11 +82,7 @@ export async function readPidFile(stateDir: string): Promise<EtcdPidFile | 'dama
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw error;
   }
-  try {
-    return pidFileSchema.parse(JSON.parse(text));
-  } catch {
-    return 'damaged';
-  }
+  return pidFileSchema.safeParse(jsonOrNull(text)).data ?? 'damaged';
 }
 
 /** Forgets a process that is known to have ended; another one's record stays. */
