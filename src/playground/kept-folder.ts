@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { E2dError } from '../errors/e2d-error.ts';
 import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts';
+import { nullIfMissing } from '../files/missing.ts';
 import { type Listeners, loopbackListeners } from './loopback.ts';
 import { killAllIn } from './processes.ts';
 import { refuseLongPath } from './sandbox.ts';
@@ -72,10 +73,7 @@ async function refuseOthers(folder: string): Promise<void> {
 
 async function listenersIn(folder: string, size: number): Promise<readonly Listeners[]> {
   const file = join(folder, listenersFile);
-  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return null;
-    throw error;
-  });
+  const text = await readFile(file, 'utf8').catch(nullIfMissing);
   if (text === null) {
     const listeners = await loopbackListeners(size);
     await writeFile(file, JSON.stringify(listeners));

@@ -8,6 +8,7 @@ import type { Clock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { syncFolder } from '../../files/sync-folder.ts';
 import { requireRoom, restoreBytes } from './disk-room.ts';
 import { type Mate, membersOf } from './living-mates.ts';
@@ -242,11 +243,5 @@ export class RestoreStaging {
 }
 
 async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (problem) {
-    if ((problem as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw problem;
-  }
+  return (await stat(path).catch(nullIfMissing)) !== null;
 }

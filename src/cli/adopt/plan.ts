@@ -18,6 +18,7 @@ import {
   readCredentials,
   readProcessLink,
 } from '../../etcd/process/proc.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { outdatedFlags } from '../../tls-migration/outdated-flags.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
@@ -142,10 +143,7 @@ async function fileMeant(
   const findings = openFindings();
   const variables = fromVariables(env, findings);
   const file = configFileOf({ flags }, { env, cwd });
-  const before = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return null;
-    throw error;
-  });
+  const before = await readFile(file, 'utf8').catch(nullIfMissing);
   const given = [...flags.given, ...variables].find(({ option }) => option === 'data-dir')?.text;
   const ofFile = openFindings();
   const written = before === null ? [] : fromFile(file, before, ofFile);

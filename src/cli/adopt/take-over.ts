@@ -19,6 +19,7 @@ import { pidOfEtcdOn } from '../../etcd/process/adopt.ts';
 import { EtcdLog } from '../../etcd/process/etcd-log.ts';
 import { pidFilePath, writePidFile } from '../../etcd/process/pid-file.ts';
 import { identifyProcess, readMachineId, readProcessLink } from '../../etcd/process/proc.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { noTurns, turnTtlSeconds } from '../../rolling-restart/restart-turn.ts';
 import { askHere } from '../client/ask-reports.ts';
 import { listenForHangUp } from '../stop-signals.ts';
@@ -208,10 +209,8 @@ export async function disableSupervisor({
     });
   }
   if (supervisor.kind === 'manifest') {
-    await rename(supervisor.path, keptManifest(supervisor.path)).catch((error) => {
-      // It was moved before this was cut short.
-      if (error.code !== 'ENOENT') throw error;
-    });
+    // An interrupted run may already have moved it.
+    await rename(supervisor.path, keptManifest(supervisor.path)).catch(nullIfMissing);
   }
   const isThere = pid !== null && (await pidOfEtcdOn(config.dataDir)) === pid;
   if (supervisor.kind === 'nobody' && isThere) process.kill(pid, 'SIGTERM');

@@ -1,6 +1,7 @@
 import { lstat, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 
 /**
  * Checks that a control socket can be trusted before anything is sent to it: one that another user
@@ -17,12 +18,7 @@ export async function examineSocket(path: string): Promise<{ readonly token: str
   if (!trusted.includes(around.uid)) throw untrusted(`${folder} belongs to user ${around.uid}`);
   if ((around.mode & 0o022) !== 0) throw untrusted(`others may write to ${folder}`);
   if (!trusted.includes(socket.uid)) throw untrusted(`${path} belongs to user ${socket.uid}`);
-  const token = await readFile(join(folder, 'control.token'), 'utf8').catch(
-    (problem: NodeJS.ErrnoException) => {
-      if (problem.code === 'ENOENT') return null;
-      throw problem;
-    },
-  );
+  const token = await readFile(join(folder, 'control.token'), 'utf8').catch(nullIfMissing);
   return { token: token === null ? null : token.trim() };
 }
 

@@ -1,4 +1,5 @@
 import { type FileHandle, open } from 'node:fs/promises';
+import { nullIfMissing } from '../../files/missing.ts';
 
 const magic = 0xed0cdaed;
 const pageHeaderBytes = 16;
@@ -25,13 +26,8 @@ export interface Meta {
 
 /** Looks at a bbolt file without locking it; a running etcd is not disturbed. */
 export async function readBoltFile(path: string): Promise<BoltFile> {
-  let file: FileHandle;
-  try {
-    file = await open(path, 'r');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { kind: 'missing' };
-    throw error;
-  }
+  const file = await open(path, 'r').catch(nullIfMissing);
+  if (file === null) return { kind: 'missing' };
   try {
     return await inspect(file);
   } finally {

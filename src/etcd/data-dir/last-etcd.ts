@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { readPidFile } from '../process/pid-file.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 import { stampOf } from './data-stamp.ts';
@@ -34,7 +35,7 @@ export async function writeLastEtcd(
 /** Records the version of an etcd that already runs, unless its launch did. */
 export async function ensureLastEtcd(stateDir: string, version: string): Promise<void> {
   if (!versionSchema.safeParse(version).success) return;
-  const text = await readText(stateDir);
+  const text = await readSmallFile(pathIn(stateDir)).catch(nullIfMissing);
   if (parse(text ?? '')?.version !== version) await writeLastEtcd(stateDir, version);
 }
 
@@ -44,7 +45,7 @@ export async function ensureLastEtcd(stateDir: string, version: string): Promise
  * count. Rejects when the file is there and cannot be read.
  */
 export async function readLastEtcd(stateDir: string, dataDir?: string): Promise<string | null> {
-  const text = await readText(stateDir);
+  const text = await readSmallFile(pathIn(stateDir)).catch(nullIfMissing);
   if (text === null) {
     // An earlier e2d wrote only this, and only while etcd runs.
     const running = await readPidFile(stateDir);
@@ -62,11 +63,4 @@ export function dataStamp(dataDir: string): Promise<string | null> {
 
 function parse(text: string): LastEtcd | undefined {
   return schema.safeParse(jsonOrNull(text)).data;
-}
-
-function readText(stateDir: string): Promise<string | null> {
-  return readSmallFile(pathIn(stateDir)).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return null;
-    throw error;
-  });
 }

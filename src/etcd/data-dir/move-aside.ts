@@ -1,6 +1,7 @@
 import { lstat, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { syncFolder } from '../../files/sync-folder.ts';
 
 const movedName = /^member\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.[a-z0-9-]+$/;
@@ -46,13 +47,7 @@ export function movedAsideAt(name: string): Date | null {
 }
 
 async function exists(path: string): Promise<boolean> {
-  try {
-    await lstat(path);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  }
+  return (await lstat(path).catch(nullIfMissing)) !== null;
 }
 
 function refusal(from: string, problem: string, cause?: unknown): E2dError {

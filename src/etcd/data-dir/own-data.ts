@@ -1,6 +1,7 @@
 import { lstat, open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostSurvey } from '../../../machines/disk-facts.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { readBoltFile } from './bolt-file.ts';
 import { stampOf } from './data-stamp.ts';
 import { readDatabaseMembers } from './database-members.ts';
@@ -124,12 +125,7 @@ function awayLog(member: string): Found {
 }
 
 async function namesIn(directory: string): Promise<readonly string[] | null> {
-  try {
-    return await readdir(directory);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw error;
-  }
+  return readdir(directory).catch(nullIfMissing);
 }
 
 /** Nothing here is e2d's to move aside, so no member can be made in its place (S3). */

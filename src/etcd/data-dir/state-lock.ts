@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { takesNoWrites } from '../../errors/disk-trouble.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { identifyProcess, isSameProcessAlive } from '../process/proc.ts';
 import { ensureStateDir } from './ensure-data-dir.ts';
 import { readSmallFile } from './small-file.ts';
@@ -119,13 +120,7 @@ async function clearIfStale(path: string, stateDir: string, grave: string): Prom
 
 /** Tells whether there was a file to rename. */
 async function renameIfThere(from: string, to: string): Promise<boolean> {
-  try {
-    await rename(from, to);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  }
+  return (await rename(from, to).catch(nullIfMissing)) !== null;
 }
 
 async function idOf(folder: string): Promise<string> {
@@ -148,12 +143,7 @@ async function linkUnlessThere(from: string, to: string): Promise<boolean> {
 }
 
 async function readOrNull(path: string): Promise<string | null> {
-  try {
-    return await readSmallFile(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw error;
-  }
+  return readSmallFile(path).catch(nullIfMissing);
 }
 
 function alreadyRunning(stateDir: string, holder: string): E2dError {

@@ -1,6 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LogEnd } from '../../../machines/facts.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { readFields, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
 
 /**
@@ -32,12 +33,8 @@ export const restoredTerm = 1;
 
 /** Tells whether an etcd has ever served this log: one that was only restored had no leader yet. */
 export async function hasHadLeader(directory: string): Promise<boolean> {
-  try {
-    return (await readLogEnd(directory)).term > restoredTerm;
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return false;
-    throw error;
-  }
+  const end = await readLogEnd(directory).catch(nullIfMissing);
+  return end !== null && end.term > restoredTerm;
 }
 
 const nowhere: LogEnd = { term: 0, index: 0 };

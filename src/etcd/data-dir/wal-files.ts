@@ -1,5 +1,6 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { nullIfMissing } from '../../files/missing.ts';
 import { recordAt, recordTypes, walNamesIn } from './wal-records.ts';
 
 const firstWalName = `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`;
@@ -20,13 +21,8 @@ export type WalFiles =
  * whether the log is whole: it mends what the loss of power leaves, such as an empty last file.
  */
 export async function readWalFiles(directory: string): Promise<WalFiles> {
-  let names: readonly string[];
-  try {
-    names = await walNamesIn(directory);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { kind: 'missing' };
-    throw error;
-  }
+  const names = await walNamesIn(directory).catch(nullIfMissing);
+  if (names === null) return { kind: 'missing' };
   const newest = names.at(-1);
   if (newest === undefined) return { kind: 'missing' };
   if (newest !== firstWalName) return { kind: 'used' };

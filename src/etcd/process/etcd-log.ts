@@ -1,5 +1,6 @@
 import { copyFile, type FileHandle, open, rename, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
+import { nullIfMissing } from '../../files/missing.ts';
 
 export interface LogLimits {
   readonly maxBytes: number;
@@ -53,13 +54,8 @@ export class EtcdLog {
    * truncated since (it is shorter than `offset`), all of it is younger.
    */
   async tail(offset: number): Promise<string> {
-    let file: FileHandle;
-    try {
-      file = await open(this.path, 'r');
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
-      throw error;
-    }
+    const file = await open(this.path, 'r').catch(nullIfMissing);
+    if (file === null) return '';
     try {
       const { size } = await file.stat();
       const start = Math.max(offset <= size ? offset : 0, size - tailBytes);
@@ -75,20 +71,11 @@ export class EtcdLog {
   async #shiftOlder(): Promise<void> {
     await rm(`${this.path}.${this.#limits.keep}`, { force: true });
     for (let number = this.#limits.keep - 1; number >= 1; number -= 1) {
-      try {
-        await rename(`${this.path}.${number}`, `${this.path}.${number + 1}`);
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-      }
+      await rename(`${this.path}.${number}`, `${this.path}.${number + 1}`).catch(nullIfMissing);
     }
   }
 }
 
 async function sizeOf(path: string): Promise<number> {
-  try {
-    return (await stat(path)).size;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
-    throw error;
-  }
+  return (await stat(path).catch(nullIfMissing))?.size ?? 0;
 }

@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { nullIfMissing } from '../../files/missing.ts';
 import { writeFileAtomically } from '../data-dir/atomic-file.ts';
 import { readSmallFile } from '../data-dir/small-file.ts';
 
@@ -75,13 +76,8 @@ export async function writePidFile(stateDir: string, record: EtcdPidFile): Promi
 
 /** Null when there is none; `damaged` when there is one that says nothing usable. */
 export async function readPidFile(stateDir: string): Promise<EtcdPidFile | 'damaged' | null> {
-  let text: string;
-  try {
-    text = await readSmallFile(pidFilePath(stateDir));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw error;
-  }
+  const text = await readSmallFile(pidFilePath(stateDir)).catch(nullIfMissing);
+  if (text === null) return null;
   return pidFileSchema.safeParse(jsonOrNull(text)).data ?? 'damaged';
 }
 
