@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { MemberId } from '../../../machines/facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { readFields, readWritten, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+import { readFields, readWritten, recordsIn, recordTypes, walNamesIn } from './wal-records.ts';
 
 /** An entry that changes the members: {Type = 1, Data = 4}. */
 const confChangeEntry = 1n;
@@ -22,7 +22,7 @@ export async function readLoggedAddresses(
   const found = new Map<MemberId, readonly string[]>();
   for (const name of (await walNamesIn(directory)).slice(-2)) {
     const bytes = await readWritten(join(directory, name));
-    for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) {
+    for (const at of recordsIn(bytes)) {
       // Of ordinary entries, whose type is 0, nothing but the first byte has to be read.
       if (at.type !== recordTypes.entry || at.data[0] !== 0x08) continue;
       const change = changeIn(at.data);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { MemberId } from '../../../machines/facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { readFields, readWritten, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+import { readFields, readWritten, recordsIn, recordTypes, walNamesIn } from './wal-records.ts';
 
 const attributesSchema = z.object({ clientURLs: z.array(z.string()).min(1) });
 
@@ -29,7 +29,7 @@ export async function readPublishedUrls(
 /** Returns what a file of the log says last of it; undefined where it says nothing. */
 function toldIn(bytes: Buffer, id: MemberId): readonly string[] | null | undefined {
   let told: readonly string[] | null | undefined;
-  for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) {
+  for (const at of recordsIn(bytes)) {
     if (at.type !== recordTypes.entry) continue;
     const data = readFields(at.data).get(4);
     if (!Buffer.isBuffer(data)) continue;

@@ -1,5 +1,12 @@
 import { join } from 'node:path';
-import { readFields, readWritten, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+import {
+  indexIn,
+  readFields,
+  readWritten,
+  recordsIn,
+  recordTypes,
+  walNamesIn,
+} from './wal-records.ts';
 
 /** A request to etcd as it stands in the log: a write, or another change of what clients see. */
 export interface LoggedRequest {
@@ -36,11 +43,11 @@ export async function readRequestsAfter(
   index: number,
 ): Promise<readonly LoggedRequest[]> {
   const names = await walNamesIn(directory);
-  const from = names.findLastIndex((name) => firstIndexOf(name) <= index + 1);
+  const from = names.findLastIndex((name) => indexIn(name) <= index + 1);
   let entries: LoggedEntry[] = [];
   for (const name of names.slice(Math.max(0, from))) {
     const bytes = await readWritten(join(directory, name));
-    for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) {
+    for (const at of recordsIn(bytes)) {
       if (at.type !== recordTypes.entry) continue;
       const entry = entryIn(at.data);
       if (entry.index <= index) {
@@ -58,11 +65,6 @@ export async function readRequestsAfter(
     throw new Error(`its log does not go on after entry ${index}, where its database ends`);
   }
   return entries.flatMap(({ request }) => (request === null ? [] : [request]));
-}
-
-/** `<number>-<index of the first entry>.wal`, in hexadecimal digits. */
-function firstIndexOf(name: string): number {
-  return Number.parseInt(name.slice(17, 33), 16);
 }
 
 export function entryIn(record: Buffer): LoggedEntry {

@@ -6,9 +6,10 @@ import type { V2Content } from '../../../machines/preflight/v2-data.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import {
   bytesIn,
+  indexIn,
   readFields,
   readWritten,
-  recordAt,
+  recordsIn,
   recordTypes,
   walNamesIn,
 } from './wal-records.ts';
@@ -29,11 +30,6 @@ export async function readV2Content(dataDir: string, signal: AbortSignal): Promi
     if (request !== null) return { hasKeys, request };
   }
   return { hasKeys, request: null };
-}
-
-/** The names of WAL and snapshot files both end with a Raft index in hex. */
-function indexIn(name: string): number {
-  return Number.parseInt(name.slice(17, 33), 16);
 }
 
 function directoryOf<Child extends z.ZodType>(child: Child) {
@@ -70,8 +66,9 @@ async function firstV2Request(
   afterIndex: number,
   signal: AbortSignal,
 ): Promise<string | null> {
-  let record = recordAt(wal, 0);
-  for (let count = 1; record?.isWhole; count += 1) {
+  let count = 0;
+  for (const record of recordsIn(wal)) {
+    count += 1;
     if (record.type === recordTypes.entry) {
       // An entry is {Type = 1, Index = 3, Data = 4}, and type 0 is a client request.
       const entry = readFields(record.data);
@@ -80,7 +77,6 @@ async function firstV2Request(
       if (method !== null) return method;
     }
     if (count % recordsPerSlice === 0) await yieldToEvents(undefined, { signal });
-    record = recordAt(wal, record.nextOffset);
   }
   return null;
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { crc32c } from './crc32c.ts';
 import { entryIn } from './unapplied-writes.ts';
-import { readWritten, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+import { readWritten, recordsIn, recordTypes, walNamesIn } from './wal-records.ts';
 
 const zeroSector = Buffer.alloc(512);
 
@@ -15,7 +15,7 @@ export async function findHoleIndex(directory: string): Promise<number | null> {
   if (name === undefined) return null;
   const bytes = await readWritten(join(directory, name));
   let crc = 0;
-  for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) {
+  for (const at of recordsIn(bytes)) {
     const isSuspect = at.type === recordTypes.entry && at.data.includes(zeroSector);
     if (isSuspect && crc32c(at.data, crc) !== at.crc) return entryIn(at.data).index;
     crc = at.crc;

@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
-import { readFields, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+import { readFields, recordsIn, recordTypes, walNamesIn } from './wal-records.ts';
 
 /** The metadata is the second record of each file of the log, some forty bytes in. */
 const headBytes = 512;
@@ -28,7 +28,7 @@ async function readHead(directory: string): Promise<Buffer> {
 }
 
 export function ownerIn(head: Buffer): DataOwner {
-  for (let at = recordAt(head, 0); at?.isWhole; at = recordAt(head, at.nextOffset)) {
+  for (const at of recordsIn(head)) {
     if (at.type === recordTypes.metadata) return idsOf(at.data);
   }
   throw new Error('its log does not say whose it is');

@@ -11,6 +11,11 @@ export async function walNamesIn(directory: string): Promise<readonly string[]> 
   return (await readdir(directory)).filter((name) => walName.test(name)).sort();
 }
 
+/** The names of WAL and snapshot files both end with a Raft index in hex. */
+export function indexIn(name: string): number {
+  return Number.parseInt(name.slice(17, 33), 16);
+}
+
 /** A record {type = 1, crc = 2, data = 3}, as far as it lies in what was read of the file. */
 export interface WalRecord {
   readonly type: number;
@@ -75,6 +80,11 @@ export function recordAt(bytes: Buffer, offset: number): WalRecord | null {
     isWhole: frame.end <= bytes.length,
     nextOffset: frame.nextOffset,
   };
+}
+
+/** Yields the records of a file from its start, up to the first one that is incomplete. */
+export function* recordsIn(bytes: Buffer): Generator<WalRecord> {
+  for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) yield at;
 }
 
 /**

@@ -6,9 +6,8 @@ import {
   bytesIn,
   readFields,
   readWritten,
-  recordAt,
+  recordsIn,
   recordTypes,
-  type WalRecord,
   walNamesIn,
 } from '../../../etcd/data-dir/wal-records.ts';
 
@@ -54,7 +53,7 @@ export async function renewLog(member: string, index: number): Promise<void> {
   const [name = ''] = await walNamesIn(directory);
   const written = await readWritten(join(directory, name));
   const { term, vote } = endOf(written);
-  const records = recordsIn(written);
+  const records = [...recordsIn(written)];
   const metadata = records.find(({ type }) => type === recordTypes.metadata)?.data;
   const marker = records.findLast(({ type }) => type === recordTypes.snapshot)?.data;
   const [old = ''] = (await readdir(snapshots)).filter((file) => file.endsWith('.snap'));
@@ -94,17 +93,9 @@ function withField(whole: Buffer, field: number, value: number | Uint8Array): Bu
 
 const hexadecimal = (value: number) => value.toString(16).padStart(16, '0');
 
-function recordsIn(bytes: Buffer): readonly WalRecord[] {
-  const records: WalRecord[] = [];
-  for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) {
-    records.push(at);
-  }
-  return records;
-}
-
 function endOf(bytes: Buffer) {
   let end = { offset: 0, crc: 0, vote: 0n, term: 0, index: 0 };
-  for (let at = recordAt(bytes, 0); at?.isWhole; at = recordAt(bytes, at.nextOffset)) {
+  for (const at of recordsIn(bytes)) {
     const fields = readFields(at.data);
     const numberIn = (field: number) => Number(fields.get(field) ?? 0);
     end = { ...end, offset: at.nextOffset, crc: at.crc };
