@@ -1,5 +1,6 @@
 import type { EtcdUrls, KeyPairFiles, NodeConfig, TlsFiles } from '../config/node-config.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
+import { readTlsFile } from '../errors/tls-file.ts';
 import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
 import { isEtcdOn } from '../etcd/process/adopt.ts';
 import type { Log } from '../log/create-log.ts';
@@ -13,7 +14,6 @@ import {
 } from '../pki/examine.ts';
 import { hostOf } from '../runtime/host-of.ts';
 import { renewRunOut } from './renewal.ts';
-import { readTlsFile } from './tls.ts';
 
 /** The flaws that come with time alone, and that a renewed file or a corrected clock may mend. */
 const ofTime: readonly FlawCode[] = ['expired', 'expired-authority', 'not-yet-valid'];

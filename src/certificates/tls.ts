@@ -1,7 +1,5 @@
-import { readFile } from 'node:fs/promises';
 import type { TlsFiles } from '../config/node-config.ts';
-import { textOf } from '../errors/e2d-error.ts';
-import { unusableTlsFile } from '../errors/tls-file.ts';
+import { readTlsFile } from '../errors/tls-file.ts';
 import type { EndpointTls } from '../etcd/client/connection.ts';
 import type { EtcdArgumentsInput } from '../etcd/flags/etcd-arguments.ts';
 
@@ -32,11 +30,4 @@ export async function endpointTls(tls: TlsFiles | null): Promise<{ readonly tls?
     readTlsFile(tls.client.keyFile),
   ]);
   return { tls: { ca, certificate, key } };
-}
-
-/** Reads a TLS file. Throws `E2D_TLS_FILE` when it cannot be read. */
-export async function readTlsFile(path: string): Promise<Buffer> {
-  return readFile(path).catch((cause) => {
-    throw unusableTlsFile(path, textOf(cause), cause);
-  });
 }

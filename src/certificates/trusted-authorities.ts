@@ -7,11 +7,11 @@ import type { TrustReport } from '../../machines/membership/refuse-restart.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { KeyPairFiles, TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
+import { readTlsFile } from '../errors/tls-file.ts';
 import { examine } from '../pki/examine.ts';
 import { toPem } from '../pki/pem.ts';
 import { readCertificates } from '../pki/read-certificates.ts';
 import { hostOf } from '../runtime/host-of.ts';
-import { readTlsFile } from './tls.ts';
 
 /**
  * Fingerprints (SHA-256) of the authorities that an etcd trusts. `clients` is empty when etcd

@@ -1,5 +1,6 @@
 import { badConfig } from '../config/bad-config.ts';
 import { findOption, optionOf } from '../config/options.ts';
+import type { E2dError } from '../errors/e2d-error.ts';
 import type { Command, Invocation } from './command.ts';
 
 type Called = Pick<Invocation, 'command' | 'flags'>;
@@ -44,4 +45,9 @@ export function refuseBadFlags({ command, flags }: Invocation): void {
 /** Returns the command line that shows a command's help. */
 export function helpOf({ words }: Command): string {
   return `e2d ${words.join(' ')} --help`;
+}
+
+/** Returns the error for a command that was called the wrong way. */
+export function usageError(problem: string, { command }: Pick<Invocation, 'command'>): E2dError {
+  return badConfig({ problems: [problem], warnings: [] }, helpOf(command));
 }

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions, type Server } from 'node:tls';
 import { textOf } from '../errors/e2d-error.ts';
-import { unusableTlsFile } from '../errors/tls-file.ts';
+import { readTlsFile, unusableTlsFile } from '../errors/tls-file.ts';
 
 /** PEM files, by their absolute paths. */
 export interface RemoteControlFiles {
@@ -15,9 +15,9 @@ export interface RemoteControlFiles {
 /** Reads the files and checks that they fit together. Throws `E2D_TLS_FILE`. */
 export async function readRemoteFiles(files: RemoteControlFiles): Promise<SecureContextOptions> {
   const [ca, cert, key] = await Promise.all([
-    read(files.caCertFile),
-    read(files.certFile),
-    read(files.keyFile),
+    readTlsFile(files.caCertFile),
+    readTlsFile(files.certFile),
+    readTlsFile(files.keyFile),
   ]);
   // An authority that holds no certificate would have Node trust every public one instead.
   expectCertificate(files.caCertFile, ca);
@@ -75,12 +75,6 @@ export async function takeUpRenewed(
   const timer = setInterval(() => void look(), lookEveryMs);
   timer.unref();
   return () => clearInterval(timer);
-}
-
-async function read(path: string): Promise<Buffer> {
-  return readFile(path).catch((cause) => {
-    throw unusableTlsFile(path, textOf(cause), cause);
-  });
 }
 
 function expectCertificate(path: string, pem: Buffer): void {

@@ -1,4 +1,5 @@
-import { E2dError } from './e2d-error.ts';
+import { readFile } from 'node:fs/promises';
+import { E2dError, textOf } from './e2d-error.ts';
 
 /** Returns the error for a PEM file that is missing, may not be read or holds something else. */
 export function unusableTlsFile(path: string, why: string, cause: unknown): E2dError {
@@ -6,5 +7,12 @@ export function unusableTlsFile(path: string, why: string, cause: unknown): E2dE
     code: 'E2D_TLS_FILE',
     remedy: 'Name a PEM file that this user may read.',
     cause,
+  });
+}
+
+/** Rejects with `E2D_TLS_FILE` if the file cannot be read. */
+export function readTlsFile(path: string): Promise<Buffer> {
+  return readFile(path).catch((cause) => {
+    throw unusableTlsFile(path, textOf(cause), cause);
   });
 }

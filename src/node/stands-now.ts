@@ -1,5 +1,5 @@
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { isForUsers, toEtcdFault } from '../etcd/client/etcd-fault.ts';
+import { unlessRefused } from '../etcd/client/etcd-fault.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 
 /** What our own etcd can be asked about itself: each holds only where the one before does. */
@@ -20,9 +20,4 @@ export async function standsNow(own: EtcdEndpoint, standing: Standing): Promise<
   } catch {
     return false;
   }
-}
-
-/** A read that is refused for lack of rights has passed through the quorum all the same. */
-function unlessRefused(problem: unknown): void {
-  if (!isForUsers(toEtcdFault(problem))) throw problem;
 }

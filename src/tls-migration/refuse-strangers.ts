@@ -1,7 +1,8 @@
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
-import { endpointTls, readTlsFile } from '../certificates/tls.ts';
+import { endpointTls } from '../certificates/tls.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
+import { readTlsFile } from '../errors/tls-file.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { RotationReport } from '../etcd/pki/rotation.ts';
 import { readRotationRegister } from '../etcd/pki/rotation-register.ts';

@@ -1,5 +1,4 @@
 import { resolve } from 'node:path';
-import { readTlsFile } from '../../certificates/tls.ts';
 import { hostPort } from '../../config/address.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { defaultControlPort } from '../../config/control-config.ts';
@@ -8,6 +7,7 @@ import { address, file } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { OptionValues } from '../../config/options.ts';
 import { resolvePaths } from '../../config/paths.ts';
+import { readTlsFile } from '../../errors/tls-file.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 

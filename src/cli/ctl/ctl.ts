@@ -5,7 +5,6 @@ import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { openStore } from '../../backup/store/open-store.ts';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import type { OptionValues } from '../../config/options.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { readAnswer, readControl, specKey } from '../../control-store/files/read-control.ts';
@@ -15,7 +14,7 @@ import { harmless } from '../../errors/shown.ts';
 import { releasedVersions } from '../../etcd/binaries/releases.ts';
 import { askHere } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, ownFlag } from '../own-flags.ts';
+import { ownFlag, usageError } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { chooseStore, explainMissing } from '../snapshot/choose-store.ts';
 import { commandAsText, specAsText } from './proto-text.ts';
@@ -41,7 +40,8 @@ export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const [command = 'get'] = invocation.args;
     const work = Object.hasOwn(works, command) ? works[command] : undefined;
-    if (work === undefined) throw wrong(`unknown command ${JSON.stringify(command)}`, invocation);
+    if (work === undefined)
+      throw usageError(`unknown command ${JSON.stringify(command)}`, invocation);
     const named = await storeMeant(invocation, session);
     invocation.terminal.out(`Backup Store: ${harmless(named)}\n`);
     const { objects, missing } = await open(named, session, invocation);
@@ -190,11 +190,7 @@ async function storedSpec({ objects, bounds }: Calling): Promise<ClusterSpec | n
 function backupNamed(command: string, { invocation }: Calling): string {
   const [, backup, ...surplus] = invocation.args;
   if (backup !== undefined && surplus.length === 0) return backup;
-  throw wrong(`syntax: ${command} <backupname>`, invocation);
-}
-
-function wrong(problem: string, { command }: Invocation): E2dError {
-  return badConfig({ problems: [problem], warnings: [] }, helpOf(command));
+  throw usageError(`syntax: ${command} <backupname>`, invocation);
 }
 
 function print(line: string, { invocation }: Calling): void {

@@ -1,9 +1,8 @@
 import { resolve } from 'node:path';
-import { badConfig } from '../../config/bad-config.ts';
 import { rootUser } from '../../etcd/users/ensure-users.ts';
 import { defaultCommonNames, profiles, roleOrganizations } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, refuseBadFlags } from '../own-flags.ts';
+import { refuseBadFlags, usageError } from '../own-flags.ts';
 import { hostsFlag, issueAndWrite, pairIn, textFlag } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -12,18 +11,18 @@ export async function run(invocation: Invocation): Promise<number> {
   const profile = profiles.find((one) => one === asked);
   const role = textFlag('role', invocation);
   if (profile === undefined) {
-    throw misused(`--profile is needed: ${profiles.join(', ')}.`, invocation);
+    throw usageError(`--profile is needed: ${profiles.join(', ')}.`, invocation);
   }
   if (role !== undefined && profile !== 'client') {
-    throw misused('--role is for people and programs: give --profile client.', invocation);
+    throw usageError('--role is for people and programs: give --profile client.', invocation);
   }
   const name = textFlag('name', invocation);
   // Without one it would be the name of the nodes' own clients, who may do everything in etcd.
   if (name === undefined && profile === 'client') {
-    throw misused('--name is needed: to etcd it is the user, and no two share one.', invocation);
+    throw usageError('--name is needed: to etcd it is the user, and no two share one.', invocation);
   }
   if (name === rootUser) {
-    throw misused('--name root is kept: "e2d etcd root-issue" issues one for it.', invocation);
+    throw usageError('--name root is kept: "e2d etcd root-issue" issues one for it.', invocation);
   }
   const dir = resolve(textFlag('output-dir', invocation) ?? '.');
   const order = {
@@ -35,8 +34,4 @@ export async function run(invocation: Invocation): Promise<number> {
   };
   await issueAndWrite([order], invocation);
   return 0;
-}
-
-function misused(problem: string, { command }: Invocation) {
-  return badConfig({ problems: [problem], warnings: [] }, helpOf(command));
 }

@@ -1,6 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { isFile } from '../../files/is-file.ts';
 import type { Authority, IssuedPair, RenewOptions } from '../../pki/authority.ts';
 import { filesOf, type PairFiles, writeFiles } from '../../pki/certificate-files.ts';
 import { pkiFailure } from '../../pki/failure.ts';
@@ -9,7 +10,7 @@ import type { Invocation } from '../command.ts';
 import { callWith } from '../output/command-line.ts';
 import { ownFlag } from '../own-flags.ts';
 import { type AskedCertificates, askedCertificates } from './asked-certificates.ts';
-import { authorityOf, isThere, keyFileBeside, pairIn, readText, tellWritten } from './session.ts';
+import { authorityOf, keyFileBeside, pairIn, readText, tellWritten } from './session.ts';
 
 /** Files to renew, and that of the authority which is to sign. */
 interface SignedFiles extends PairFiles {
@@ -109,7 +110,7 @@ async function filesToRenew(
   if (args.length > 0) return (await Promise.all(args.map(withKey))).map(signed);
   if (ofNode.length > 0) return ofNode;
   const places = profiles.map((profile) => pairIn(dir, profile));
-  const found = await Promise.all(places.map(({ certFile }) => isThere(certFile)));
+  const found = await Promise.all(places.map(({ certFile }) => isFile(certFile)));
   const present = places.filter((_, at) => found[at] === true);
   if (present.length > 0) return present.map(signed);
   throw pkiFailure(

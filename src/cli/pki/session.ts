@@ -1,6 +1,7 @@
-import { open, stat } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { textOf } from '../../errors/e2d-error.ts';
+import { isFile } from '../../files/is-file.ts';
 import { type Authority, type IssueOptions, openAuthority } from '../../pki/authority.ts';
 import { filesOf, makeWay, type PairFiles, writeFiles } from '../../pki/certificate-files.ts';
 import { pkiFailure } from '../../pki/failure.ts';
@@ -140,14 +141,7 @@ export function pairIn(dir: string, name: string): PairFiles {
 export async function keyFileBeside(certFile: string): Promise<string | undefined> {
   const stem = certFile.replace(/\.[^./]*$/, '');
   for (const path of [`${stem}.key`, `${stem}-key.pem`]) {
-    if (path !== certFile && (await isThere(path))) return path;
+    if (path !== certFile && (await isFile(path))) return path;
   }
   return undefined;
-}
-
-export async function isThere(path: string): Promise<boolean> {
-  return stat(path).then(
-    (found) => found.isFile(),
-    () => false,
-  );
 }

@@ -1,12 +1,13 @@
 import { resolve } from 'node:path';
 import { textOf } from '../../errors/e2d-error.ts';
+import { isFile } from '../../files/is-file.ts';
 import type { PemFile } from '../../pki/examine.ts';
 import { pkiFailure } from '../../pki/failure.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { type AskedCertificates, askedCertificates } from './asked-certificates.ts';
 import { certificatesAsJson, renderCertificates } from './render-status.ts';
-import { isThere, readText } from './session.ts';
+import { readText } from './session.ts';
 import { certificateFilesIn, type Surveyed, survey } from './survey.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -49,7 +50,7 @@ async function ofFiles(
   named: readonly string[],
   { asked: { caCertFile, dir, isAuthorityNamed }, now, terminal }: Looking,
 ): Promise<readonly Surveyed[]> {
-  const isTrusted = isAuthorityNamed || (await isThere(caCertFile));
+  const isTrusted = isAuthorityNamed || (await isFile(caCertFile));
   const authorities = isTrusted ? await authoritiesAt(caCertFile) : undefined;
   if (authorities === undefined) {
     terminal.err(

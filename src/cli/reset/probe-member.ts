@@ -3,11 +3,11 @@ import { get as httpGet, type IncomingMessage } from 'node:http';
 import { get as httpsGet } from 'node:https';
 import { z } from 'zod';
 import type { MemberProbe } from '../../../machines/lifecycle/reset.ts';
-import { readTlsFile } from '../../certificates/tls.ts';
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { TlsFiles } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { readTlsFile } from '../../errors/tls-file.ts';
 
 const timeoutMs = 5_000;
 const maxReplyCharacters = 1_000_000;

@@ -1,13 +1,12 @@
-import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { HandSource } from '../../backup/restore/hand-source.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
 import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import { snapshotKeyFilesOf } from '../../config/snapshot-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { isFile } from '../../files/is-file.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf } from '../own-flags.ts';
+import { usageError } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { momentOf } from '../snapshot/moment-of.ts';
 import { readBackup, seekerFor } from '../snapshot/past.ts';
@@ -28,11 +27,11 @@ export async function withSource<T>(
   const moment = momentOf(invocation);
   const { argument } = invocation;
   if (argument === undefined && moment === null) {
-    throw badUse('Name a snapshot, a file or a moment.', invocation);
+    throw usageError('Name a snapshot, a file or a moment.', invocation);
   }
   const path = resolve(environment.cwd, argument ?? '');
   if (argument !== undefined && (await isFile(path))) {
-    if (moment !== null) throw badUse('A file has no changes after it.', invocation);
+    if (moment !== null) throw usageError('A file has no changes after it.', invocation);
     const keys = await readKeys(snapshotKeyFilesOf(values, environment));
     return work({ kind: 'file', path, keys });
   }
@@ -44,17 +43,6 @@ export async function withSource<T>(
     await warnOfLaterChanges(plan, backup, invocation);
     return work({ kind: 'store', snapshots: opened.snapshots, backup, query, plan });
   });
-}
-
-function badUse(problem: string, { command }: Invocation): E2dError {
-  return badConfig({ problems: [problem], warnings: [] }, helpOf(command));
-}
-
-async function isFile(path: string): Promise<boolean> {
-  return stat(path).then(
-    (found) => found.isFile(),
-    () => false,
-  );
 }
 
 function noSuchFile(path: string): E2dError {

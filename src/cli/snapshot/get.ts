@@ -11,7 +11,6 @@ import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { type FetchRequest, fetchSnapshot } from '../../backup/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../backup/snapshots/fetch-stored.ts';
 import { followPlan, nameOfPlan } from '../../backup/snapshots/follow-plan.ts';
-import { badConfig } from '../../config/bad-config.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { locateEtcd } from '../../etcd/binaries/locate.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
@@ -19,7 +18,7 @@ import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
 import { sizeInWords } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
-import { helpOf, isOn, ownFlag } from '../own-flags.ts';
+import { isOn, ownFlag, usageError } from '../own-flags.ts';
 import { requestOf, warnOfLaterChanges } from '../restore/chosen-moment.ts';
 import { momentOf } from './moment-of.ts';
 import { lineageHere, readBackup, seekerFor } from './past.ts';
@@ -28,7 +27,7 @@ import { inStore, type StoreSession, tellProblems } from './session.ts';
 export async function run(invocation: Invocation): Promise<number> {
   const output = ownFlag('output', invocation) as string | undefined;
   if (output === undefined) {
-    throw badUse('--output FILE is needed: where the snapshot is to be written.', invocation);
+    throw usageError('--output FILE is needed: where the snapshot is to be written.', invocation);
   }
   return inStore(invocation, async (session) => {
     const { terminal } = invocation;
@@ -60,10 +59,6 @@ export async function run(invocation: Invocation): Promise<number> {
     );
     return 0;
   });
-}
-
-function badUse(problem: string, { command }: Invocation): E2dError {
-  return badConfig({ problems: [problem], warnings: [] }, helpOf(command));
 }
 
 interface Written {
@@ -101,7 +96,7 @@ async function getStored({
 }: Getting): Promise<Written> {
   const name = invocation.argument ?? '';
   if (momentOf(invocation) !== null || parseMomentName(name).revision !== null) {
-    throw badUse(
+    throw usageError(
       '--as-stored fetches a snapshot alone, so it takes no time or revision.',
       invocation,
     );
@@ -122,7 +117,7 @@ async function getPlanned({
 }: Getting): Promise<Written> {
   const { terminal, argument } = invocation;
   if (argument === undefined && momentOf(invocation) === null) {
-    throw badUse('Give a snapshot ID, "latest", --to-time or --to-revision.', invocation);
+    throw usageError('Give a snapshot ID, "latest", --to-time or --to-revision.', invocation);
   }
   const query = { request: requestOf(invocation, backup), seeker: seekerFor(lineage, backup) };
   return followPlan(backup, query, async (plan) => {

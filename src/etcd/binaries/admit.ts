@@ -1,16 +1,7 @@
-import {
-  chmod,
-  mkdir,
-  mkdtemp,
-  open,
-  readdir,
-  rename,
-  rm,
-  stat,
-  writeFile,
-} from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { syncFile } from '../../files/sync-folder.ts';
 import { type Manifest, manifestFile, readCached } from './cache.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
 import type { EtcdVersion } from './etcd-version.ts';
@@ -95,10 +86,10 @@ export async function admitToCache(admission: Admission): Promise<EtcdBinaries> 
   await writeFile(manifestPath, `${JSON.stringify(manifest, null, 2)}\n`);
   await chmod(manifestPath, 0o644);
   await chmod(dir, 0o755);
-  for (const name of await readdir(dir)) await syncToDisk(join(dir, name));
-  await syncToDisk(dir);
+  for (const name of await readdir(dir)) await syncFile(join(dir, name));
+  await syncFile(dir);
   await moveInto(dir, { cacheDir, version });
-  await syncToDisk(cacheDir);
+  await syncFile(cacheDir);
   const admitted = await readCached(cacheDir, version);
   if (admitted === null) throw new Error(`${join(cacheDir, version)} vanished while installing`);
   return admitted;
@@ -133,13 +124,4 @@ async function moveInto(
 function isOccupied(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'ENOTEMPTY' || code === 'EEXIST' || code === 'ENOTDIR';
-}
-
-async function syncToDisk(path: string): Promise<void> {
-  const handle = await open(path, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }

@@ -9,7 +9,7 @@ import {
   statusFromWire,
 } from './decode.ts';
 import type { AddedMember, CallOptions, EtcdEndpoint } from './endpoint.ts';
-import { EtcdFault, isForUsers, toEtcdFault } from './etcd-fault.ts';
+import { EtcdFault, unlessRefused } from './etcd-fault.ts';
 import { readHashKv } from './hash-kv.ts';
 import { keepAlive } from './keep-alive.ts';
 import { readRaftProgress } from './raft-progress.ts';
@@ -144,15 +144,6 @@ async function readThroughQuorum(connection: Connection, options?: CallOptions):
   const request = { key: probedKey, keys_only: true };
   const read = connection.quorum(({ kv }, bounds) => kv.range(request, bounds), options);
   await read.catch(unlessRefused);
-}
-
-/**
- * Ignores a refusal for lack of rights. etcd checks the rights to a key only after the read has
- * passed through the quorum, so a refusal proves the quorum, and the health of the member, as well
- * as an answer does. Whether this e2d is one of etcd's users is a separate question.
- */
-function unlessRefused(problem: unknown): void {
-  if (!isForUsers(toEtcdFault(problem))) throw problem;
 }
 
 function healthOf(connection: Connection) {

@@ -72,6 +72,14 @@ export function isForUsers({ code }: Pick<EtcdFault, 'code'>): boolean {
   return code === 'permission' || code === 'unauthenticated';
 }
 
+/**
+ * Ignores a permission error of a read. etcd checks permissions only after the read has passed
+ * through the quorum, so the error proves quorum and the member's health as well as a result does.
+ */
+export function unlessRefused(problem: unknown): void {
+  if (!isForUsers(toEtcdFault(problem))) throw problem;
+}
+
 const refusals: readonly EtcdFaultCode[] = [
   ...(['unhealthy-cluster', 'too-many-learners', 'already-exists'] as const),
   ...(['learner-refuses', 'permission', 'unauthenticated'] as const),

@@ -1,6 +1,6 @@
-import { open, readdir } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncFolder } from '../../../files/sync-folder.ts';
+import { syncFile, syncFolder } from '../../../files/sync-folder.ts';
 
 /**
  * Makes a folder with all that is in it, and its own name in its parent, survive a power cut: a
@@ -19,13 +19,4 @@ async function syncInside(folder: string, signal: AbortSignal): Promise<void> {
     else if (entry.isFile()) await syncFile(path);
   }
   await syncFolder(folder);
-}
-
-async function syncFile(path: string): Promise<void> {
-  const file = await open(path, 'r');
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
 }
