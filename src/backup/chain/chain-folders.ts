@@ -1,5 +1,6 @@
 import { parseSegmentName } from '../../../machines/backup/chain.ts';
 import { takenOver } from '../../../machines/backup/lineages.ts';
+import { fewestLogs, windowSizes } from '../../../machines/backup/planner/view.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
@@ -7,10 +8,6 @@ import type { Bounds, ListBounds, ObjectStore, StoredObject } from '../store/obj
 import { lineageFolder } from './stored-chain.ts';
 
 const removalsAtOnce = 8;
-/** What follows the latest snapshot but one may still go on while the latest is new. */
-const latestFew = 2;
-/** The factor by which the search grows: names are cheap where no changes are stored. */
-const furtherBy = 8;
 
 type Folders = ReadonlyMap<string, readonly StoredObject[]>;
 
@@ -43,14 +40,16 @@ export async function listLatestChains(
   const [newest] = newestFirst;
   if (newest === undefined) return new Map();
   const { lineage } = newest;
-  for (let count = latestFew; ; count *= furtherBy) {
+  let latest: Folders = new Map();
+  for (const count of windowSizes(newestFirst.length)) {
     const ids = newestFirst.slice(0, count).map(({ id }) => id);
     const [oldest = ''] = [...ids].sort();
     const after = `${lineageFolder(lineage)}${oldest}`;
     const found = await listChainFolders(objects, lineage, { signal, after });
-    const behind = new Map([...found].filter(([id]) => ids.includes(id)));
-    if (behind.size >= latestFew || count >= newestFirst.length) return behind;
+    latest = new Map([...found].filter(([id]) => ids.includes(id)));
+    if (latest.size >= fewestLogs) break;
   }
+  return latest;
 }
 
 /** Returns the last revision that these segments have by their names; 0 where there are none. */
