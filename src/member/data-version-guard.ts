@@ -22,7 +22,10 @@ export async function dataVersionFor(
   own: string | null,
   { stateDir, dataDir }: Directories,
 ): Promise<string | null> {
-  const ran = await readLastEtcd(stateDir, dataDir);
+  return countedVersion(own, await readLastEtcd(stateDir, dataDir), dataDir);
+}
+
+async function countedVersion(own: string | null, ran: string | null, dataDir: string) {
   if (own === null || (ran !== null && misfitOnData(own, ran) === null)) return ran;
   return versionOfData(own, { ran, inData: await readDataVersion(dataDir) });
 }
@@ -34,10 +37,10 @@ export async function dataVersionFor(
 export async function admitVersion(
   version: string,
   { data, plan, isFallback }: LaunchData & { readonly isFallback: boolean },
-  directories: Directories,
+  { stateDir, dataDir }: Directories,
 ): Promise<void> {
-  const { stateDir, dataDir } = directories;
-  const last = await dataVersionFor(version, directories);
+  const recorded = await readLastEtcd(stateDir, dataDir);
+  const last = await countedVersion(version, recorded, dataDir);
   // A copy that has just taken the place of other data was written by this very version.
   const made = plan?.snapshot?.copy?.etcdVersion;
   const isNew = data.kind === 'none' || (made && minorOf(made) === minorOf(version));
@@ -49,7 +52,7 @@ export async function admitVersion(
     throw new E2dError(`${sentence}.`, { code: 'E2D_ETCD_VERSION', remedy });
   }
   // In a downgrade, `last` is the data's format, such as 3.5.0, and not a version that ran.
-  const ran = (await readLastEtcd(stateDir, dataDir)) ?? last;
+  const ran = recorded ?? last;
   const stamp = ran === version ? null : await dataStamp(dataDir);
   await writeLastEtcd(stateDir, version, stamp === null ? undefined : { version: ran, stamp });
 }
