@@ -8,6 +8,7 @@ import type { StoreView } from '../snapshots/open-snapshots.ts';
 import { ChangeLog, type ChangeLogParts } from './change-log.ts';
 import { ChangeSpool } from './change-spool.ts';
 import { latestLog } from './continue-behind.ts';
+import { EarlyChangeLog } from './early-change-log.ts';
 import { type BegunSnapshot, startOfEmptyLog } from './log-start.ts';
 import { RecordQueue } from './record-queue.ts';
 import type { SegmentFiles } from './segment-files.ts';
@@ -33,10 +34,10 @@ export interface LogOwner {
   readonly endpoint: EtcdEndpoint;
 }
 
-/** How long a change log that was started during an upload waits to be asked for. */
-const adoptWithinMs = 10_000;
-
-/** Writes the change logs of a cluster, and uploads them to the backup store. */
+/**
+ * Owns the watches and the spool of continuous backup. The backup chart decides when a change log
+ * is followed, uploaded and completed.
+ */
 export class ChangeKeeper {
   readonly #parts: KeeperParts;
   readonly #spool: ChangeSpool;
@@ -44,10 +45,7 @@ export class ChangeKeeper {
   readonly #use: StoreUse;
   /** The change log that is followed, or was followed last. */
   #log: ChangeLog | null = null;
-  #isFollowing = false;
-  /** The change log of a snapshot that is being uploaded. */
-  #next: ChangeLog | null = null;
-  #nextTimer: unknown;
+  #early: EarlyChangeLog | null = null;
   /** Settles once the upload has released the spool, however it ended. */
   #storing: Promise<unknown> = Promise.resolve();
   #abandonedId: string | null = null;
@@ -71,8 +69,8 @@ export class ChangeKeeper {
     return new Observable((subscriber) => {
       const { snapshotId } = request;
       const previous = this.#log;
-      const log = this.#adopt(snapshotId) ?? this.#started(request);
-      [this.#log, this.#isFollowing] = [log, true];
+      const log = this.#early?.adopt(snapshotId) ?? this.#started(request);
+      this.#log = log;
       const emit = () => {
         const waits = this.#spool.waiting.length > 0;
         if (log.state !== null) subscriber.next({ snapshotId, ...log.state, waits });
@@ -80,10 +78,7 @@ export class ChangeKeeper {
       log.onChange = emit;
       // The last segment of the previous change log needs an upload, too.
       void Promise.resolve(previous?.stop()).then(emit);
-      return () => {
-        this.#isFollowing = false;
-        void log.stop();
-      };
+      return () => void log.stop();
     });
   }
 
@@ -95,20 +90,20 @@ export class ChangeKeeper {
     endpoint: EtcdEndpoint,
     save: (onBegun: (snapshot: BegunSnapshot) => void) => Promise<T>,
   ): Promise<T> {
-    let log: ChangeLog | null = null;
+    let early: EarlyChangeLog | undefined;
     try {
       const saved = await save((snapshot) => {
         const { snapshotId } = snapshot.start;
-        void this.#discard(this.#next);
-        this.#spool.hold(snapshotId);
-        log = this.#started({ snapshotId, endpoint, start: startOfEmptyLog(snapshot) });
-        this.#next = log;
+        void this.#early?.discard();
+        const log = this.#logOf({ snapshotId, endpoint, start: startOfEmptyLog(snapshot) });
+        const parts = { clock: this.#parts.clock, spool: this.#spool, records: this.#records };
+        early = new EarlyChangeLog(log, parts);
+        this.#early = early;
       });
-      const discard = () => void this.#discard(log);
-      if (log !== null) this.#nextTimer = this.#parts.clock.setTimeout(discard, adoptWithinMs);
+      early?.discardUnlessAdoptedSoon();
       return saved;
     } catch (problem) {
-      await this.#discard(log);
+      await early?.discard();
       throw problem;
     }
   }
@@ -140,12 +135,12 @@ export class ChangeKeeper {
 
   /** Ends all watches. */
   async close(): Promise<void> {
-    await Promise.all([this.#log?.stop(), this.#discard(this.#next)]);
+    await Promise.all([this.#log?.stop(), this.#early?.discard()]);
   }
 
   /** The snapshot whose change log is being written; null for none. */
   get followedId(): string | null {
-    return this.#isFollowing ? (this.#log?.snapshotId ?? null) : null;
+    return this.#log?.isFollowing ? this.#log.snapshotId : null;
   }
 
   /** The snapshot whose change log differs from etcd's history; null while none is known. */
@@ -195,27 +190,5 @@ export class ChangeKeeper {
     const log = this.#logOf(request);
     log.run();
     return log;
-  }
-
-  #adopt(snapshotId: string): ChangeLog | null {
-    const log = this.#next;
-    if (log?.snapshotId !== snapshotId) return null;
-    this.#forgetNext();
-    this.#spool.release(snapshotId);
-    return log;
-  }
-
-  #forgetNext(): void {
-    this.#next = null;
-    if (this.#nextTimer !== undefined) this.#parts.clock.clearTimeout(this.#nextTimer);
-  }
-
-  /** Does nothing if the change log has been adopted. */
-  async #discard(log: ChangeLog | null): Promise<void> {
-    if (log === null || log !== this.#next) return;
-    this.#forgetNext();
-    await log.stop();
-    this.#records.discard(log.snapshotId);
-    await this.#spool.discard(log.snapshotId);
   }
 }

@@ -47,7 +47,7 @@ export class ChangeLog {
   storedRevision = 0;
   readonly #parts: ChangeLogParts;
   readonly #ending = new AbortController();
-  #running: Promise<unknown> = Promise.resolve();
+  #running: Promise<unknown> | null = null;
   #begun: Begun | null = null;
 
   constructor(parts: ChangeLogParts) {
@@ -59,6 +59,11 @@ export class ChangeLog {
   run(): void {
     // It rejects only when it is stopped.
     this.#running = this.#run(this.#ending.signal).catch(() => undefined);
+  }
+
+  /** True between `run` and `stop`. */
+  get isFollowing(): boolean {
+    return this.#running !== null && !this.#ending.signal.aborted;
   }
 
   /** Resolves once the last segment is in the spool. */

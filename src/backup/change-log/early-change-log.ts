@@ -1,0 +1,60 @@
+import type { Clock } from '../../clock/clock.ts';
+import type { ChangeLog } from './change-log.ts';
+import type { ChangeSpool } from './change-spool.ts';
+import type { RecordQueue } from './record-queue.ts';
+
+/** The chart may follow a new snapshot a little later, for example after a leader election. */
+const adoptWithinMs = 10_000;
+
+interface EarlyParts {
+  readonly clock: Clock;
+  readonly spool: ChangeSpool;
+  readonly records: RecordQueue;
+}
+
+/**
+ * Runs the change log of a snapshot that the chart does not know yet, because it is still being
+ * uploaded. Its segments stay in the spool until it is either adopted or discarded.
+ */
+export class EarlyChangeLog {
+  readonly #parts: EarlyParts;
+  /** Null once it is adopted or discarded. */
+  #log: ChangeLog | null;
+  #timer: unknown;
+
+  constructor(log: ChangeLog, parts: EarlyParts) {
+    this.#parts = parts;
+    this.#log = log;
+    parts.spool.hold(log.snapshotId);
+    log.run();
+  }
+
+  /** Hands over the running change log if it belongs to this snapshot. */
+  adopt(snapshotId: string): ChangeLog | null {
+    if (this.#log?.snapshotId !== snapshotId) return null;
+    this.#parts.spool.release(snapshotId);
+    return this.#take();
+  }
+
+  discardUnlessAdoptedSoon(): void {
+    if (this.#log === null) return;
+    this.#timer = this.#parts.clock.setTimeout(() => void this.discard(), adoptWithinMs);
+  }
+
+  /** Does nothing if the change log has been adopted. */
+  async discard(): Promise<void> {
+    const log = this.#take();
+    if (log === null) return;
+    await log.stop();
+    this.#parts.records.discard(log.snapshotId);
+    await this.#parts.spool.discard(log.snapshotId);
+  }
+
+  #take(): ChangeLog | null {
+    const log = this.#log;
+    this.#log = null;
+    if (this.#timer !== undefined) this.#parts.clock.clearTimeout(this.#timer);
+    this.#timer = undefined;
+    return log;
+  }
+}
