@@ -90,7 +90,7 @@ function showsCluster(answer: ClusterAnswer): boolean {
   return answer.kind === 'answers' || (answer.kind === 'silent' && answer.heir !== undefined);
 }
 
-/** Selects the nodes that run etcd or have data. Dead ones count: gossip may be wrong about them. */
+/** Selects the nodes that run etcd or have data. Dead ones count, as gossip may be wrong. */
 function targetsIn(peers: readonly Peer[]): readonly SurveyTarget[] {
   return peers
     .filter(({ status, data }) => status === 'running' || data === 'readable')

@@ -41,7 +41,7 @@ import { failureOf } from './failure.ts';
 import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
 import { settingsOf } from './node-settings.ts';
-import { RealHost, type RealHostParts } from './real-host.ts';
+import { createRealHost, type RealHost, type RealHostParts } from './real-host.ts';
 import { Inspection } from './reports/inspect.ts';
 import { logSteps } from './reports/log-lines.ts';
 import { statusReport } from './reports/status.ts';
@@ -178,8 +178,8 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
       warnings: [...warnings(), ...recordingWarnings(journal), ...config.warnings],
       certificates: reach.watch?.report() ?? [],
       distrusted: distrust?.peers() ?? [],
-      installing: host.installing,
-      ...host.snapshots?.told(driver.snapshot.context),
+      installing: host.installing(),
+      ...host.snapshots?.statusInputs(driver.snapshot.context),
       diskFreeBytes: host.disk.freeBytes(),
       memberMetrics: metrics.reports(),
       search: resources.gossip?.search() ?? null,
@@ -226,7 +226,7 @@ const farewells = {
 };
 
 function openHost(config: NodeConfig, parts: RealHostParts, owned: Owned): RealHost {
-  const host = new RealHost(config, parts);
+  const host = createRealHost(config, parts);
   owned.add(host.snapshots, (one) => one.close());
   owned.add(host.disk.start(parts.clock, parts.log), endWatch);
   return host;

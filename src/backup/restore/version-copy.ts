@@ -15,9 +15,9 @@ import { obstacleToCopy, readmitClients, shutClientsOut } from '../../etcd/membe
 import type { ChosenEtcd } from '../../member/chosen-etcd.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { ContentCheck } from '../formats/content-check.ts';
-import type { StoreManager } from '../snapshots/manager.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { sourceOf } from '../snapshots/source-of.ts';
+import type { StoreMemory } from '../snapshots/store-memory.ts';
 import { writtenOn } from '../snapshots/take-snapshot.ts';
 import { saveSnapshot } from '../taking/save-snapshot.ts';
 import { saveToFile } from '../taking/save-to-file.ts';
@@ -27,7 +27,7 @@ import type { CopiedDatabase } from './offline/copy-for-version.ts';
 
 interface VersionParts extends ChoosingParts {
   readonly etcd: Pick<ChosenEtcd, 'programs' | 'fetch'>;
-  readonly manager: Pick<StoreManager, 'revisionsSeen'>;
+  readonly memory: Pick<StoreMemory, 'revisionsSeen'>;
   readonly clock: Pick<Clock, 'wallTime'>;
 }
 
@@ -84,12 +84,12 @@ async function chooseVersionCopy(
 }
 
 async function storeCopy(lineage: string, parts: CopyingParts) {
-  const { own, staging, manager, signal } = parts;
+  const { own, staging, memory, signal } = parts;
   const { sizeBytes } = await own.room({ signal });
   await staging.requireRoom(5 * sizeBytes);
   const path = join(staging.folder, 'last');
   const last = await saveToFile({ source: sourceOf(own), path, compression: 'none', signal });
-  const seenRevision = largest(await manager.revisionsSeen(signal), last.revision);
+  const seenRevision = largest(await memory.revisionsSeen(signal), last.revision);
   const request = { ...parts, file: path, seenRevision, workDir: staging.folder };
   const { copyForVersion } = await import('./offline/copy-for-version.ts');
   const id = await copyForVersion(request, (copy) => upload(copy, lineage, parts));

@@ -6,7 +6,7 @@ import type { EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { writeLastEtcd } from '../../../src/etcd/data-dir/last-etcd.ts';
 import { createLog } from '../../../src/log/create-log.ts';
 import { createEffects } from '../../../src/node/effects.ts';
-import { RealHost } from '../../../src/node/real-host.ts';
+import { createRealHost } from '../../../src/node/real-host.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { identity } from '../../support/builders.ts';
 import { freePort } from '../../support/free-port.ts';
@@ -29,7 +29,7 @@ async function hostWith(flags: Readonly<Record<string, string>> = {}) {
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
   const log = createLog({ level: 'fatal', format: 'json' });
   const endpoints = {} as EndpointPool;
-  const host = new RealHost(config, { clock: systemClock, log, endpoints, certificates: null });
+  const host = createRealHost(config, { clock: systemClock, log, endpoints, certificates: null });
   await host.findEtcd(new AbortController().signal);
   return { config, host };
 }

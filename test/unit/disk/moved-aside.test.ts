@@ -7,7 +7,7 @@ import { systemClock } from '../../../src/clock/clock.ts';
 import type { EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { createLog } from '../../../src/log/create-log.ts';
-import { RealHost } from '../../../src/node/real-host.ts';
+import { createRealHost } from '../../../src/node/real-host.ts';
 import { plan } from '../../support/bound-to-go-back.ts';
 import { identity } from '../../support/builders.ts';
 import { load } from '../config/machine.ts';
@@ -28,7 +28,7 @@ async function isThereLater(known: Identity): Promise<boolean> {
   const config = await load({ flags: { 'data-dir': dataDir } });
   const log = createLog({ level: 'fatal', format: 'json' });
   const endpoints = {} as EndpointPool;
-  const host = new RealHost(config, { clock, log, endpoints, certificates: null });
+  const host = createRealHost(config, { clock, log, endpoints, certificates: null });
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
   await writeIdentity(config.stateDir, known);
   mkdirSync(join(dataDir, 'member', 'wal'), { recursive: true });

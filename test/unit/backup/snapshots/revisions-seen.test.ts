@@ -42,12 +42,12 @@ test('S5: a machine knows how far a restored cluster came that has no snapshot y
   await catalogue.mark({ signal });
   const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 19, jumps: 2 };
   await manager.noteRestored({ id: 'elm', coordinator: 'a', members: [], snapshot });
-  expect(await manager.revisionsSeen(signal)).toContain(2_000_000_019);
+  expect(await manager.memory.revisionsSeen(signal)).toContain(2_000_000_019);
   expect(problems).toEqual([]);
   await rm(store, { recursive: true });
-  expect(await manager.revisionsSeen(signal), 'a rebuild does not wait for a store').toEqual([
-    2_000_000_019,
-  ]);
+  expect(await manager.memory.revisionsSeen(signal), 'a rebuild does not wait for a store').toEqual(
+    [2_000_000_019],
+  );
   expect(problems).toHaveLength(1);
 });
 

@@ -1,0 +1,150 @@
+import type { DataOwner } from '../../../machines/disk-facts.ts';
+import type { BootstrapPlan } from '../../../machines/facts.ts';
+import type { Clock } from '../../clock/clock.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
+import type { Log } from '../../log/create-log.ts';
+import type { ChosenEtcd } from '../../member/chosen-etcd.ts';
+import type { ChoiceRequest, ChosenSnapshot, Host } from '../../runtime/host.ts';
+import type { StoreManager } from '../snapshots/manager.ts';
+import { storeOf } from '../snapshots/store-of.ts';
+import { chooseOwnData, fetchAhead, fetchPlanned } from './choose-snapshot.ts';
+import { refuseDataInPlace } from './data-in-place.ts';
+import type { ReceiptManager } from './receipt-manager.ts';
+import type { RestoreStaging } from './staging.ts';
+import { resumeTakingBack, takeDataBack } from './take-back.ts';
+import { chooseByOrder, refuseWrittenOn } from './version-copy.ts';
+
+interface RestoreHostParts {
+  readonly config: NodeConfig;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly endpoints: EndpointPool;
+  readonly chosen: ChosenEtcd;
+  readonly disk: Pick<Host, 'readIdentity' | 'surveyData' | 'rememberMember'>;
+  readonly staging: RestoreStaging;
+  readonly receipts: ReceiptManager;
+  readonly snapshots: StoreManager | null;
+}
+
+/** The part of the host that downloads, stages and installs a snapshot, and undoes a restore. */
+export function realRestoreHost(parts: RestoreHostParts) {
+  const { config, clock, chosen, disk, staging, receipts } = parts;
+  const noteUndone = async (owner: DataOwner) => {
+    await chosen.followData();
+    await disk.rememberMember(owner);
+    return owner;
+  };
+  return {
+    chooseSnapshot: (request, signal) => choose(parts, request, signal),
+    async fetchAhead(lineages, signal) {
+      await freeStaging(parts, null);
+      return fetchAhead({ ...(await openFor(parts, lineages, signal)), staging, signal });
+    },
+    stageSnapshot: (plan, signal) => stage(parts, plan, signal),
+    hasStaged: (plan) => staging.hasStaged(plan),
+    discardStaged: (keep) => staging.discard(keep),
+    installSnapshot: (plan) => install(parts, plan),
+    async concludeRestore(record, etcd) {
+      // The cluster does not depend on the receipt, so an unresponsive etcd is not an error.
+      const status = await etcd.status().catch(() => null);
+      if (status !== null) await receipts.conclude(record, status);
+    },
+    takeDataBack: async () => noteUndone(await takeDataBack(config.dataDir, clock.wallTime())),
+    async resumeTakingBack() {
+      const owner = await resumeTakingBack(config.dataDir);
+      return owner && noteUndone(owner);
+    },
+  } satisfies Partial<Host>;
+}
+
+async function choose(
+  parts: RestoreHostParts,
+  { order, lineages, foundFit }: ChoiceRequest,
+  signal: AbortSignal,
+): Promise<ChosenSnapshot> {
+  const { config, clock, log, endpoints, chosen: etcd, disk, staging, receipts } = parts;
+  await freeStaging(parts, null);
+  const local = { dataDir: config.dataDir, staging, signal };
+  if (order?.kind === 'rebuild' && order.snapshotId === null) {
+    const binaries = await etcd.programs(signal);
+    const revisionsSeen = async () => (await parts.snapshots?.memory.revisionsSeen(signal)) ?? [];
+    const memberId = (await disk.readIdentity())?.memberId ?? null;
+    return chooseOwnData({ ...local, memberId, binaries, revisionsSeen });
+  }
+  const choice = await chooseByOrder(order, {
+    ...local,
+    ...(await openFor(parts, lineages, signal)),
+    memory: storeOf(parts).memory,
+    clientUrl: config.urls.clientAdvertise,
+    endpoints,
+    foundFit,
+    etcd,
+    clock,
+  });
+  for (const message of choice.passedOver) log.warn({ rule: 'S4' }, message);
+  receipts.warn(choice.passedOver);
+  return choice;
+}
+
+/** Opens the backup store to select a snapshot for a cluster with these lineages. */
+async function openFor(parts: RestoreHostParts, lineages: readonly string[], signal: AbortSignal) {
+  const manager = storeOf(parts);
+  const snapshots = await manager.open();
+  const seeker = await manager.seeker(lineages, signal);
+  return { snapshots, seeker, newestSeen: (await manager.memory.newest())?.id ?? null };
+}
+
+async function stage(
+  parts: RestoreHostParts,
+  plan: BootstrapPlan,
+  signal: AbortSignal,
+): Promise<void> {
+  const { config, disk, staging } = parts;
+  const peerUrl = config.urls.peerAdvertise;
+  const name = plan.members.find((member) => member.peerUrl === peerUrl)?.name ?? '';
+  refuseDataInPlace(await disk.surveyData(), plan, config.dataDir);
+  if (await staging.hasStaged(plan)) return;
+  await freeStaging(parts, plan);
+  if (!(await staging.hasContent(plan.snapshot?.sha256 ?? ''))) {
+    await fetchPlanned(plan, { staging, snapshots: await storeOf(parts).open(), signal });
+  }
+  await staging.stage({ plan, name, peerUrl }, { signal });
+}
+
+/** S4: removes staged files, except those of `plan` and of the plan that binds this node. */
+async function freeStaging(
+  { disk, staging }: RestoreHostParts,
+  plan: BootstrapPlan | null,
+): Promise<void> {
+  const bound = (await disk.readIdentity())?.plan?.plan ?? null;
+  await staging.makeRoom([plan, bound], plan?.snapshot?.sha256);
+}
+
+/** Checks the disk once more before data is moved, and does not rely on the state of the chart. */
+async function install(
+  { config, disk, staging, receipts, snapshots }: RestoreHostParts,
+  plan: BootstrapPlan,
+): Promise<{ readonly movedTo: string | null }> {
+  const [identity, survey] = await Promise.all([disk.readIdentity(), disk.surveyData()]);
+  if (identity?.plan?.stage !== 'launched' || identity.plan.plan.id !== plan.id) {
+    throw new E2dError(`Plan ${plan.id} is not the one that this node is bound by (S4).`, {
+      code: 'E2D_RESTORE_FAILED',
+    });
+  }
+  refuseDataInPlace(survey, plan, config.dataDir);
+  await refuseWrittenOn(plan, config.dataDir);
+  const { data } = survey;
+  const installed = {
+    plan,
+    node: identity.name,
+    nodeId: identity.nodeId,
+    clusterId: data.kind === 'readable' ? (data.member?.clusterId ?? null) : null,
+    secured: snapshots?.secured ?? null,
+  };
+  await snapshots?.noteRestored(plan);
+  const { movedTo } = await staging.install(plan);
+  await receipts.begin({ ...installed, movedTo });
+  return { movedTo };
+}

@@ -1,0 +1,35 @@
+import { mkdir } from 'node:fs/promises';
+import type { SnapshotProof } from '../../../machines/backup/snapshot-facts.ts';
+import type { Clock } from '../../clock/clock.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import { findEntry } from '../catalogue/find.ts';
+import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import { proofTold } from '../snapshots/proof-status.ts';
+import { proveEntry } from './prove-entry.ts';
+import { clearProvingFolder, provingFolderOf } from './proving-folder.ts';
+
+interface RestoreTestParts {
+  readonly snapshots: OpenSnapshots;
+  readonly stateDir: string;
+  readonly clock: Clock;
+  readonly binaries: (signal: AbortSignal) => Promise<EtcdBinaries>;
+}
+
+/** Restores a snapshot into a scratch directory, checks the result, and removes the directory. */
+export async function runRestoreTest(
+  snapshotId: string,
+  { snapshots, stateDir, clock, binaries: findBinaries }: RestoreTestParts,
+  signal: AbortSignal,
+): Promise<SnapshotProof> {
+  const { entries } = await snapshots.catalogue.list({ signal });
+  const binaries = await findBinaries(signal);
+  const workDir = provingFolderOf(stateDir);
+  await clearProvingFolder(stateDir);
+  await mkdir(workDir, { recursive: true, mode: 0o700 });
+  try {
+    const parts = { snapshots, workDir, clock, binaries, signal };
+    return proofTold(snapshotId, await proveEntry(findEntry(entries, snapshotId), parts));
+  } finally {
+    await clearProvingFolder(stateDir);
+  }
+}

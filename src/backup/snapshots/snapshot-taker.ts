@@ -1,0 +1,119 @@
+import { newestIfCurrent, pastOf } from '../../../machines/backup/past.ts';
+import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
+import { type E2dEntry, histories } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import { electorateOf } from '../../../machines/quorum.ts';
+import type { Clock } from '../../clock/clock.ts';
+import type { SnapshotConfig } from '../../config/node-config.ts';
+import type { SnapshotRequest } from '../../runtime/host.ts';
+import type { ChangeKeeper } from '../change-log/change-keeper.ts';
+import { continueBehind } from '../change-log/continue-behind.ts';
+import { ListToTake } from './list-to-take.ts';
+import type { OpenSnapshots } from './open-snapshots.ts';
+import type { StoreMemory } from './store-memory.ts';
+import { type TakeRequest, takeInto } from './take-into.ts';
+
+/** How often a snapshot gets a hash of all live keys. Also the pause after etcd returned none. */
+const hashEveryMs = 3_600_000;
+/** Retention may keep this many snapshots beyond the configured count, for other reasons. */
+const extraSnapshots = 10;
+
+interface TakerParts {
+  readonly config: SnapshotConfig;
+  readonly clock: Clock;
+  readonly open: () => Promise<OpenSnapshots>;
+  readonly memory: StoreMemory;
+  readonly changes: ChangeKeeper;
+  readonly onTaken: (record: SnapshotRecord) => Promise<void>;
+  readonly onProblem: (message: string) => void;
+}
+
+/** Takes full snapshots, unless the backup store already has the cluster's current state. */
+export class SnapshotTaker {
+  /** The latest snapshot that was taken before a disruptive change. */
+  secured: TakenSnapshot | null = null;
+  /** The number of expired snapshots that the storage service does not allow to be deleted yet. */
+  lockedCount = 0;
+  readonly #parts: TakerParts;
+  readonly #toTake = new ListToTake();
+  /**
+   * Settles once cancelled snapshots are gone from the backup store. Until then, one of them could
+   * be listed and cause the next snapshot to be skipped.
+   */
+  #cleanedUp: Promise<unknown> = Promise.resolve();
+  /** The monotonic time at which etcd last failed to return a hash. */
+  #hashMissedMs: number | null = null;
+
+  constructor(parts: TakerParts) {
+    this.#parts = parts;
+  }
+
+  async take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+    await this.#cleanedUp;
+    const taking = this.#take(request, signal);
+    const onCancelled = () => {
+      this.#cleanedUp = Promise.allSettled([this.#cleanedUp, taking]);
+    };
+    signal.addEventListener('abort', onCancelled, { once: true });
+    const taken = await taking;
+    if (request.trigger === 'before-change') this.secured = taken;
+    return taken;
+  }
+
+  async #take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+    const snapshots = await this.#parts.open();
+    const listing = await this.#toTake.list(snapshots.catalogue, request.lineage, { signal });
+    if (listing.mark === null) await this.#parts.memory.markStore(signal);
+    const own = histories(listing.entries).get(request.lineage) ?? [];
+    const past = pastOf(listing, request.lineage);
+    const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status({ signal });
+    const { members } = await request.endpoint.memberList({ signal });
+    const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
+    const now = { ...status, raftIndex, members, encryptionKeyId };
+    const current = newestIfCurrent(past, now);
+    if (current !== null && current.id !== request.replaces) {
+      return { kind: 'skipped', ...this.#taken(current) };
+    }
+    const { clock, config, changes, onProblem, onTaken } = this.#parts;
+    const continuing = { ...request, snapshots, listing, clock, signal };
+    const continued = request.mayContinue && (await continueBehind(past, now, continuing));
+    if (continued)
+      return { kind: 'continued', ...this.#taken(continued.record), atMs: continued.atMs };
+    const withHashKv = this.#wantsHash(own, request);
+    const { abandonedId } = changes;
+    const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
+    const save = (more: Pick<TakeRequest, 'onBegun'>) =>
+      takeInto(snapshots, { ...taking, ...more });
+    const record = await (request.startsLog
+      ? changes.followDuring(request.endpoint, (onBegun) => save({ onBegun }))
+      : save({}));
+    this.#toTake.noteTaken(record.id);
+    if (withHashKv && record.hashKv === null) this.#hashMissedMs = clock.nowMs();
+    await onTaken(record);
+    const limit = (config.retention.count ?? Number.POSITIVE_INFINITY) + extraSnapshots;
+    const tooMany = own.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
+    return { kind: 'taken', ...this.#taken(record), ...tooMany };
+  }
+
+  #taken({ id, revision, raftIndex, members, stored }: SnapshotRecord) {
+    return {
+      id,
+      revision,
+      raftIndex,
+      electorate: electorateOf(members),
+      storedBytes: stored.sizeBytes,
+      atMs: this.#parts.clock.nowMs(),
+    };
+  }
+
+  #wantsHash(own: readonly E2dEntry[], { startsLog }: SnapshotRequest): boolean {
+    const missedMs = this.#hashMissedMs;
+    if (missedMs !== null && this.#parts.clock.nowMs() - missedMs < hashEveryMs) return false;
+    // Until there is a segment, only the hash lets another node continue the change log.
+    if (startsLog) return true;
+    const hashed = own.find(({ record }) => record.hashKv !== null);
+    const nowMs = this.#parts.clock.wallTime().getTime();
+    // A snapshot can be dated in the future if a clock was wrong.
+    return hashed === undefined || Math.abs(nowMs - Date.parse(hashed.takenAt)) >= hashEveryMs;
+  }
+}

@@ -1,0 +1,74 @@
+import { revisionsOf } from '../../../machines/backup/past.ts';
+import { deadline } from '../../clock/deadline.ts';
+import type { MarkPlace, SeenSnapshot } from '../../disk/machine-mark.ts';
+import { textOf } from '../../errors/e2d-error.ts';
+import { markStore } from '../catalogue/store-mark.ts';
+import type { OpenSnapshots } from './open-snapshots.ts';
+import { rememberNewest, storeKnown } from './recognise-store.ts';
+
+/** A rebuild can do without the backup store, so it waits no longer than this for the listing. */
+const listWithinMs = 15_000;
+
+interface MemoryParts {
+  readonly node: MarkPlace;
+  readonly open: () => Promise<OpenSnapshots>;
+  readonly onProblem: (message: string) => void;
+}
+
+type Remembered = Required<Pick<SeenSnapshot, 'id' | 'lineage' | 'revision'>> &
+  Pick<SeenSnapshot, 'isChosen'>;
+
+/** What this machine remembers about its backup store: the store's id and newest snapshot (S1). */
+export class StoreMemory {
+  readonly #parts: MemoryParts;
+
+  constructor(parts: MemoryParts) {
+    this.#parts = parts;
+  }
+
+  /** The newest snapshot of this cluster that this machine has seen in the backup store. */
+  async newest(): Promise<SeenSnapshot | undefined> {
+    return (await this.#known())?.newest;
+  }
+
+  async remember({ id, lineage, revision, isChosen }: Remembered): Promise<void> {
+    const seen = { id, lineage, revision, ...(isChosen ? { isChosen } : {}) };
+    return rememberNewest(await this.#use(), seen);
+  }
+
+  /**
+   * S5: returns the revisions that the clusters of this backup store are known to have reached. If
+   * the store cannot be read, returns only what this machine remembers, so a rebuild can continue.
+   */
+  async revisionsSeen(signal: AbortSignal): Promise<readonly number[]> {
+    const within = deadline(listWithinMs, signal);
+    const known: number[] = [];
+    try {
+      known.push((await this.newest())?.revision ?? 0);
+      const { catalogue } = await this.#parts.open();
+      const { entries } = await catalogue.list({ signal: within });
+      return [...revisionsOf(entries), ...known];
+    } catch (problem) {
+      signal.throwIfAborted();
+      this.#parts.onProblem(textOf(problem));
+      return known;
+    }
+  }
+
+  /** Marks an unmarked store. A remembered id is reused, because absent nodes expect it too. */
+  async markStore(signal: AbortSignal): Promise<void> {
+    const { catalogue } = await this.#parts.open();
+    await markStore(catalogue.store.objects, { signal }, (await this.#known())?.id);
+    // Reading the mark makes this machine remember it.
+    await catalogue.mark({ signal });
+  }
+
+  async #known() {
+    return storeKnown(await this.#use());
+  }
+
+  async #use() {
+    const { catalogue } = await this.#parts.open();
+    return { url: catalogue.store.objects.place, node: this.#parts.node };
+  }
+}

@@ -1,0 +1,100 @@
+import { join } from 'node:path';
+import type { HostSurvey } from '../../machines/disk-facts.ts';
+import { hasDeparted } from '../../machines/lifecycle/going-back.ts';
+import type { Clock } from '../clock/clock.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
+import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
+import { defaultExpiryPolicy, expireMovedAside } from '../etcd/data-dir/expire-moved-aside.ts';
+import { clearAbandonedStart, prepareFirstStart } from '../etcd/data-dir/first-start.ts';
+import { readIdentity, writeIdentity } from '../etcd/data-dir/identity-file.ts';
+import { moveAside } from '../etcd/data-dir/move-aside.ts';
+import { readOwner } from '../etcd/data-dir/wal-owner.ts';
+import { hasLastEtcdEnded } from '../etcd/process/last-etcd-ended.ts';
+import type { Log } from '../log/create-log.ts';
+import type { ChosenEtcd } from '../member/chosen-etcd.ts';
+import type { Host } from '../runtime/host.ts';
+import { DiskWatch } from './disk-watch.ts';
+import { disputeFile } from './dispute-file.ts';
+import { withTwin } from './find-twin.ts';
+import type { MarkPlace } from './machine-mark.ts';
+import { rememberDisk } from './missing-disk.ts';
+import { patientLook } from './patient-look.ts';
+import type { ReachMemory } from './reach-memory.ts';
+import { unseen } from './survey-disk.ts';
+
+interface DiskHostParts {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly endpoints: EndpointPool;
+  readonly chosen: Pick<ChosenEtcd, 'version' | 'last'>;
+  readonly markPlace: MarkPlace;
+  readonly memory: ReachMemory;
+  readonly surveyDisk: () => Promise<HostSurvey>;
+}
+
+/** The part of the host that reads and writes the data directory and the state directory. */
+export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
+  const { dataDir, stateDir } = config;
+  const { clock, log, markPlace, memory } = parts;
+  return {
+    disk: new DiskWatch(dataDir),
+    dispute: disputeFile(stateDir),
+    async ensureFolders() {
+      await ensureDataDir(dataDir);
+      await ensureDataDir(stateDir);
+      // This lets a later start recognise an empty mount point.
+      await rememberDisk(markPlace).catch((error) =>
+        log.warn({ rule: 'S1' }, `The disk of ${dataDir} is not remembered: ${textOf(error)}.`),
+      );
+    },
+    readIdentity: () => readIdentity(stateDir),
+    async writeIdentity(identity) {
+      await prepareFirstStart(identity, config);
+      return writeIdentity(stateDir, identity);
+    },
+    surveyData: patientLook(() => surveyHost(config, parts), { dataDir, clock }),
+    async checkData(signal) {
+      const { checkData } = await import('../etcd/data-dir/check-data.ts');
+      return checkData(join(dataDir, 'member'), signal);
+    },
+    readOwner: () => readOwner(join(dataDir, 'member', 'wal')).catch(() => null),
+    rememberReach: (reach) => memory.remember(reach),
+    rememberMember: (owner) => memory.rememberMember(owner),
+    hasLastEtcdEnded: () => hasLastEtcdEnded(stateDir, () => memory.hasRunOwnMember()),
+    clearAbandonedStart: () => clearAbandonedStart(dataDir, clock.wallTime()),
+    moveDataAside: (cause) => moveAside(dataDir, cause, clock.wallTime()),
+    expireMovedAside: () =>
+      expireOldData(config, parts).catch((problem: unknown) => {
+        log.warn({ rule: 'S3' }, `Old data cannot be looked at: ${textOf(problem)}.`);
+      }),
+  } satisfies Partial<Host>;
+}
+
+async function surveyHost(
+  config: NodeConfig,
+  { surveyDisk, endpoints, chosen }: DiskHostParts,
+): Promise<HostSurvey> {
+  const survey = await withTwin(await surveyDisk(), config, endpoints);
+  const { version } = chosen;
+  if (version === null) return survey;
+  try {
+    return { ...survey, etcd: { version, last: await chosen.last() } };
+  } catch (error) {
+    return unseen({ kind: 'unknown', problem: textOf(error) });
+  }
+}
+
+async function expireOldData(
+  { dataDir, stateDir }: NodeConfig,
+  { clock, log }: DiskHostParts,
+): Promise<void> {
+  const identity = await readIdentity(stateDir);
+  if (identity !== null && hasDeparted(identity)) return;
+  const ledger = join(stateDir, 'moved-aside.json');
+  const options = { policy: defaultExpiryPolicy, now: clock.wallTime(), ledger };
+  for (const { path, because } of await expireMovedAside(dataDir, options)) {
+    log.info({ path, because, rule: 'S3' }, 'Data that was moved aside has expired.');
+  }
+}

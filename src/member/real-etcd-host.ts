@@ -1,0 +1,149 @@
+import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { EtcdLaunch } from '../../machines/facts.ts';
+import { versionsOrdered } from '../../machines/rolling-restart/next-settings.ts';
+import type { RestoreStaging } from '../backup/restore/staging.ts';
+import { etcdTlsFlags } from '../certificates/tls.ts';
+import { readAuthorities } from '../certificates/trusted-authorities.ts';
+import { lackFinder } from '../config/missing-address.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
+import { etcdArguments } from '../etcd/flags/etcd-arguments.ts';
+import { etcdEnvironment } from '../etcd/flags/etcd-environment.ts';
+import { unheeded, withShared } from '../etcd/flags/with-shared.ts';
+import { adoptEtcd } from '../etcd/process/adopt.ts';
+import { launchEtcd } from '../etcd/process/launch.ts';
+import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
+import { conditionOf, respondsTo } from '../etcd/process/vital-signs.ts';
+import type { Log } from '../log/create-log.ts';
+import type { EtcdProcess, Host } from '../runtime/host.ts';
+import type { ChosenEtcd } from './chosen-etcd.ts';
+import { adopted, discreet } from './discreet-etcd.ts';
+
+const respondsWithinMs = 3_000;
+
+interface EtcdHostParts {
+  readonly config: NodeConfig;
+  readonly log: Log;
+  readonly endpoints: EndpointPool;
+  readonly chosen: ChosenEtcd;
+  readonly disk: Pick<Host, 'readIdentity' | 'readOwner' | 'rememberMember'>;
+  readonly staging: Pick<RestoreStaging, 'discard'>;
+  readonly surveyDisk: () => Promise<HostSurvey>;
+  readonly warnOnce: (message: string) => void;
+  /** Called for a launched and for an adopted etcd. */
+  readonly onRunning: (etcd: RunningEtcd) => void;
+}
+
+/** The part of the host that finds, launches and adopts etcd. */
+export function realEtcdHost(parts: EtcdHostParts) {
+  const { config, chosen, disk } = parts;
+  const findMissingAddress = lackFinder(config.urls);
+  return {
+    findEtcd: async (signal) => chosen.find(signal, versionsOrdered(await disk.readIdentity())),
+    async fetchEtcd(version, signal) {
+      await chosen.fetch(version, signal);
+    },
+    async preflight(plan, signal) {
+      const { checkPlan } = await import('../rolling-restart/preflight/node-preflight.ts');
+      return checkPlan(plan, { config, etcd: chosen }, signal);
+    },
+    fitEtcd: (cluster, signal) => chosen.fit(cluster, signal),
+    adoptEtcd: (name) => adopt(parts, name),
+    launchEtcd: (launch, name, signal) => start(parts, launch, name, signal),
+    async vitalSigns(pid) {
+      const [condition, responds, serves, missing] = await Promise.all([
+        conditionOf(pid),
+        respondsTo('peer', pid, respondsWithinMs),
+        respondsTo('client', pid, respondsWithinMs),
+        findMissingAddress(),
+      ]);
+      // An etcd that listens on all addresses responds locally even if its advertised one is gone.
+      return { condition, responds: missing === null ? responds : false, serves };
+    },
+  } satisfies Partial<Host>;
+}
+
+async function adopt(parts: EtcdHostParts, name: string): Promise<EtcdProcess | null> {
+  const { config, log } = parts;
+  const { stateDir, dataDir, urls } = config;
+  const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = urls;
+  const adoption = await adoptEtcd({ stateDir, dataDir, name, peerUrl, clientUrl });
+  switch (adoption.kind) {
+    case 'adopted':
+      return register(parts, adoption.etcd, adopted(adoption, config));
+    case 'not-running':
+      log.debug({ reason: adoption.reason }, 'No etcd was adopted.');
+      return null;
+    case 'conflict':
+      throw new E2dError(`An etcd uses ${dataDir} already: ${adoption.reason}.`, {
+        code: 'E2D_FOREIGN_ETCD',
+        remedy: `Stop process ${adoption.pid}, or start e2d with the flags of before; "e2d adopt" takes over what others run.`,
+      });
+  }
+}
+
+async function start(
+  parts: EtcdHostParts,
+  launch: EtcdLaunch,
+  name: string,
+  signal: AbortSignal,
+): Promise<EtcdProcess> {
+  const { config, chosen, disk, staging, surveyDisk, warnOnce } = parts;
+  // Files staged for a restore that did not take place would only use disk space.
+  const { stage, plan = null } = (await disk.readIdentity())?.plan ?? {};
+  await staging.discard(stage === 'launched' ? null : plan);
+  const survey = async () => ({ ...(await surveyDisk()), plan });
+  const binaries = await chosen.forLaunch(launch, survey, signal);
+  const { urls, dataDir, stateDir, tls } = config;
+  const extra = withShared(config.etcd, launch.settings?.flags);
+  for (const message of unheeded(config.etcd, launch.settings)) warnOnce(message);
+  const args = etcdArguments({
+    name,
+    dataDir,
+    listenPeerUrls: urls.peerListen,
+    advertisePeerUrls: [urls.peerAdvertise],
+    listenClientUrls: urls.clientListen,
+    advertiseClientUrls: [urls.clientAdvertise],
+    launch,
+    ...etcdTlsFlags(tls),
+    etcdVersion: binaries.version,
+    ...extra,
+  });
+  const authorities = tls && (await readAuthorities(tls));
+  const launched = await launchEtcd({
+    exe: binaries.etcd,
+    version: binaries.version,
+    args,
+    environment: etcdEnvironment(process.env, extra.passEnv),
+    name,
+    dataDir,
+    stateDir,
+    clientUrl: urls.clientAdvertise,
+    ...(authorities === null ? {} : { authorities }),
+    ...(launch.settings && { settings: launch.settings.mark }),
+    ...(launch.fallback && { fallback: launch.fallback }),
+    ...(launch.isRestored && { isUncompared: true }),
+  });
+  return register(parts, launched, discreet(launched, extra.extraArgs));
+}
+
+/** Records that etcd is running, whether it was launched or adopted. */
+async function register(
+  { config, endpoints, chosen, disk, onRunning }: EtcdHostParts,
+  etcd: RunningEtcd,
+  handle: EtcdProcess,
+): Promise<EtcdProcess> {
+  const { pid, exe, version } = etcd.record;
+  const { adopted: isAdopted, watching: signal } = etcd;
+  onRunning(etcd);
+  const owner = isAdopted ? await disk.readOwner() : null;
+  // A launch does this before etcd starts.
+  if (owner !== null) await disk.rememberMember(owner);
+  const probe = async () => {
+    await endpoints.at(config.urls.clientAdvertise).status({ signal, timeoutMs: 5_000 });
+  };
+  const { exited } = handle;
+  await chosen.noteRunning({ pid, exe, version, isAdopted, exited, signal, probe });
+  return handle;
+}
