@@ -9,7 +9,7 @@ import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { storeReportOf } from '../config/store-report.ts';
 import type { ControlMethods, ControlParameters } from '../control/requests.ts';
-import { watchRoom } from '../defrag/database-room.ts';
+import { type RoomWatch, watchRoom } from '../defrag/database-room.ts';
 import type { OwnMachine } from '../discovery/own-machine.ts';
 import { markPlaceOf } from '../disk/machine-mark.ts';
 import { diskIsThere, type MissingDisk } from '../disk/missing-disk.ts';
@@ -34,7 +34,7 @@ import { admitStep } from '../tls-migration/admit-step.ts';
 import { actingActors } from './actors.ts';
 import type { BackupParts } from './backup-service.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
-import { openConnections } from './connections.ts';
+import { type Connections, openConnections } from './connections.ts';
 import type { NodeControl } from './control.ts';
 import { endLeftOver } from './end-left-over.ts';
 import { failureOf } from './failure.ts';
@@ -167,26 +167,8 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
   });
   const { driver, resources } = owned.add(node, (one) => one.release());
   const room = owned.add(watchRoom(resources.own, { clock: systemClock, log, driver }), endWatch);
-  const { watch, certificates, distrust } = reach;
-  const parts = [watch, certificates, distrust, host.snapshots, host, gossipKeys, machine];
-  const warnings = () => [...parts, resources.gossip].flatMap(warned);
-  const status = () =>
-    statusReport(driver.snapshot, {
-      processId: process.pid,
-      clock: systemClock,
-      ...inspection.since.ages(),
-      warnings: [...warnings(), ...recordingWarnings(journal), ...config.warnings],
-      certificates: reach.watch?.report() ?? [],
-      distrusted: distrust?.peers() ?? [],
-      installing: host.installing(),
-      ...host.snapshots?.statusInputs(driver.snapshot.context),
-      diskFreeBytes: host.disk.freeBytes(),
-      memberMetrics: metrics.reports(),
-      search: resources.gossip?.search() ?? null,
-      room: room.room(),
-      timers: driver.timers(),
-      loopDelayMs: resources.loopDelayMs,
-    });
+  const sources = { node, host, reach, journal, inspection, metrics, room };
+  const status = () => statusOf(config, sources, [gossipKeys, machine]);
   const methods = {
     status,
     ...clusterMethods(resources, driver),
@@ -204,6 +186,44 @@ async function live(config: NodeConfig, { log, stop, owned, control }: LifeParts
   owned.add(control, (one) => one.hangUp());
   await control.serve(config, methods, overHttp({ config, driver, host, resources, log }));
   return runToEnd(driver, stop, () => lastThrown);
+}
+
+interface StatusSources {
+  readonly node: ComposedNode;
+  readonly host: RealHost;
+  readonly reach: Connections;
+  readonly journal: ReturnType<typeof recordingOf>;
+  readonly inspection: Inspection;
+  readonly metrics: MetricsWatch;
+  readonly room: RoomWatch;
+}
+
+type WarningSource = { warnings(): readonly string[] } | null;
+
+function statusOf(
+  config: NodeConfig,
+  { node, host, reach, journal, inspection, metrics, room }: StatusSources,
+  others: readonly WarningSource[],
+) {
+  const { driver, resources } = node;
+  const { watch, certificates, distrust } = reach;
+  const parts = [watch, certificates, distrust, host.snapshots, host, ...others, resources.gossip];
+  return statusReport(driver.snapshot, {
+    processId: process.pid,
+    clock: systemClock,
+    ...inspection.since.ages(),
+    warnings: [...parts.flatMap(warned), ...recordingWarnings(journal), ...config.warnings],
+    certificates: watch?.report() ?? [],
+    distrusted: distrust?.peers() ?? [],
+    installing: host.installing(),
+    ...host.snapshots?.statusInputs(driver.snapshot.context),
+    diskFreeBytes: host.disk.freeBytes(),
+    memberMetrics: metrics.reports(),
+    search: resources.gossip?.search() ?? null,
+    room: room.room(),
+    timers: driver.timers(),
+    loopDelayMs: resources.loopDelayMs,
+  });
 }
 
 async function runToEnd(driver: Driver, stop: StopSignals, lastThrown: () => unknown) {
@@ -242,7 +262,7 @@ async function logPositionNow(own: EtcdEndpoint): Promise<LogPosition> {
 }
 
 /** Returns the present warnings of a part of the node; none where the node does without it. */
-function warned(part: { warnings(): readonly string[] } | null): readonly string[] {
+function warned(part: WarningSource): readonly string[] {
   return part?.warnings() ?? [];
 }
 
