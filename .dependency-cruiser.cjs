@@ -108,8 +108,8 @@ module.exports = {
           '^src/(node/(actors|real-host|run)|etcd/(process/launch|client/connection))[.]ts$',
           '^src/.*/(effects|real-[a-z-]*host)[.]ts$',
         ],
-        // A shadow takes part in gossip.
-        pathNot: '^src/peers/effects[.]ts$',
+        // A shadow has effects of its own, and takes part in gossip.
+        pathNot: '^src/(node/shadow|peers)/effects[.]ts$',
         dependencyTypesNot: ['type-only'],
       },
     },
