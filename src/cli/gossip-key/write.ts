@@ -1,4 +1,4 @@
-import { open } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { GossipKey } from '../../peers/gossip-key.ts';
@@ -19,13 +19,7 @@ export async function writeGossipKey(key: GossipKey, invocation: Invocation): Pr
   }
   const path = resolve(output);
   try {
-    const file = await open(path, 'wx', 0o600);
-    try {
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeFile(path, text, { flag: 'wx', mode: 0o600, flush: true });
   } catch (cause) {
     throw new E2dError(`The gossip key cannot be written to ${path} (${textOf(cause)}).`, {
       code: 'E2D_OUTPUT_FILE',
