@@ -1,4 +1,46 @@
-import { nodeMachine } from './node/machine.ts';
+import type { AnyStateMachine } from 'xstate';
+import type { NodeContext } from './context.ts';
+import { children } from './node/children.ts';
+import { node } from './node/machine.ts';
+import type { NodeSettings } from './node/settings.ts';
+import type { AnyContextDefinition } from './runtime/chart-context.ts';
+import type { Chart } from './runtime/chart-setup.ts';
+import { mapValues } from './runtime/chart-setup.ts';
 
-/** Every chart of e2d by name: what tests, diagrams and replay go through. */
-export const charts = { node: nodeMachine } as const;
+/** The supervisor comes first, and the others in the order in which they react to a change. */
+const all = { node, ...children };
+
+export type ChartName = keyof typeof all;
+
+export const chartNames = Object.keys(all) as readonly ChartName[];
+
+/** Every chart of e2d, by name. */
+export const charts = mapValues<Chart, AnyStateMachine>(all, ({ machine }) => machine) as Readonly<
+  Record<ChartName, AnyStateMachine>
+>;
+
+export const contexts = mapValues<Chart, AnyContextDefinition>(
+  all,
+  ({ context }) => context,
+) as Readonly<Record<ChartName, AnyContextDefinition>>;
+
+export function isChartName(name: string): name is ChartName {
+  return Object.hasOwn(all, name);
+}
+
+export function publishedBy(name: ChartName): readonly (keyof NodeContext)[] {
+  return Object.keys(contexts[name].publishes) as (keyof NodeContext)[];
+}
+
+/** The published facts before the first input. */
+export function initialContext(settings: NodeSettings): NodeContext {
+  const facts = chartNames.flatMap((name) => Object.entries(contexts[name].publishes));
+  return { ...Object.fromEntries(facts), settings } as NodeContext;
+}
+
+/** The context of one chart with these facts, and with its private fields at their start. */
+export function chartContext(name: ChartName, facts: NodeContext): object {
+  const { reads, keeps } = contexts[name];
+  const visible = [...publishedBy(name), ...reads].map((key) => [key, facts[key]]);
+  return { ...Object.fromEntries(visible), ...keeps, error: null };
+}

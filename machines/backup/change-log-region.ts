@@ -1,18 +1,19 @@
-import { followRequest, storeChangesRequest } from '../node/change-requests.ts';
-import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
+import { onObserverBroken, withError, withField, withOutput } from '../runtime/params.ts';
+import { backupSetup } from './setup.ts';
+import { followRequest, storeChangesRequest } from './storing-changes.ts';
 
 /**
  * The region that brings the changes since a full snapshot into the store, as they happen, on the
  * node that takes the snapshots. Trouble with them stays in this region (S19).
  */
-export const changes = nodeSetup.createStateConfig({
+export const changeLogRegion = backupSetup.createStateConfig({
   description: 'Stores the changes since the last full snapshot as they happen (S19).',
   initial: 'idle',
   states: {
     idle: {
       description: 'Another node does it, it is not wanted, or a full snapshot comes first.',
       entry: 'forgetFollowed',
-      always: { guard: 'changesAreToFollow', target: 'following' },
+      always: { guard: 'changeLogIsDue', target: 'following' },
     },
     following: {
       description: 'Watches all keys from the full snapshot on, or from where the store ends.',
@@ -24,15 +25,15 @@ export const changes = nodeSetup.createStateConfig({
       },
       on: {
         'changes.followed': {
-          actions: { type: 'takeFollowed', params: ({ event }) => event.changes },
+          actions: withField('recordFollowedChanges', 'changes'),
         },
       },
-      always: { guard: 'changesAreToRest', target: 'idle' },
+      always: { guard: 'changeLogMustStop', target: 'idle' },
       initial: 'waiting',
       states: {
         waiting: {
           description: 'Until changes lie ready: after --backup-delay, or when they are many.',
-          always: { guard: 'changesWait', target: 'storing', meta: { rule: 'S6' } },
+          always: { guard: 'changesAreReady', target: 'storing', meta: { rule: 'S6' } },
         },
         storing: {
           description: 'Brings what lies ready into the store; etcd is followed meanwhile.',
@@ -42,11 +43,11 @@ export const changes = nodeSetup.createStateConfig({
             input: ({ context }) => storeChangesRequest(context),
             onDone: {
               target: 'waiting',
-              actions: { type: 'takeStoredChanges', params: ({ event }) => event.output },
+              actions: withOutput('recordStoredChanges'),
             },
             onError: {
               target: 'failing',
-              actions: { type: 'takeChangesFault', params: ({ event }) => faultOf(event.error) },
+              actions: withError('recordChangesError'),
               meta: { rule: 'S19' },
             },
           },

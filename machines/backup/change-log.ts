@@ -1,25 +1,28 @@
-import type { NodeContext } from '../node/context.ts';
+import type { ClusterView } from '../context.ts';
+import type { BackupView } from './context.ts';
 
 /** The number of changes after which a full snapshot spares a restore the time for them. */
 const mostChanges = 1_000_000;
+
 /** The same for their size, or twice the snapshot's where that is more. */
 const mostBytes = 1024 ** 3;
+
 const ripeShare = 23 / 24;
 
 /** Says why the changes since the latest full snapshot cannot be followed; null while they can. */
-export function endOfChain({ changes, backup }: NodeContext): string | null {
+export function whyChangeLogEnded({ changes, backup }: BackupView): string | null {
   const { ended } = changes ?? {};
   return ended !== undefined && ended.snapshotId === backup.last?.id ? ended.sentence : null;
 }
 
 /** Says why the latest snapshot needs a successor at once, even if nothing has been written. */
-export function whyToReplace(context: NodeContext): 'restoreTest' | 'changeLog' | null {
+export function whyToReplace(context: BackupView): 'restoreTest' | 'changeLog' | null {
   const { last, proof } = context.backup;
   const { followed } = context.changes ?? {};
   if (last === null) return null;
   if (proof?.snapshotId === last.id && proof.outcome === 'failed') return 'restoreTest';
   const usersChanged = followed?.snapshotId === last.id && followed.usersChanged === true;
-  return usersChanged || endOfChain(context) !== null ? 'changeLog' : null;
+  return usersChanged || whyChangeLogEnded(context) !== null ? 'changeLog' : null;
 }
 
 /** The first and the longest pause between two replacements in a row. */
@@ -28,18 +31,18 @@ const replacementPausesMs = {
   restoreTest: [60_000, 6 * 3_600_000],
 } as const;
 
-function ageOfLast({ backup, observedAtMs }: NodeContext): number {
+function ageOfLast({ backup, observedAtMs }: BackupView): number {
   return Math.max(0, (observedAtMs ?? 0) - (backup.last?.atMs ?? 0));
 }
 
 /** Counts the recent replacements. A snapshot that has lasted a long time resets the count. */
-export function recentReplacements(context: NodeContext): number {
+export function recentReplacements(context: BackupView): number {
   const [, longestMs] = replacementPausesMs[whyToReplace(context) ?? 'changeLog'];
   return ageOfLast(context) >= 2 * longestMs ? 0 : (context.backup.replacements ?? 0);
 }
 
 /** The first replacement starts at once. Further ones back off, so that they cannot loop. */
-export function replacementPauseMs(context: NodeContext): number {
+export function replacementPauseMs(context: BackupView): number {
   const [firstMs, longestMs] = replacementPausesMs[whyToReplace(context) ?? 'changeLog'];
   const count = recentReplacements(context);
   const pauseMs = count === 0 ? 0 : Math.min(longestMs, firstMs * 2 ** Math.min(count - 1, 10));
@@ -50,32 +53,32 @@ export function replacementPauseMs(context: NodeContext): number {
  * Names the nodes of this cluster whose e2d knows no stored changes. One of them would restore the
  * last snapshot alone, so that must not be a day old.
  */
-export function olderMates({ peers, identity }: NodeContext): readonly string[] {
+export function peersWithoutChangeLog({ peers, identity }: ClusterView): readonly string[] {
   return peers
     .filter(({ liveness, status }) => liveness === 'alive' && status === 'running')
     .filter(({ lineage, readsChanges }) => lineage === identity.lineage && readsChanges !== true)
     .map(({ name }) => name);
 }
 
-export function changesAreWanted(context: NodeContext): boolean {
+export function changesAreWanted(context: ClusterView): boolean {
   const { backupDelayMs } = context.settings.snapshots ?? {};
-  return backupDelayMs !== undefined && olderMates(context).length === 0;
+  return backupDelayMs !== undefined && peersWithoutChangeLog(context).length === 0;
 }
 
 /** Tells whether the next snapshot will soon end the changes: they are as many as they become. */
-export function chainIsRipe(context: NodeContext): boolean {
+export function changeLogEndsSoon(context: BackupView): boolean {
   const { settings, backup, observedAtMs } = context;
   const ageMs = (observedAtMs ?? 0) - (backup.last?.atMs ?? 0);
   return changesSuffice(context) && ageMs >= ripeShare * (settings.snapshots?.fullIntervalMs ?? 0);
 }
 
 /** Tells whether the changes that are stored make another full snapshot needless for now. */
-export function changesSuffice(context: NodeContext): boolean {
+export function changesSuffice(context: BackupView): boolean {
   const { settings, backup, changes, observedAtMs } = context;
   const { last } = backup;
   const { followed, fault } = changes ?? {};
   if (last === null || followed?.snapshotId !== last.id || followed.isStuck) return false;
-  if (endOfChain(context) !== null) return false;
+  if (whyChangeLogEnded(context) !== null) return false;
   // What is unreachable takes no snapshot either. Anything else may be about the changes alone.
   if (fault !== undefined && fault.code !== 'E2D_STORE_UNREACHABLE') return false;
   const ageMs = (observedAtMs ?? 0) - last.atMs;

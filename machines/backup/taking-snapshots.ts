@@ -1,68 +1,20 @@
-import type { Peer } from '../facts.ts';
-import { isSettled, ownStatus, tendsCluster } from '../member/status.ts';
-import type { NodeContext } from '../node/context.ts';
-import { electorateOf, healthyVoters, isBeside, quorumOf, votersOf } from '../quorum.ts';
-import { changesAreWanted, changesSuffice, whyToReplace } from './change-log.ts';
-import type { FollowedChanges } from './snapshot-facts.ts';
-
-/** The guards of snapshots and their proofs. */
-
-/**
- * Snapshots are taken by the steward, once it is a settled voter. If its snapshots fail, or it has
- * no store, another node stands in, as for a steward that is missing.
- */
-export function snapshotsAreOurs(context: NodeContext): boolean {
-  const able = context.peers.filter(
-    (peer) => !peer.snapshotsFail && !peer.hasNoStore && !isMissedFrom(peer, context),
-  );
-  return context.settings.snapshots !== null && isSettled(context) && tendsCluster(context, able);
-}
-
-/**
- * The node beside the leader says nothing of a failure, and yet its snapshots do not arrive: it may
- * write to a folder that nobody shares, or the store may hardly take them.
- */
-function isMissedFrom(peer: Peer, { probe, observation }: NodeContext): boolean {
-  if (!probe?.snapshotsAreMissed || !('leaderId' in probe.status)) return false;
-  const { leaderId } = probe.status;
-  const leader = observation?.members.find(({ id }) => id === leaderId);
-  return leader !== undefined && isBeside(peer, leader);
-}
-
-export function snapshotsAreNotOurs(context: NodeContext): boolean {
-  return !snapshotsAreOurs(context);
-}
-
-/** Another member leads, and its e2d is missing or fails: either may pass in a moment. */
-export function snapshotsAreDeputed(context: NodeContext): boolean {
-  const status = ownStatus(context);
-  return snapshotsAreOurs(context) && status?.leaderId !== status?.memberId;
-}
-
-/** Also true once this node's own member leads: then it takes the snapshots without delay. */
-export function snapshotsAreNotDeputed(context: NodeContext): boolean {
-  return !snapshotsAreDeputed(context);
-}
-
-/**
- * The cluster loses its quorum once the etcd of this node is stopped: no snapshot can be taken from
- * then on. Nobody counts on members whose e2d is being stopped, too.
- */
-export function stopEndsQuorum(context: NodeContext): boolean {
-  const { settings, observation, peers } = context;
-  if (settings.snapshots === null || settings.keepEtcdOnExit || !isSettled(context)) return false;
-  const { members, statuses } = observation ?? { members: [], statuses: {} };
-  const leaving = [settings, ...peers.filter(({ status }) => status === 'stopping')];
-  const staying = healthyVoters(members, statuses).filter(
-    (member) => !leaving.some((node) => isBeside(node, member)),
-  );
-  return staying.length < quorumOf(votersOf(members).length);
-}
-
-/** True once for each change, however often the change has to be tried again. */
-export function changeIsToBeSecured({ settings, failedChanges }: NodeContext): boolean {
-  return settings.snapshots !== null && failedChanges === 0;
-}
+import type { Fault } from '../facts.ts';
+import { ownStatus } from '../member/status.ts';
+import { electorateOf } from '../quorum.ts';
+import { backoffMs } from '../runtime/backoff.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import {
+  changesAreWanted,
+  changesSuffice,
+  recentReplacements,
+  whyToReplace,
+} from './change-log.ts';
+import type { BackupContext, BackupUpdate } from './context.ts';
+import type { SnapshotFacts } from './facts.ts';
+import { noBackup } from './facts.ts';
+import type { FollowedChanges, PruneResult, TakenSnapshot } from './snapshot-facts.ts';
+import { snapshotRequest } from './snapshot-inputs.ts';
 
 /**
  * Something has changed since the latest snapshot: the revision, of which a lower one means that
@@ -70,7 +22,7 @@ export function changeIsToBeSecured({ settings, failedChanges }: NodeContext): b
  * then the store has to say whether the latest snapshot is still there (S24). Where changes are
  * stored as they happen, full snapshots are rare.
  */
-export function snapshotIsDue(context: NodeContext): boolean {
+export function snapshotIsDue(context: BackupContext): boolean {
   const { last } = context.backup;
   if (last === null) return true;
   if (context.settings.snapshots?.isScheduled) {
@@ -89,14 +41,16 @@ export function snapshotIsDue(context: NodeContext): boolean {
 }
 
 const leastOutOfTurnMs = 60_000;
+
 const restingIntervals = 10;
+
 const longestRestMs = 3_600_000;
 
 /**
  * S2: a member that the latest snapshot does not name would not be missed after a total loss. It
  * may have joined while that was uploaded. Members that were seen earlier say nothing new.
  */
-export function electorateHasChanged(context: NodeContext): boolean {
+export function votersHaveChanged(context: BackupContext): boolean {
   const { observation, observedAtMs, backup } = context;
   const { electorate, atMs } = backup.last ?? {};
   if (electorate === undefined || atMs === undefined || observation === null) return false;
@@ -105,28 +59,94 @@ export function electorateHasChanged(context: NodeContext): boolean {
 
 const prunePauseMs = 3_600_000;
 
-export function thinningIsDue({ backup: { last, thinnedAtMs } }: NodeContext): boolean {
+export function pruningIsDue({ backup: { last, thinnedAtMs } }: BackupContext): boolean {
   const sinceMs = (last?.atMs ?? 0) - (thinnedAtMs ?? 0);
   return thinnedAtMs === null || last?.isOneTooMany === true || sinceMs >= prunePauseMs;
 }
 
 /** What has outlived its time may make the room that the next snapshot needs. */
-export function storeIsFull({ backup }: NodeContext): boolean {
+export function storeIsFull({ backup }: BackupContext): boolean {
   return backup.fault?.code === 'E2D_STORE_FULL';
 }
 
-export function snapshotIsToBeReplaced(context: NodeContext): boolean {
+export function snapshotIsToBeReplaced(context: BackupContext): boolean {
   return whyToReplace(context) !== null;
 }
 
-export function logIsSuperseded(_: NodeContext, { isSuperseded }: FollowedChanges): boolean {
+export function logIsSuperseded(_: BackupContext, { isSuperseded }: FollowedChanges): boolean {
   return isSuperseded === true;
 }
 
-export function proofsAreOurs(context: NodeContext): boolean {
-  return snapshotsAreOurs(context) && context.settings.snapshots?.verifyIntervalMs !== null;
+const firstSnapshotMs = 250;
+const scheduleCheckMs = 10_000;
+const longestRetryMs = 300_000;
+
+/**
+ * A new leader's first snapshot starts at once, and so does an overdue one. The others follow the
+ * interval, even if this node gave up the duty for a moment in between.
+ */
+export function snapshotPauseMs(context: BackupContext): number {
+  const { settings, backup, observedAtMs } = context;
+  if (backup.last === null) return firstSnapshotMs;
+  if (settings.snapshots?.isScheduled) return scheduleCheckMs;
+  const intervalMs = settings.snapshots?.intervalMs ?? longestRetryMs;
+  const sinceMs = Math.max(0, (observedAtMs ?? 0) - backup.last.atMs);
+  if (sinceMs >= intervalMs && snapshotIsDue(context)) return firstSnapshotMs;
+  return intervalMs - (sinceMs % intervalMs);
 }
 
-export function proofIsDue({ backup }: NodeContext): boolean {
-  return backup.toProve !== null;
+export function snapshotRetryMs(context: BackupContext): number {
+  return backoffMs(context.backup.failures, [2_000, longestRetryMs], context);
+}
+
+/** Where this node takes the duty over, the changes since the newest snapshot may do instead. */
+export function nextSnapshotRequest(context: BackupContext): EffectInput<'takeSnapshot'> {
+  const { settings, backup } = context;
+  const mayContinue = settings.snapshots?.backupDelayMs !== undefined && backup.last === null;
+  const replaces = whyToReplace(context) === null ? undefined : backup.last?.id;
+  return {
+    ...snapshotRequest(context),
+    ...(mayContinue && { mayContinue }),
+    ...(changesAreWanted(context) && { startsLog: true }),
+    ...(replaces !== undefined && {
+      replaces,
+      ...because('S6', 'the change log has to restart, or a restore test failed'),
+    }),
+  };
+}
+
+export function pruneRequest({ identity }: BackupContext): EffectInput<'thinStore'> {
+  return {
+    lineage: identity.lineage ?? '',
+    ...because('S6', 'snapshots of this lineage have grown older'),
+  };
+}
+
+export function withSnapshotFacts(
+  { backup }: BackupContext,
+  changes: Partial<SnapshotFacts>,
+): BackupUpdate {
+  return { backup: { ...backup, ...changes } };
+}
+
+export function recordSnapshot(context: BackupContext, last: TakenSnapshot): BackupUpdate {
+  const { replacements: _, ...backup } = context.backup;
+  const count =
+    whyToReplace(context) === null ? {} : { replacements: recentReplacements(context) + 1 };
+  return { backup: { ...backup, ...count, last, failures: 0, fault: null } };
+}
+
+export function recordSnapshotError(context: BackupContext, fault: Fault): BackupUpdate {
+  return withSnapshotFacts(context, { fault, failures: context.backup.failures + 1 });
+}
+
+export function recordPruning(context: BackupContext, thinning: PruneResult): BackupUpdate {
+  // A store that was full has yet to show that it takes a snapshot again.
+  const news = storeIsFull(context) ? {} : { failures: 0, fault: null };
+  return withSnapshotFacts(context, { thinning, thinnedAtMs: thinning.atMs, ...news });
+}
+
+/** A restore starts a new lineage, which has no snapshots yet (S5). */
+export function forgetSnapshots(): BackupUpdate {
+  return { backup: noBackup };
 }

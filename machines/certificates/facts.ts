@@ -1,3 +1,5 @@
+import type { Fault } from '../facts.ts';
+
 /** The next change to this node's files while the cluster's authority is changed. */
 export type RotationWork = 'trust-both' | 'take-certificates' | 'drop-old' | 'drop-new';
 
@@ -21,4 +23,19 @@ export interface CertificateReading {
   readonly refusesOthers?: true;
   /** A certificate runs out, or is unfit, and only a person can do something about it. */
   readonly needsCare?: true;
+}
+
+export interface CertificateFacts {
+  readonly certificates: {
+    readonly reading: CertificateReading | null;
+    /** The last failure, until a renewal or a rotation step succeeds. */
+    readonly fault: CertificateFault | null;
+    /** A rolling restart waits while files are being changed, but not while that is blocked. */
+    readonly activity: 'idle' | 'working' | 'blocked';
+  };
+}
+
+export interface CertificateFault extends Fault {
+  /** Set if a step of a CA rotation failed, and not a renewal. */
+  readonly work?: 'rotation';
 }

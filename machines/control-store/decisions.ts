@@ -1,33 +1,87 @@
-import type { StoreReading } from '../backup/snapshot-facts.ts';
-import { isSettled, tendsCluster } from '../member/status.ts';
-import type { NodeContext } from '../node/context.ts';
-import { refuseOrder } from '../restore-requests/refuse-request.ts';
-import { approvalIn } from './approval.ts';
+import type { Fault } from '../facts.ts';
+import { ancestorsOf } from '../lifecycle/ancestry.ts';
+import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
+import { message } from '../messages.ts';
+import { refuseOrder, requestView } from '../restore-requests/refuse-request.ts';
+import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
+import { defineContext } from '../runtime/chart-context.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import type { ControlReading } from './control-files.ts';
+import { judgeControl, nothingToDo } from './next-step.ts';
 
-/** The guards of the files by which other tools order the cluster about. */
+export const controlContext = defineContext({
+  publishes: { control: undefined },
+  keeps: {},
+  reads: requestView,
+});
+
+type ControlContext = ContextOf<typeof controlContext>;
+type ControlUpdate = UpdateOf<typeof controlContext>;
 
 /** They are heeded where that was asked for, by one node for all. */
-export function controlIsOurs(context: NodeContext): boolean {
+export function controlIsOurs(context: ControlContext): boolean {
   const { settings, identity } = context;
   const isWanted = settings.snapshots?.controlStore === true && identity.lineage !== null;
-  return isWanted && identity.plan === null && isSettled(context) && tendsCluster(context);
+  return isWanted && identity.plan === null && isSettled(context) && isResponsibleNode(context);
 }
 
-export function controlIsOthers(context: NodeContext): boolean {
+export function controlIsNotOurs(context: ControlContext): boolean {
   return !controlIsOurs(context);
 }
 
-export function controlHasWork({ control }: NodeContext): boolean {
+export function controlHasWork({ control }: ControlContext): boolean {
   return control !== undefined && control.step !== null;
 }
 
 /** S2: the command is off the store, and still fits. */
-export function restoreIsCommanded(context: NodeContext): boolean {
+export function restoreIsCommanded(context: ControlContext): boolean {
   const step = context.control?.step;
   return step?.kind === 'restore' && refuseOrder(context, step.order) === null;
 }
 
-/** S4: a command has come that names what a lost cluster is to be restored from. */
-export function restoreIsApproved(context: NodeContext, reading: StoreReading): boolean {
-  return approvalIn(context, reading) !== null;
+export function controlRequest({
+  control,
+  identity,
+}: ControlContext): EffectInput<'followControl'> {
+  return {
+    step: control?.step ?? { kind: 'mark' },
+    lineage: identity.lineage ?? '',
+    ...because('S25', 'the control files of the store and the cluster differ'),
+  };
+}
+
+export function recordControlFiles(
+  context: ControlContext,
+  reading: ControlReading,
+): ControlUpdate {
+  const control = judgeControl(reading, {
+    lineage: context.identity.lineage ?? '',
+    ancestors: ancestorsOf(context.identity).map(({ lineage }) => lineage),
+    version: lowestVersion(context),
+    refuse: (order) => refuseOrder(context, order),
+  });
+  return { control };
+}
+
+/** While members get another version one by one, the cluster is what the last of them is. */
+function lowestVersion(context: ControlContext): string {
+  const statuses = Object.values(context.observation?.statuses ?? {});
+  const versions = [...statuses, ownStatus(context)].flatMap((status) => status?.version ?? []);
+  const [lowest = ''] = versions.toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  return lowest;
+}
+
+export function forgetControl(_: ControlContext): ControlUpdate {
+  return { control: nothingToDo };
+}
+
+export function recordControlError(_: ControlContext, fault: Fault): ControlUpdate {
+  return { control: { step: null, problem: fault.message.replace(/\.$/, '') } };
+}
+
+/** From here on, the request is treated as if an operator had made it on this node. */
+export function passOnRestore({ control }: ControlContext): ControlUpdate {
+  if (control?.step?.kind !== 'restore') return {};
+  return { control: nothingToDo, send: [message('restore.commanded', control.step.order)] };
 }

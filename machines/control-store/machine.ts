@@ -1,11 +1,32 @@
-import { controlRequest } from '../node/requests.ts';
-import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { onObserverBroken, withError, withField } from '../runtime/params.ts';
+import {
+  controlContext,
+  controlHasWork,
+  controlIsNotOurs,
+  controlIsOurs,
+  controlRequest,
+  forgetControl,
+  passOnRestore,
+  recordControlError,
+  recordControlFiles,
+  restoreIsCommanded,
+} from './decisions.ts';
+
+const chart = chartSetup({
+  context: controlContext,
+  invokes: ['observeControl', 'followControl'],
+  guards: { controlIsOurs, controlIsNotOurs, controlHasWork, restoreIsCommanded },
+  actions: { recordControlFiles, recordControlError, forgetControl, passOnRestore },
+  delays: { controlRetry: 60_000 },
+});
 
 /**
  * The region for the files in the store by which etcd-manager's tools order a cluster about, where
  * that was asked for. What they want becomes the same orders that e2d's own commands give.
  */
-export const controlStore = nodeSetup.createStateConfig({
+const active = chart.createStateConfig({
   description: 'Keeps the control files of the store in step with the cluster, and heeds them.',
   initial: 'left',
   states: {
@@ -23,11 +44,11 @@ export const controlStore = nodeSetup.createStateConfig({
       },
       on: {
         'control.read': {
-          actions: { type: 'takeControl', params: ({ event }) => event.reading },
+          actions: withField('recordControlFiles', 'reading'),
         },
       },
       always: [
-        { guard: 'controlIsOthers', target: 'left', actions: 'forgetControl' },
+        { guard: 'controlIsNotOurs', target: 'left', actions: 'forgetControl' },
         { guard: 'controlHasWork', target: 'following', meta: { rule: 'S25' } },
       ],
     },
@@ -40,20 +61,15 @@ export const controlStore = nodeSetup.createStateConfig({
         onDone: [
           {
             guard: 'restoreIsCommanded',
-            target: '#node.active.restoringFromSnapshot',
-            actions: [
-              'takeCommandedOrder',
-              'limitOrder',
-              'decideAnew',
-              { type: 'takePath', params: 'restore-from-snapshot' },
-            ],
+            target: '#control-store.inactive',
+            actions: 'passOnRestore',
             meta: { rule: 'S2' },
           },
           { target: 'watching', actions: 'forgetControl' },
         ],
         onError: {
           target: 'pausing',
-          actions: { type: 'takeControlFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('recordControlError'),
           meta: { rule: 'S19' },
         },
       },
@@ -64,3 +80,12 @@ export const controlStore = nodeSetup.createStateConfig({
     },
   },
 });
+
+export const controlStore: Chart = {
+  context: controlContext,
+  machine: chart.createMachine({
+    id: 'control-store',
+    description: 'Follows the control files that etcd-manager’s tools write to the backup store.',
+    ...supervised(active),
+  }),
+};

@@ -1,28 +1,34 @@
-import { isSettled, ownDueRemoval, pauseSeen, tendsCluster } from '../member/status.ts';
-import type { NodeContext } from '../node/context.ts';
+import type { Fault, MemberId } from '../facts.ts';
+import { isResponsibleNode, isSettled, pauseSeen } from '../member/status.ts';
+import { changeRequest } from '../membership/change-inputs.ts';
+import { ownDueRemoval } from '../membership/due-removal.ts';
+import { servingVoters } from '../membership/signs-of-life.ts';
 import { healthyVoters, votersOf } from '../quorum.ts';
-import { databaseUse, isFragmented, type MemberDatabase } from './defragmentation.ts';
-import type { SpaceOutcome } from './outcomes.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import type { DefragContext, DefragUpdate } from './context.ts';
+import type { MemberDatabase } from './defragmentation.ts';
+import { databaseUse, hasGained, isFragmented } from './defragmentation.ts';
+import type { DefragmentationOutcome, SpaceOutcome } from './outcomes.ts';
+import { isTemporary } from './outcomes.ts';
 import { clientsAreShutOut, writesAreRefused } from './quota.ts';
-
-/** The guards on the room in the databases. */
 
 /**
  * etcd refuses writes for lack of space, and it is this node's duty to free some. S2: while clients
  * are shut out, that would let them in.
  */
-export function spaceIsOursToFree(context: NodeContext): boolean {
-  return writesAreRefused(context) && !clientsAreShutOut(context) && tendsCluster(context);
+export function spaceIsOursToFree(context: DefragContext): boolean {
+  return writesAreRefused(context) && !clientsAreShutOut(context) && isResponsibleNode(context);
 }
 
 /**
  * S2: clients are shut out, it is this node's duty to let them in again, and no node that may be
  * alive works on the restore, or is bound by its plan. A plan that was launched here came true.
  */
-export function shutOutIsAbandoned(context: NodeContext): boolean {
+export function shutOutIsAbandoned(context: DefragContext): boolean {
   const { identity, peers } = context;
   const { lineage, plan } = identity;
-  if (!clientsAreShutOut(context) || !tendsCluster(context)) return false;
+  if (!clientsAreShutOut(context) || !isResponsibleNode(context)) return false;
   if (plan !== null && plan.stage !== 'launched') return false;
   return !peers.some((peer) => {
     const isGone = peer.liveness === 'failed' || peer.liveness === 'left';
@@ -32,7 +38,7 @@ export function shutOutIsAbandoned(context: NodeContext): boolean {
   });
 }
 
-export function databaseIsFull(_: NodeContext, outcome: SpaceOutcome): boolean {
+export function databaseIsFull(_: DefragContext, outcome: SpaceOutcome): boolean {
   return outcome.kind === 'full';
 }
 
@@ -40,17 +46,17 @@ export function databaseIsFull(_: NodeContext, outcome: SpaceOutcome): boolean {
  * Much of a member's database is free, it is this node's duty to shrink it, and nothing else is
  * ordered or under way. The effect asks once more, under the lock.
  */
-export function defragmentationIsDue(context: NodeContext): boolean {
+export function defragmentationIsDue(context: DefragContext): boolean {
   const { settings, observation } = context;
   if ((settings.defragMaxStallMs ?? 0) === 0 || observation === null) return false;
   const isFree = Object.values(observation.statuses).some((status) => {
     const use = databaseUse(status);
     return use !== null && isFragmented(use);
   });
-  return isFree && clusterIsAtRest(context) && isSettled(context) && tendsCluster(context);
+  return isFree && clusterIsIdle(context) && isSettled(context) && isResponsibleNode(context);
 }
 
-function clusterIsAtRest(context: NodeContext): boolean {
+function clusterIsIdle(context: DefragContext): boolean {
   const { identity, observation } = context;
   const { members = [], statuses = {} } = observation ?? {};
   const isOrdered =
@@ -65,10 +71,100 @@ function clusterIsAtRest(context: NodeContext): boolean {
 }
 
 export function stallsAreShort(
-  { settings: { defragMaxStallMs = 0 } }: NodeContext,
+  { settings: { defragMaxStallMs = 0 } }: DefragContext,
   databases: readonly MemberDatabase[],
 ): boolean {
   const isShort = ({ expectedMs }: MemberDatabase) => expectedMs <= defragMaxStallMs;
   const ready = databases.filter(({ blocker }) => blocker === undefined);
   return ready.length > 0 && ready.every(isShort);
+}
+
+/**
+ * The members that have been silent for the health-check time-out, but for those that serve by the
+ * word of their own nodes: only we do not hear them.
+ */
+function longUnreachable(context: DefragContext): readonly MemberId[] {
+  const { silentSinceMs, observedAtMs, observation, settings, peers } = context;
+  const by = (observedAtMs ?? 0) - settings.policy.healthCheckTimeoutMs;
+  const serving = observation === null ? [] : servingVoters({ ...observation, peers });
+  return Object.keys(silentSinceMs)
+    .filter((id) => (silentSinceMs[id] ?? 0) <= by)
+    .filter((id) => !serving.some((member) => member.id === id));
+}
+
+/** Such work goes through our own etcd. */
+function ownRequest(context: DefragContext) {
+  return { ...changeRequest(context), endpoints: [context.settings.clientUrl] };
+}
+
+export function spaceRequest(context: DefragContext): EffectInput<'freeSpace'> {
+  return {
+    ...ownRequest(context),
+    absentIds: longUnreachable(context),
+    ...because('S14', 'the database has reached its quota, and etcd refuses every write'),
+  };
+}
+
+export const readmissionRequest: EffectInput<'readmitClients'> = because(
+  'S18',
+  'clients were shut out for a restore that has come to nothing',
+);
+
+export function estimateRequest(_: DefragContext): EffectInput<'weighDefragmentation'> {
+  return because('S14', 'much of a database is free, and takes up its disk and its quota');
+}
+
+export function defragmentationRequest(context: DefragContext): EffectInput<'defragment'> {
+  const { settings, defragmentation } = context;
+  const databases = defragmentation?.databases ?? [];
+  return {
+    ...ownRequest(context),
+    memberIds: databases.map(({ memberId }) => memberId),
+    maxStallMs: settings.defragMaxStallMs ?? 0,
+    ...because('S14', 'most of these databases is free, and no member would stall for long'),
+  };
+}
+
+export function recordFreedSpace(
+  { failedSpaceAttempts }: DefragContext,
+  space: SpaceOutcome,
+): DefragUpdate {
+  return { space, failedSpaceAttempts: space.kind === 'made' ? 0 : failedSpaceAttempts + 1 };
+}
+
+export function recordFragmented(_: DefragContext, found: readonly MemberDatabase[]): DefragUpdate {
+  const databases = found.filter(({ blocker }) => blocker === undefined);
+  const skipped = found.filter(({ blocker }) => blocker !== undefined);
+  return { defragmentation: { databases, ...(skipped.length > 0 && { skipped }) } };
+}
+
+export function recordDefragmentation(
+  { defragmentation }: DefragContext,
+  outcome: DefragmentationOutcome,
+): DefragUpdate {
+  return { defragmentation: { databases: [], ...defragmentation, outcome } };
+}
+
+export function recordDefragmentationError(context: DefragContext, fault: Fault): DefragUpdate {
+  return recordDefragmentation(context, { members: [], obstacle: { kind: 'failed', fault } });
+}
+
+const waits = {
+  /** By then the members have been probed again. */
+  defragmentedMs: 600_000,
+  /** Another node is changing a member, or a snapshot is in progress. */
+  defragmentationRetryMs: 300_000,
+  /** A defragmentation that did not help must not stall the members again soon. */
+  uselessDefragmentationMs: 3_600_000,
+  /** Checking again is cheap, and an operator who has freed disk space wants to see the result. */
+  diskSpaceMs: 20_000,
+} as const;
+
+export function defragmentationPauseMs({ defragmentation }: DefragContext): number {
+  const { members = [], obstacle } = defragmentation?.outcome ?? {};
+  if (obstacle && isTemporary({ members, obstacle })) return waits.defragmentationRetryMs;
+  const hasHelped = obstacle === undefined && members.length > 0 && members.every(hasGained);
+  const isSkipping = defragmentation?.skipped !== undefined;
+  if (isSkipping && (hasHelped || defragmentation.outcome === undefined)) return waits.diskSpaceMs;
+  return hasHelped ? waits.defragmentedMs : waits.uselessDefragmentationMs;
 }

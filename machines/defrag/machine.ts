@@ -1,10 +1,49 @@
+import { gossipDelayMs } from '../node/settings.ts';
+import { backoffMs } from '../runtime/backoff.ts';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { withError, withOutput } from '../runtime/params.ts';
+import { defragContext } from './context.ts';
 import {
+  databaseIsFull,
+  defragmentationIsDue,
+  defragmentationPauseMs,
   defragmentationRequest,
+  estimateRequest,
   readmissionRequest,
+  recordDefragmentation,
+  recordDefragmentationError,
+  recordFragmented,
+  recordFreedSpace,
+  shutOutIsAbandoned,
+  spaceIsOursToFree,
   spaceRequest,
-  weighingRequest,
-} from '../node/space-requests.ts';
-import { faultOf, nodeSetup } from '../runtime/chart-setup.ts';
+  stallsAreShort,
+} from './decisions.ts';
+
+const chart = chartSetup({
+  context: defragContext,
+  invokes: ['weighDefragmentation', 'defragment', 'freeSpace', 'readmitClients'],
+  guards: {
+    shutOutIsAbandoned,
+    spaceIsOursToFree,
+    defragmentationIsDue,
+    stallsAreShort,
+    databaseIsFull,
+  },
+  actions: {
+    recordFragmented,
+    recordDefragmentationError,
+    recordDefragmentation,
+    recordFreedSpace,
+  },
+  delays: {
+    defragmentationPause: defragmentationPauseMs,
+    // The pause grows, because each attempt compacts more history.
+    spaceRetry: (context) => backoffMs(context.failedSpaceAttempts, [3_000, 600_000], context),
+    defragHearsay: gossipDelayMs,
+  },
+});
 
 const whenShutOut = {
   guard: 'shutOutIsAbandoned',
@@ -17,7 +56,7 @@ const whenShutOut = {
  * is room again. Making room waits for no write: not for the lock, nor for the node to be settled.
  * Long before that, space that is free in the databases is given back to the disks.
  */
-export const space = nodeSetup.createStateConfig({
+const active = chart.createStateConfig({
   description: 'Makes a full database take writes again, and shrinks one that is mostly free.',
   initial: 'enough',
   states: {
@@ -34,22 +73,22 @@ export const space = nodeSetup.createStateConfig({
       invoke: {
         id: 'weighDefragmentation',
         src: 'weighDefragmentation',
-        input: ({ context }) => weighingRequest(context),
+        input: ({ context }) => estimateRequest(context),
         onDone: [
           {
-            guard: { type: 'stallsAreShort', params: ({ event }) => event.output },
+            guard: withOutput('stallsAreShort'),
             target: 'defragmenting',
-            actions: { type: 'takeFragmented', params: ({ event }) => event.output },
+            actions: withOutput('recordFragmented'),
             meta: { rule: 'S14' },
           },
           {
             target: 'resting',
-            actions: { type: 'takeFragmented', params: ({ event }) => event.output },
+            actions: withOutput('recordFragmented'),
           },
         ],
         onError: {
           target: 'resting',
-          actions: { type: 'takeVainDefragmentation', params: ({ event }) => faultOf(event.error) },
+          actions: withError('recordDefragmentationError'),
         },
       },
     },
@@ -61,11 +100,11 @@ export const space = nodeSetup.createStateConfig({
         input: ({ context }) => defragmentationRequest(context),
         onDone: {
           target: 'resting',
-          actions: { type: 'takeDefragmentation', params: ({ event }) => event.output },
+          actions: withOutput('recordDefragmentation'),
         },
         onError: {
           target: 'resting',
-          actions: { type: 'takeVainDefragmentation', params: ({ event }) => faultOf(event.error) },
+          actions: withError('recordDefragmentationError'),
         },
       },
     },
@@ -86,18 +125,18 @@ export const space = nodeSetup.createStateConfig({
         input: ({ context }) => spaceRequest(context),
         onDone: [
           {
-            guard: { type: 'databaseIsFull', params: ({ event }) => event.output },
+            guard: withOutput('databaseIsFull'),
             target: 'full',
-            actions: { type: 'takeSpace', params: ({ event }) => event.output },
+            actions: withOutput('recordFreedSpace'),
           },
           {
             target: 'pausing',
-            actions: { type: 'takeSpace', params: ({ event }) => event.output },
+            actions: withOutput('recordFreedSpace'),
           },
         ],
         onError: {
           target: 'pausing',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -128,9 +167,18 @@ export const space = nodeSetup.createStateConfig({
         onDone: 'pausing',
         onError: {
           target: 'pausing',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
   },
 });
+
+export const defrag: Chart = {
+  context: defragContext,
+  machine: chart.createMachine({
+    id: 'defrag',
+    description: 'Defragments databases, and frees space when etcd has reached its quota.',
+    ...supervised(active),
+  }),
+};

@@ -1,4 +1,5 @@
-import type { NodeContext } from '../node/context.ts';
+import type { StateValue } from 'xstate';
+import type { NodeContext } from '../context.ts';
 import type { RoomReport } from '../status-report.ts';
 
 /**
@@ -36,7 +37,7 @@ export function clientsAreShutOut({ probe }: Pick<NodeContext, 'probe'>): boolea
  */
 export function liveDataFills(snapshot: {
   readonly context: NodeContext;
-  matches(state: object): boolean;
+  matches(state: StateValue): boolean;
 }): boolean {
   const { context } = snapshot;
   const isOurs = (['full', 'freeing'] as const).some((space) =>

@@ -12,3 +12,8 @@ export interface ClientEndpoint {
   /** False while it does not answer, or knows no leader. */
   readonly isReady: boolean;
 }
+
+export interface EndpointFacts {
+  /** The endpoints that this node publishes in Kubernetes, or null if it publishes none. */
+  readonly endpoints: readonly ClientEndpoint[] | null;
+}

@@ -1,11 +1,29 @@
-import { endpointsRequest } from '../node/requests.ts';
-import { faultOf, nodeSetup } from '../runtime/chart-setup.ts';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { withError } from '../runtime/params.ts';
+import {
+  endpointsAreNotOurs,
+  endpointsAreOurs,
+  endpointsContext,
+  endpointsHaveChanged,
+  endpointsRequest,
+  forgetEndpoints,
+  recordEndpoints,
+} from './decisions.ts';
+
+const chart = chartSetup({
+  context: endpointsContext,
+  invokes: ['publishEndpoints'],
+  guards: { endpointsAreOurs, endpointsAreNotOurs, endpointsHaveChanged },
+  actions: { recordEndpoints, forgetEndpoints },
+  delays: { publishingRetry: 10_000 },
+});
 
 /**
  * One node does this for all. While there is no quorum, or a second cluster of our origin, what was
  * last said stands.
  */
-export const endpoints = nodeSetup.createStateConfig({
+const active = chart.createStateConfig({
   description: 'Where clients in Kubernetes find the cluster.',
   initial: 'left',
   states: {
@@ -15,7 +33,7 @@ export const endpoints = nodeSetup.createStateConfig({
     },
     publishing: {
       description: 'Keeps the service in Kubernetes as the members are.',
-      entry: 'noteEndpoints',
+      entry: 'recordEndpoints',
       exit: 'forgetEndpoints',
       invoke: {
         id: 'publishEndpoints',
@@ -24,11 +42,11 @@ export const endpoints = nodeSetup.createStateConfig({
         onDone: { target: 'publishing', reenter: true },
         onError: {
           target: 'pausing',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
       always: [
-        { guard: 'endpointsAreOthers', target: 'left' },
+        { guard: 'endpointsAreNotOurs', target: 'left' },
         { guard: 'endpointsHaveChanged', target: 'publishing', reenter: true },
       ],
     },
@@ -38,3 +56,12 @@ export const endpoints = nodeSetup.createStateConfig({
     },
   },
 });
+
+export const k8sEndpoints: Chart = {
+  context: endpointsContext,
+  machine: chart.createMachine({
+    id: 'k8s-endpoints',
+    description: 'Publishes the addresses of the members as a Kubernetes service.',
+    ...supervised(active),
+  }),
+};

@@ -1,13 +1,16 @@
-import { endRequest, rousingRequest } from '../node/certificate-requests.ts';
-import { because, takenBackRequest } from '../node/requests.ts';
-import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
+import { takenBackRequest } from '../node/identities.ts';
+import { restartStopRequest } from '../rolling-restart/effect-inputs.ts';
+import { because } from '../runtime/effect-input.ts';
+import { faultOf, onObserverBroken, withError, withField, withOutput } from '../runtime/params.ts';
+import { kindOfExit } from './exits.ts';
+import { unresponsiveStopRequest } from './health.ts';
 import { launchRequest } from './launch.ts';
-import { kindOfExit } from './status.ts';
+import { memberSetup } from './setup.ts';
 
 /** The transition to a new decision: disks and cluster may have changed since the old one. */
 const anew = {
-  target: '#node.active.deciding',
-  actions: ['keepEtcd', 'forgetOthers'],
+  target: '#member.inactive',
+  actions: 'send member.ended',
   meta: { rule: 'S1' },
 } as const;
 
@@ -18,14 +21,19 @@ const otherData = 'the data of this member differs from that of most others';
 /**
  * The etcd process: started, watched, started again with back-off, or left alone when it is no use.
  */
-export const etcd = nodeSetup.createStateConfig({
+export const etcdRegion = memberSetup.createStateConfig({
   description: 'The etcd process beside this node.',
   initial: 'choosing',
   states: {
     choosing: {
       description: 'Is etcd running already?',
       always: [
-        { guard: 'etcdIsAdopted', target: 'up', actions: 'takeAdopted', meta: { rule: 'S16' } },
+        {
+          guard: 'etcdIsAdopted',
+          target: 'started',
+          actions: 'send etcd.adopted',
+          meta: { rule: 'S16' },
+        },
         { target: 'launching' },
       ],
     },
@@ -37,12 +45,12 @@ export const etcd = nodeSetup.createStateConfig({
         src: 'launchEtcd',
         input: ({ context }) => launchRequest(context),
         onDone: {
-          target: 'up',
-          actions: { type: 'takeLaunched', params: ({ event }) => event.output.pid },
+          target: 'started',
+          actions: { type: 'send etcd.launched', params: ({ event }) => event.output.pid },
         },
         onError: [
           {
-            guard: { type: 'launchRefusesSettings', params: ({ event }) => faultOf(event.error) },
+            guard: withError('launchRefusesSettings'),
             target: 'launching',
             reenter: true,
             actions: {
@@ -53,11 +61,12 @@ export const etcd = nodeSetup.createStateConfig({
           },
           {
             target: 'backingOff',
-            actions: { type: 'takeLaunchFault', params: ({ event }) => faultOf(event.error) },
+            actions: withError('recordLaunchError'),
           },
         ],
       },
     },
+    started: { description: 'The supervisor records the process id.', always: 'up' },
     up: {
       description: 'The process runs.',
       initial: 'starting',
@@ -83,16 +92,16 @@ export const etcd = nodeSetup.createStateConfig({
           after: {
             trialDeadline: {
               guard: 'changedEtcdNeverServes',
-              target: '#node.active.running.etcd.rousing',
+              target: '#member.active.etcd.rousing',
               actions: { type: 'refuseSettings', params: neverServed },
               meta: { rule: 'S27' },
             },
           },
           on: {
             'members.observed': {
-              guard: { type: 'etcdIsMute', params: ({ event }) => event.atMs },
-              target: '#node.active.running.etcd.rousing',
-              actions: 'noteRestarted',
+              guard: withField('learnerIsStuck', 'atMs'),
+              target: '#member.active.etcd.rousing',
+              actions: 'recordLearnerRestart',
               meta: { rule: 'S13' },
             },
           },
@@ -113,12 +122,12 @@ export const etcd = nodeSetup.createStateConfig({
           guard: 'clusterIsForeign',
           target: 'obstructed',
           actions: {
-            type: 'takeLaunchFault',
+            type: 'recordLaunchError',
             params: ({ context }) => faultOf(context.probe?.status),
           },
           meta: { rule: 'S22' },
         },
-        { guard: 'turnIsHeld', target: 'restarting', meta: { rule: 'S14' } },
+        { guard: 'restartIsAllowed', target: 'restarting', meta: { rule: 'S14' } },
         { guard: 'ownDataDiffers', target: 'condemning', meta: { rule: 'S12' } },
       ],
     },
@@ -135,7 +144,7 @@ export const etcd = nodeSetup.createStateConfig({
             onDone: { target: 'ending' },
             onError: {
               target: 'ending',
-              actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+              actions: withError('send error.reported'),
             },
           },
           after: { handOverDeadline: { target: 'ending' } },
@@ -145,16 +154,17 @@ export const etcd = nodeSetup.createStateConfig({
           invoke: {
             id: 'endBeforeRestart',
             src: 'stopEtcd',
-            input: ({ context }) => endRequest(context),
-            onDone: { target: '#node.active.running.etcd.launching', actions: 'useTurn' },
+            input: ({ context }) => restartStopRequest(context),
+            onDone: { target: 'stopped', actions: 'recordStopForRestart' },
             onError: {
-              target: '#node.active.running.etcd.up',
-              actions: {
-                type: 'takeCertificateFault',
-                params: ({ event }) => faultOf(event.error),
-              },
+              target: '#member.active.etcd.up',
+              actions: withError('send restart.failed'),
             },
           },
+        },
+        stopped: {
+          description: 'The rolling restart records that etcd has stopped.',
+          always: '#member.active.etcd.launching',
         },
       },
     },
@@ -164,11 +174,11 @@ export const etcd = nodeSetup.createStateConfig({
       invoke: {
         id: 'rouseEtcd',
         src: 'stopEtcd',
-        input: ({ context }) => rousingRequest(context),
+        input: ({ context }) => unresponsiveStopRequest(context),
         onDone: { target: 'launching' },
         onError: {
           target: 'backingOff',
-          actions: { type: 'takeLaunchFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('recordLaunchError'),
         },
       },
     },
@@ -180,13 +190,17 @@ export const etcd = nodeSetup.createStateConfig({
         src: 'stopEtcd',
         input: { graceMs: 1_000, ...because('S12', otherData) },
         onDone: {
-          target: '#node.active.deciding',
-          actions: ['forgetEtcd', { type: 'noteUnreadable', params: otherData }, 'forgetOthers'],
+          target: '#member.inactive',
+          actions: [
+            'forgetEtcd',
+            { type: 'send data.damaged', params: otherData },
+            'send member.ended',
+          ],
           meta: { rule: 'S12' },
         },
         onError: {
           target: 'backingOff',
-          actions: { type: 'takeLaunchFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('recordLaunchError'),
         },
       },
     },
@@ -203,11 +217,11 @@ export const etcd = nodeSetup.createStateConfig({
         input: ({ context }) => takenBackRequest(context),
         onDone: {
           target: 'obstructed',
-          actions: [{ type: 'takeIdentity', params: ({ event }) => event.output }, 'forgetData'],
+          actions: [withOutput('send identity.written'), 'send data.cleared'],
         },
         onError: {
           target: 'obstructed',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -225,13 +239,13 @@ export const etcd = nodeSetup.createStateConfig({
           params: ({ event }) => ({ kind: event.reason.kind, is: 'removed-from-cluster' }),
         },
         target: '.backingOff',
-        actions: [{ type: 'takeExit', params: ({ event }) => event.reason }, 'noteRemoved'],
+        actions: [withField('recordExit', 'reason'), 'send member.removed'],
         meta: { rule: 'S18' },
       },
       {
         guard: { type: 'launchIsUnused', params: ({ event }) => event.reason.kind },
         target: '.takingBack',
-        actions: { type: 'takeExit', params: ({ event }) => event.reason },
+        actions: withField('recordExit', 'reason'),
         meta: { rule: 'S7' },
       },
       {
@@ -239,7 +253,7 @@ export const etcd = nodeSetup.createStateConfig({
         // At once, while this node still has its turn.
         target: '.launching',
         actions: [
-          { type: 'takeExit', params: ({ event }) => event.reason },
+          withField('recordExit', 'reason'),
           { type: 'refuseSettings', params: ({ event }) => event.reason.sentence },
         ],
         meta: { rule: 'S27' },
@@ -252,23 +266,23 @@ export const etcd = nodeSetup.createStateConfig({
             is: 'corrupt-data',
           }),
         },
-        target: '#node.active.deciding',
+        target: '#member.inactive',
         actions: [
-          { type: 'takeExit', params: ({ event }) => event.reason },
-          { type: 'noteUnreadable', params: ({ event }) => event.reason.sentence },
-          'forgetOthers',
+          withField('recordExit', 'reason'),
+          { type: 'send data.damaged', params: ({ event }) => event.reason.sentence },
+          'send member.ended',
         ],
         meta: { rule: 'S2' },
       },
       {
         guard: { type: 'exitIsObstructed', params: ({ event }) => event.reason.kind },
         target: '.obstructed',
-        actions: { type: 'takeExit', params: ({ event }) => event.reason },
+        actions: withField('recordExit', 'reason'),
       },
       {
         target: '.backingOff',
         actions: [
-          { type: 'takeExit', params: ({ event }) => event.reason },
+          withField('recordExit', 'reason'),
           { type: 'countCrash', params: ({ event }) => event },
         ],
       },

@@ -1,11 +1,14 @@
-import type { EtcdLaunch } from '../facts.ts';
-import type { NodeContext } from '../node/context.ts';
-import type { NodeEffects } from '../node/effects.ts';
-import { because, ofDecision, otherEndpoints } from '../node/requests.ts';
+import type { EtcdLaunch, Fault } from '../facts.ts';
+import { otherEndpoints } from '../membership/change-inputs.ts';
+import { message } from '../messages.ts';
+import type { Prepared } from '../node/prepared.ts';
+import { unmarked } from '../rolling-restart/next-settings.ts';
 import { settingsOfLaunch } from '../rolling-restart/progress.ts';
-
-/** What starting etcd is asked with, made by a total function of the context. */
-type Input = NodeEffects['launchEtcd']['input'];
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because, ofDecision } from '../runtime/effect-input.ts';
+import type { MemberContext, MemberUpdate } from './context.ts';
+import { recordFallbackFailure } from './fallback.ts';
+import { forgetEtcd } from './observations.ts';
 
 const noLaunch: EtcdLaunch = {
   clusterState: 'existing',
@@ -13,7 +16,7 @@ const noLaunch: EtcdLaunch = {
   clusterToken: 'e2d',
 };
 
-export function launchRequest(context: NodeContext): Input {
+export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'> {
   const { launch, identity, data, failedStarts, lastExit } = context;
   const { isRestored, ...plain } = { ...(launch ?? noLaunch), ...settingsOfLaunch(context) };
   // Of two members that differ nobody can tell which is damaged: this may be the third that can.
@@ -33,9 +36,46 @@ export function launchRequest(context: NodeContext): Input {
 }
 
 /** Where a new member joins in the middle of a change of versions; else nothing. */
-function joinedMeanwhile(context: NodeContext): Pick<Input, 'joins'> {
+function joinedMeanwhile(context: MemberContext): Pick<EffectInput<'launchEtcd'>, 'joins'> {
   const { data, identity, launch } = context;
   const joins = data.kind !== 'readable' && launch?.clusterState === 'existing';
   if (!joins || identity.wantedSettings?.version === undefined) return {};
   return { joins: { endpoints: otherEndpoints(context), clusterId: identity.clusterId } };
 }
+
+/** Takes what is known about an etcd that was already running when e2d started. */
+export function recordAdoptedSettings(_: MemberContext, prepared: Prepared): MemberUpdate {
+  const { outdatedFlags = null, startedWith = unmarked, fallback = null } = prepared;
+  return { outdatedFlags, startedWith, fallback, refusedSettings: fallback?.mark ?? null };
+}
+
+export function etcdIsAdopted({ adoptedPid }: MemberContext): boolean {
+  return adoptedPid !== null;
+}
+
+/** Forgets the etcd that ran here before: a start that fails must not lead back to it (S16). */
+export function beginLaunch(context: MemberContext): MemberUpdate {
+  const startedWith = settingsOfLaunch(context).settings?.mark ?? unmarked;
+  const unknown = { outdatedFlags: null, hasServed: false, hangExcuse: null };
+  return { ...forgetEtcd(), ...unknown, startedWith };
+}
+
+export function recordLaunchError(context: MemberContext, fault: Fault): MemberUpdate {
+  const isDataNewer = fault.code === 'E2D_ETCD_VERSION';
+  return {
+    send: [message('error.reported', fault)],
+    failedStarts: context.failedStarts + 1,
+    ...recordFallbackFailure(context, { failure: fault.message, isDataNewer }),
+  };
+}
+
+export function restartIsAllowed({ restart: { turn } }: MemberContext): boolean {
+  return turn !== null && !turn.isUsed;
+}
+
+export function recordStopForRestart(): MemberUpdate {
+  return { probe: null, send: [message('restart.etcdStopped')] };
+}
+
+/** A restart should not wait long for the leadership to move. */
+export const handOverDeadlineMs = 3_000;

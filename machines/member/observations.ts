@@ -1,13 +1,14 @@
-import type { EtcdExitReason } from '../exit-facts.ts';
-import type { ClusterAnswer, Member, MembersObservation } from '../facts.ts';
-import { withLaterOrders } from '../lifecycle/cluster-record.ts';
+import type { NodeContext } from '../context.ts';
+import type { Member, MembersObservation } from '../facts.ts';
 import { isForsaken } from '../lifecycle/going-back.ts';
 import { updateSuspicions } from '../membership/suspicions.ts';
-import { forgetOrderFault } from '../node/certificate-updates.ts';
-import type { NodeContext, Update } from '../node/context.ts';
-import { isCrash, withCrash } from './crashes.ts';
+import { message } from '../messages.ts';
+import type { ChangeOutcome } from '../node/effects.ts';
+import type { OwnProbe } from '../probe-facts.ts';
+import type { MemberContext, MemberUpdate } from './context.ts';
 import {
   etcdServes,
+  foreignCluster,
   isAdmittedLearner,
   ownLag,
   ownLogLag,
@@ -16,7 +17,7 @@ import {
 } from './status.ts';
 
 /** The observations of etcd and of the other members, as they are while nobody observes. */
-const nothingInSight = {
+const noObservations = {
   probe: null,
   observation: null,
   observedAtMs: null,
@@ -24,18 +25,43 @@ const nothingInSight = {
   suspicions: [],
   steadySinceMs: null,
   muteSinceMs: null,
-  forsakenSinceMs: null,
-} as const satisfies Update;
+  orphanedSinceMs: null,
+} as const satisfies MemberUpdate;
 
 /**
  * The time for which a cluster serves without the coordinator of a plan to go back before its nodes
  * let go of the plan. It is short, for whatever is written meanwhile may still be left behind.
  */
-const forsakenMs = 10_000;
+const orphanedPlanMs = 10_000;
 
-/** S24: forgets what is observed only while this node runs etcd. */
-export function loseSight(_: NodeContext): Update {
-  return { ...nothingInSight, answer: { kind: 'silent' } };
+/** Forgets what can be observed only while etcd runs (S24). */
+export function clearObservations(): MemberUpdate {
+  return noObservations;
+}
+
+export function forgetEtcd(): MemberUpdate {
+  return { ...noObservations, send: [message('etcd.stopped')] };
+}
+
+/** S22: replaces the answers of an etcd of another cluster by a fault: they are not our etcd's. */
+function withoutForeignAnswers(
+  { identity: { clusterId } }: MemberContext,
+  probe: OwnProbe,
+): OwnProbe {
+  const { status } = probe;
+  if (!('memberId' in status) || clusterId === null || status.clusterId === clusterId) return probe;
+  const fault = {
+    code: foreignCluster,
+    message: `the etcd at this node's own address is of cluster ${status.clusterId}, but this node is of cluster ${clusterId}`,
+  };
+  return { status: fault, linearizable: fault, serializable: fault, alarms: [] };
+}
+
+export function recordProbe(context: MemberContext, seen: OwnProbe): MemberUpdate {
+  const probe = withoutForeignAnswers(context, seen);
+  const serves = probe.linearizable === 'ok';
+  const failedStarts = serves ? 0 : context.failedStarts;
+  return { probe, failedStarts };
 }
 
 /**
@@ -43,14 +69,14 @@ export function loseSight(_: NodeContext): Update {
  * then (S1, S24). What was held against one before goes on only if the quorum is back at once: a
  * slow answer now and then must not keep a dead member in the list for good.
  */
-export function takeSilence(
-  { observation, silentSinceMs }: NodeContext,
+export function recordUnlistedMembers(
+  { observation, silentSinceMs }: MemberContext,
   seen: {
     readonly atMs: number;
     readonly members?: readonly Member[];
     readonly statuses: MembersObservation['statuses'];
   },
-): Update {
+): MemberUpdate {
   const { atMs, members = [], statuses } = seen;
   const known = members.length === 0 ? observation?.members : members;
   return {
@@ -63,10 +89,10 @@ export function takeSilence(
 }
 
 /** Takes in a sweep over the members, and what it says of each of them and of our own lag. */
-export function takeObservation(
-  context: NodeContext,
+export function recordObservation(
+  context: MemberContext,
   seen: { readonly atMs: number; readonly observation: MembersObservation },
-): Update {
+): MemberUpdate {
   const { observation, atMs } = seen;
   const lag = ownLag({ ...context, observation });
   const logLag = isAdmittedLearner(context) ? ownLogLag({ ...context, observation }) : null;
@@ -75,7 +101,7 @@ export function takeObservation(
   const steady = lag !== null && lag <= learnerLagMaxEntries;
   const [first, second] = [context.observation?.progress ?? null, observation.progress];
   return {
-    ...letGoOfPlan(context, atMs),
+    ...checkCoordinator(context, atMs),
     observation,
     observedAtMs: atMs,
     silentSinceMs: silences(context.silentSinceMs, observation, atMs),
@@ -100,12 +126,11 @@ export function takeObservation(
  * served on without the coordinator. That one may come back after hours, having left all writes
  * since then behind.
  */
-function letGoOfPlan(context: NodeContext, atMs: number): Update {
-  if (!isForsaken(context)) return { forsakenSinceMs: null };
-  const forsakenSinceMs = context.forsakenSinceMs ?? atMs;
-  if (atMs - forsakenSinceMs < forsakenMs) return { forsakenSinceMs };
-  const { lineage } = context.identity;
-  return { forsakenSinceMs, order: { kind: 'callOff', snapshotId: null, lineage } };
+function checkCoordinator(context: MemberContext, atMs: number): MemberUpdate {
+  if (!isForsaken(context)) return { orphanedSinceMs: null };
+  const orphanedSinceMs = context.orphanedSinceMs ?? atMs;
+  if (atMs - orphanedSinceMs < orphanedPlanMs) return { orphanedSinceMs };
+  return { orphanedSinceMs, send: [message('plan.orphaned')] };
 }
 
 /** Returns since when each silent member is silent. */
@@ -119,25 +144,15 @@ function silences(
 }
 
 /** S17: what was seen before our own standstill proves nothing about anyone else. */
-export function doubtSelf(_: NodeContext): Update {
+export function distrustObservations(_: MemberContext): MemberUpdate {
   return { suspicions: [], steadySinceMs: null };
 }
 
-export function forgetEtcd(_: NodeContext): Update {
-  return { pid: null, adoptedPid: null, ...nothingInSight };
-}
-
-export function countCrash(
-  { crashes }: NodeContext,
-  exit: { readonly atMs: number; readonly reason: EtcdExitReason },
-): Update {
-  return isCrash(exit.reason.kind) ? { crashes: withCrash(crashes, exit) } : {};
-}
-
-/** Takes what was ordered of our cluster while our own etcd could not tell. */
-export function takeLaterOrders(context: NodeContext, answer: ClusterAnswer): Update {
-  const { identity: known } = context;
-  if (answer.kind !== 'answers' || answer.clusterId !== known.clusterId) return {};
-  const identity = withLaterOrders(known, answer.record);
-  return identity === known ? {} : { identity, ...forgetOrderFault(context) };
+/** Takes the member list from a completed change, so that the change is not requested again. */
+export function recordMembers(
+  { observation }: MemberContext,
+  outcome: ChangeOutcome,
+): MemberUpdate {
+  if (outcome.kind !== 'done' || observation === null) return {};
+  return { observation: { ...observation, members: outcome.members } };
 }

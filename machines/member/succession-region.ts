@@ -1,37 +1,20 @@
 import { rivalsOf } from '../lifecycle/succession.ts';
-import type { NodeEvent } from '../node/events.ts';
-import { withstandRequest, yieldRequest } from '../node/requests.ts';
-import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
-import { seekerOf } from './status.ts';
+import { seekerOf } from '../node/identities.ts';
+import { onObserverBroken, withError, withField, withOutput } from '../runtime/params.ts';
+import { withstandRequest } from './other-clusters.ts';
+import { memberSetup } from './setup.ts';
 
 /**
  * The transition after a standstill that was long enough to build a cluster: this node took no
  * writes meanwhile, so the time for which our cluster has had quorum counts anew.
  */
 const beginAgain = {
-  guard: {
-    type: 'stoodStillForLong',
-    params: ({ event }: { readonly event: { readonly delayMs: number } }) => event.delayMs,
-  },
+  guard: withField('processWasStalled', 'delayMs'),
   target: 'undisputed',
   reenter: true,
-  actions: 'doubtSelf',
+  actions: 'distrustObservations',
   meta: { rule: 'S17' },
 } as const;
-
-export type Surveyed = Extract<NodeEvent, { readonly type: 'cluster.surveyed' }>;
-
-/** Remembers the cluster that took the place of ours, on the way to `yielding`. */
-export const giveWay = [
-  {
-    type: 'takeAnswer',
-    params: ({ event }: { readonly event: Surveyed }) => event.answer,
-  },
-  {
-    type: 'noteSuccessor',
-    params: ({ event }: { readonly event: Surveyed }) => event.answer,
-  },
-] as const;
 
 /**
  * An operator may take a cluster for lost, and have it rebuilt from one of its nodes; later the
@@ -39,7 +22,7 @@ export const giveWay = [
  * cut off from him and took writes all the time: then a person has to choose between the two
  * clusters.
  */
-export const succession = nodeSetup.createStateConfig({
+export const successionRegion = memberSetup.createStateConfig({
   description: 'Whether another cluster of the same origin takes writes beside ours.',
   initial: 'undisputed',
   states: {
@@ -78,12 +61,12 @@ export const succession = nodeSetup.createStateConfig({
         input: ({ context }) => withstandRequest(context),
         onDone: {
           target: 'contested',
-          actions: { type: 'takeWithstood', params: ({ event }) => event.output },
+          actions: withOutput('send rivals.recorded'),
           meta: { rule: 'S15' },
         },
         onError: {
           target: 'contested',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -97,7 +80,7 @@ export const succession = nodeSetup.createStateConfig({
       tags: ['danger'],
       always: [
         { guard: 'rivalsAreGone', target: 'undisputed' },
-        { guard: 'matesWithstand', target: 'withstanding', meta: { rule: 'S15' } },
+        { guard: 'peersKeepServing', target: 'withstanding', meta: { rule: 'S15' } },
       ],
       after: { hearsay: { target: 'disputed' } },
     },
@@ -118,37 +101,16 @@ export const succession = nodeSetup.createStateConfig({
       },
       on: {
         'cluster.surveyed': {
-          guard: { type: 'clusterIsContinued', params: ({ event }) => event.answer },
-          target: '#node.active.yielding',
-          actions: giveWay,
+          guard: withField('clusterIsContinued', 'answer'),
+          target: '#member.inactive',
+          actions: withField('send cluster.replaced', 'answer'),
           meta: { rule: 'S15' },
         },
       },
       always: [
         { guard: 'rivalsAreGone', target: 'undisputed' },
-        { guard: 'matesWithstand', target: 'withstanding', meta: { rule: 'S15' } },
+        { guard: 'peersKeepServing', target: 'withstanding', meta: { rule: 'S15' } },
       ],
-    },
-  },
-});
-
-/**
- * Ends the etcd of a cluster that was replaced, so that it takes no more writes that the new
- * cluster would lack; or one beside a second disk, at once, before the two elect one another. The
- * data stays for now (S3).
- */
-export const yielding = nodeSetup.createStateConfig({
-  description:
-    'This member’s etcd ends: another cluster took the place of ours (S15), or a member has two disks (S22).',
-  invoke: {
-    id: 'endReplacedEtcd',
-    src: 'stopEtcd',
-    input: ({ context }) => yieldRequest(context),
-    onDone: { target: '#node.active.deciding', actions: 'forgetEtcd', meta: { rule: 'S15' } },
-    onError: {
-      target: '#node.active.deciding',
-      actions: [{ type: 'takeFault', params: ({ event }) => faultOf(event.error) }, 'keepEtcd'],
-      meta: { rule: 'S15' },
     },
   },
 });

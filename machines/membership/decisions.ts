@@ -1,73 +1,58 @@
-import { ordersIn } from '../cluster-orders.ts';
-import { isOutdated } from '../lifecycle/cluster-record.ts';
-import { hasEnded, ownDueRemoval, ownStatus, pauseSeen, tendsCluster } from '../member/status.ts';
-import type { NodeContext } from '../node/context.ts';
-import type { ChangeOutcome } from '../node/effects.ts';
-import type { OwnProbe } from '../probe-facts.ts';
-import { leaderStatus, learnersOf } from '../quorum.ts';
-import { allRunAsOrdered } from '../rolling-restart/progress.ts';
+import { clusterView } from '../context.ts';
+import { inWords } from '../durations.ts';
+import { isResponsibleNode, ownStatus, pauseSeen } from '../member/status.ts';
+import { leaderStatus, learnersOf, memberName } from '../quorum.ts';
+import { nextSettings } from '../rolling-restart/next-settings.ts';
+import { allRunAsRequested } from '../rolling-restart/progress.ts';
+import type { ContextOf } from '../runtime/chart-context.ts';
+import { defineContext } from '../runtime/chart-context.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import { changeRequest } from './change-inputs.ts';
+import { noFailedChanges } from './change-results.ts';
+import { ownDueRemoval } from './due-removal.ts';
+import type { MembershipChange, RemovalGround } from './evidence.ts';
 import { leaderIsToLeave } from './size.ts';
 
-/** The guards on changes of members, and on their number that an operator wants (S25). */
+export const membershipContext = defineContext({
+  publishes: {},
+  keeps: noFailedChanges,
+  reads: [...clusterView, 'suspicions', 'lastChange', 'pid', 'startedWith'],
+});
 
-export function someoneIsSuspected({ suspicions }: NodeContext): boolean {
+type MembershipContext = ContextOf<typeof membershipContext>;
+
+export function memberIsSuspected({ suspicions }: MembershipContext): boolean {
   return suspicions.length > 0;
 }
 
-export function nobodyIsSuspected({ suspicions }: NodeContext): boolean {
+export function noMemberIsSuspected({ suspicions }: MembershipContext): boolean {
   return suspicions.length === 0;
 }
 
-export function removalIsDue(context: NodeContext): boolean {
+export function removalIsDue(context: MembershipContext): boolean {
   return ownDueRemoval(context) !== null;
 }
 
-export function removalIsDueAndStoreIsThere(context: NodeContext): boolean {
+export function removalNeedsSnapshot(context: MembershipContext): boolean {
   return context.settings.snapshots !== null && removalIsDue(context);
 }
 
-export function changeIsDone(_: NodeContext, outcome: ChangeOutcome): boolean {
-  return outcome.kind === 'done';
-}
-
-export function changeIsRefused(_: NodeContext, outcome: ChangeOutcome): boolean {
-  return outcome.kind === 'refused';
-}
-
-export function changeIsCapped(_: NodeContext, outcome: ChangeOutcome): boolean {
-  if ('isPaused' in outcome) return false;
-  return outcome.kind === 'refused' && outcome.refusal.rule === 'S14';
-}
-
-/** The record of our cluster tells of a later order than this node remembers. */
-export function sizeIsNews({ identity }: NodeContext, { size }: OwnProbe): boolean {
-  if (size === undefined || size.lineage !== identity.lineage) return false;
-  if (isOutdated(size, identity)) return false;
-  return (
-    hasEnded(identity) || JSON.stringify(ordersIn(size)) !== JSON.stringify(ordersIn(identity))
-  );
-}
-
-/** A cluster of one, which does without gossip, is to have other members. */
-export function growsFromOne({ identity }: NodeContext): boolean {
-  return identity.requiredSize === 1 && (identity.wantedSize ?? 1) > 1;
-}
-
 /** All members vote, and there are as many as were ordered: the steward writes that down. */
-export function sizeIsReached(context: NodeContext): boolean {
+export function sizeIsReached(context: MembershipContext): boolean {
   const { identity, observation } = context;
-  if (observation === null || !tendsCluster(context)) return false;
+  if (observation === null || !isResponsibleNode(context)) return false;
   const { members } = observation;
   return members.length === identity.wantedSize && learnersOf(members).length === 0;
 }
 
 /** Every member's etcd runs with the settings that were ordered: the steward writes that down. */
-export function settingsAreReached(context: NodeContext): boolean {
-  return tendsCluster(context) && allRunAsOrdered(context);
+export function settingsAreReached(context: MembershipContext): boolean {
+  return isResponsibleNode(context) && allRunAsRequested(context);
 }
 
 /** Our own member leads, and is told to leave: another one takes over first. */
-export function ownLeaderIsToLeave(context: NodeContext): boolean {
+export function ownLeaderIsToLeave(context: MembershipContext): boolean {
   const { identity, observation, peers } = context;
   if (observation === null || pauseSeen(context) !== null) return false;
   // The members may last have been seen under the leader before, who has handed over to ours.
@@ -77,20 +62,61 @@ export function ownLeaderIsToLeave(context: NodeContext): boolean {
 }
 
 /** A member is to leave by an operator's order, and nobody is suspected. */
-export function memberIsToLeave(context: NodeContext): boolean {
+export function departureIsDue(context: MembershipContext): boolean {
   return context.suspicions.length === 0 && ownDueRemoval(context) !== null;
 }
 
-export function memberIsToLeaveAndStoreIsThere(context: NodeContext): boolean {
-  return context.settings.snapshots !== null && memberIsToLeave(context);
+export function departureNeedsSnapshot(context: MembershipContext): boolean {
+  return context.settings.snapshots !== null && departureIsDue(context);
 }
 
 /** Nobody is suspected any more, and nobody is to leave by an order. */
-export function nobodyIsToGo(context: NodeContext): boolean {
+export function noRemovalIsPending(context: MembershipContext): boolean {
   return context.suspicions.length === 0 && ownDueRemoval(context) === null;
 }
 
-/** S25: whoever started this node so ordered its departure. */
-export function memberLeavesOnExit({ settings }: NodeContext): boolean {
-  return settings.leavesOnExit === true;
+export function removalRequest(context: MembershipContext): EffectInput<'changeMembership'> {
+  const change: MembershipChange = ownDueRemoval(context) ?? {
+    kind: 'remove',
+    memberId: '',
+    ground: { kind: 'gone', heldMs: 0 },
+  };
+  const { ground, memberId } = change.kind === 'remove' ? change : { ground: null, memberId: '' };
+  const member = context.observation?.members.find(({ id }) => id === memberId);
+  const name = member === undefined ? memberId : memberName(member);
+  const { clientUrl, peerUrl, zone } = context.settings;
+  const since = inWords(ground !== null && 'heldMs' in ground ? ground.heldMs : 0);
+  return {
+    ...changeRequest(context),
+    endpoints: [clientUrl],
+    ...(zone === undefined ? {} : { place: { peerUrl, zone } }),
+    change,
+    ...reasonOfRemoval(ground?.kind),
+  };
+
+  function reasonOfRemoval(kind: RemovalGround['kind'] | undefined) {
+    switch (kind) {
+      case 'staleLearner':
+        return because('S13', `learner ${name} has not caught up for ${since}`);
+      case 'ordered':
+        return because('S25', `by an operator's order ${name} is the next to leave`);
+      default:
+        return because(
+          'S11',
+          `member ${name} has been missing for ${since} by every kind of evidence`,
+        );
+    }
+  }
+}
+
+export function concludeSizeRequest({ identity }: MembershipContext): EffectInput<'concludeSize'> {
+  const { wantedSize: size = identity.requiredSize } = identity;
+  return { size, ...because('S25', `the cluster has the ${size} members that were ordered`) };
+}
+
+export function concludeSettingsRequest({
+  identity,
+}: MembershipContext): EffectInput<'concludeSettings'> {
+  const settings = nextSettings(identity);
+  return { settings, ...because('S25', 'every member’s etcd runs with the settings ordered') };
 }

@@ -1,23 +1,72 @@
-import { snapshotBeforeChange } from '../node/backup-requests.ts';
-import { because, removalRequest } from '../node/requests.ts';
-import { concludeSettingsRequest, concludeSizeRequest } from '../node/size-requests.ts';
-import { faultOf, nodeSetup } from '../runtime/chart-setup.ts';
+import { securingDeadlineMs, snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
+import { backoffMs } from '../runtime/backoff.ts';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { because } from '../runtime/effect-input.ts';
+import { withError, withOutput } from '../runtime/params.ts';
+import { capRetryMs, changeIsCapped, recordChange } from './change-results.ts';
+import {
+  concludeSettingsRequest,
+  concludeSizeRequest,
+  departureIsDue,
+  departureNeedsSnapshot,
+  memberIsSuspected,
+  membershipContext,
+  noMemberIsSuspected,
+  noRemovalIsPending,
+  ownLeaderIsToLeave,
+  removalIsDue,
+  removalNeedsSnapshot,
+  removalRequest,
+  settingsAreReached,
+  sizeIsReached,
+} from './decisions.ts';
+
+const chart = chartSetup({
+  context: membershipContext,
+  invokes: [
+    'takeSnapshot',
+    'changeMembership',
+    'handOverLeadership',
+    'concludeSize',
+    'concludeSettings',
+  ],
+  guards: {
+    memberIsSuspected,
+    ownLeaderIsToLeave,
+    departureNeedsSnapshot,
+    departureIsDue,
+    sizeIsReached,
+    settingsAreReached,
+    noMemberIsSuspected,
+    removalNeedsSnapshot,
+    removalIsDue,
+    noRemovalIsPending,
+    changeIsCapped,
+  },
+  actions: { recordChange },
+  delays: {
+    securingDeadline: securingDeadlineMs,
+    membershipCooldown: (context) => backoffMs(context.failedChanges, [2_000, 60_000], context),
+    capRetry: capRetryMs,
+  },
+});
 
 /**
  * The region for the steward's duty to remove members that are gone for good, learners that never
  * caught up, and those that are more than an operator wants.
  */
-export const membership = nodeSetup.createStateConfig({
+const active = chart.createStateConfig({
   description: 'Watches the other members, and removes one only by S10 to S14.',
   initial: 'watching',
   states: {
     watching: {
       description: 'No evidence against anyone, and nobody is to leave by an order.',
       always: [
-        { guard: 'someoneIsSuspected', target: 'suspecting', meta: { rule: 'S11' } },
+        { guard: 'memberIsSuspected', target: 'suspecting', meta: { rule: 'S11' } },
         { guard: 'ownLeaderIsToLeave', target: 'handingOver', meta: { rule: 'S25' } },
-        { guard: 'memberIsToLeaveAndStoreIsThere', target: 'securing', meta: { rule: 'S25' } },
-        { guard: 'memberIsToLeave', target: 'removing', meta: { rule: 'S25' } },
+        { guard: 'departureNeedsSnapshot', target: 'securing', meta: { rule: 'S25' } },
+        { guard: 'departureIsDue', target: 'removing', meta: { rule: 'S25' } },
         { guard: 'sizeIsReached', target: 'concluding', meta: { rule: 'S25' } },
         { guard: 'settingsAreReached', target: 'concludingSettings', meta: { rule: 'S25' } },
       ],
@@ -25,26 +74,26 @@ export const membership = nodeSetup.createStateConfig({
     suspecting: {
       description: 'Evidence against a member holds; any break in it starts the time anew.',
       always: [
-        { guard: 'nobodyIsSuspected', target: 'watching' },
-        { guard: 'removalIsDueAndStoreIsThere', target: 'securing', meta: { rule: 'S11' } },
+        { guard: 'noMemberIsSuspected', target: 'watching' },
+        { guard: 'removalNeedsSnapshot', target: 'securing', meta: { rule: 'S11' } },
         { guard: 'removalIsDue', target: 'removing', meta: { rule: 'S11' } },
         { guard: 'sizeIsReached', target: 'concluding', meta: { rule: 'S25' } },
       ],
     },
     securing: {
       description: 'A snapshot first; without one the removal goes on, for S19 says so.',
-      always: { guard: 'nobodyIsToGo', target: 'watching' },
+      always: { guard: 'noRemovalIsPending', target: 'watching' },
       invoke: {
         id: 'secureBeforeRemoval',
         src: 'takeSnapshot',
         input: ({ context }) => snapshotBeforeChange(context),
         onDone: {
           target: 'secured',
-          actions: { type: 'takeSnapshotTaken', params: ({ event }) => event.output },
+          actions: withOutput('send snapshot.taken'),
         },
         onError: {
           target: 'secured',
-          actions: { type: 'takeSnapshotFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send snapshot.failed'),
           meta: { rule: 'S19' },
         },
       },
@@ -65,20 +114,20 @@ export const membership = nodeSetup.createStateConfig({
         input: ({ context }) => removalRequest(context),
         onDone: [
           {
-            guard: { type: 'changeIsCapped', params: ({ event }) => event.output },
+            guard: withOutput('changeIsCapped'),
             target: 'capped',
-            actions: { type: 'takeChange', params: ({ event }) => event.output },
+            actions: withOutput('recordChange'),
             meta: { rule: 'S14' },
           },
           {
             target: 'cooldown',
-            actions: { type: 'takeChange', params: ({ event }) => event.output },
+            actions: withOutput('recordChange'),
             meta: { rule: 'S11' },
           },
         ],
         onError: {
           target: 'cooldown',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -94,7 +143,7 @@ export const membership = nodeSetup.createStateConfig({
         onDone: { target: 'cooldown' },
         onError: {
           target: 'cooldown',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -107,7 +156,7 @@ export const membership = nodeSetup.createStateConfig({
         onDone: { target: 'cooldown' },
         onError: {
           target: 'cooldown',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -120,7 +169,7 @@ export const membership = nodeSetup.createStateConfig({
         onDone: { target: 'cooldown' },
         onError: {
           target: 'cooldown',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -135,3 +184,12 @@ export const membership = nodeSetup.createStateConfig({
     },
   },
 });
+
+export const membership: Chart = {
+  context: membershipContext,
+  machine: chart.createMachine({
+    id: 'membership',
+    description: 'Removes dead members, and completes a change of the cluster’s size or settings.',
+    ...supervised(active),
+  }),
+};

@@ -1,17 +1,18 @@
-import { snapshotsAreOurs } from '../backup/taking-snapshots.ts';
+import type { StateValue } from 'xstate';
+import { snapshotsAreOurs } from '../backup/responsibility.ts';
+import type { NodeContext } from '../context.ts';
 import { liveDataFills } from '../defrag/quota.ts';
 import type { MemberId, NodeStatus, Peer, PlanVote } from '../facts.ts';
 import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
-import { logOf } from '../lifecycle/older-copy.ts';
 import { proposalOf } from '../lifecycle/plan.ts';
-import { diskOf, memberMarksOf, type SecondDisk, secondDisk } from '../lifecycle/second-disk.ts';
+import { memberMarksOf } from '../lifecycle/second-disk.ts';
 import { crashLoopCount, recentCrashes } from '../member/crashes.ts';
+import { logFor, secondDiskSeen } from '../member/own-log.ts';
 import { ownStatus, quorumIsHeld } from '../member/status.ts';
 import { checkOf, isBeingChecked, reportOfCheck } from '../recovery/survivor.ts';
 import { cannotGoBack } from '../restore-requests/claims.ts';
-import { toldSettings } from '../rolling-restart/progress.ts';
-import type { NodeContext } from './context.ts';
+import { announcedSettings } from '../rolling-restart/progress.ts';
 
 /** A node's account of itself in gossip metadata: all that the others know of it as a peer. */
 export type Announcement = Omit<Peer, 'liveness'>;
@@ -19,7 +20,7 @@ export type Announcement = Omit<Peer, 'liveness'>;
 /** The part of a snapshot that an announcement is a function of. */
 export interface Announced {
   readonly context: NodeContext;
-  matches(state: object | string): boolean;
+  matches(state: StateValue): boolean;
   hasTag(tag: 'waitsForOperator'): boolean;
 }
 
@@ -64,7 +65,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     ...(snapshot.context.removedByCluster ? { wasRemoved: true } : {}),
     ...(identity.mayBeCopy || isLeftBehind(snapshot) ? { mayBeCopy: true } : {}),
     ...(identity.withstood === undefined ? {} : { withstands: true }),
-    ...toldSettings(snapshot.context),
+    ...announcedSettings(snapshot.context),
     ...storeOf(snapshot),
     ...(settings.machine === undefined ? {} : { machine: settings.machine }),
     ...(settings.machineIsUnknown ? { machineIsUnknown: true } : {}),
@@ -123,21 +124,6 @@ function voteOf({ identity }: NodeContext): PlanVote | null {
   return plan.coordinator === identity.nodeId ? { ...vote, proposal: proposalOf(plan) } : vote;
 }
 
-/** Returns the end of this node's log, only without quorum: then it is at rest, and is needed. */
-export function logFor(context: NodeContext): Pick<Peer, 'log'> {
-  const { data, dataIsSeen, hasServed } = context;
-  const known = data.kind === 'readable' && !quorumIsHeld(context) ? logOf(data) : undefined;
-  if (known === undefined) return {};
-  const now = ownStatus(context);
-  if (now) {
-    const { raftTerm: term, raftIndex: index, revision } = now;
-    return { log: { ...known, term, index, revision } };
-  }
-  // An etcd that has served since has written on.
-  const hasGrown = data.kind === 'readable' && data.hasGrown === true;
-  return dataIsSeen || !(hasServed || hasGrown) ? { log: known } : {};
-}
-
 function diskSpaceOf({ probe }: NodeContext): Pick<Peer, 'diskFreeBytes'> {
   return probe?.diskFreeBytes === undefined ? {} : { diskFreeBytes: probe.diskFreeBytes };
 }
@@ -166,13 +152,6 @@ function isLeftBehind(snapshot: Announced): boolean {
 function makesWay({ data, identity, answer }: NodeContext): boolean {
   const isOlder = data.kind === 'readable' && data.reached !== undefined;
   return isOlder && identity.movedFrom !== undefined && answer.kind === 'answers';
-}
-
-/** The other disk of one member, by what this node knows of its own and of its peers'. */
-export function secondDiskSeen(context: NodeContext): SecondDisk | null {
-  const { observation, peers } = context;
-  const seen = observation === null ? {} : { members: observation.members };
-  return secondDisk(diskOf(context, { ...seen, log: logFor(context).log }), peers);
 }
 
 /** Members whose endpoints were silent when this node last asked them. */

@@ -1,9 +1,12 @@
 import type { LifecyclePath } from '../lifecycle/decision.ts';
-import { machinesMissed, ownLineages, seekerOf, storeIsNeeded } from '../member/status.ts';
-import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
-import { silenceRequest } from '../shutdown/decisions.ts';
-import type { NodeContext } from './context.ts';
-import { because, standByRequest, successorRequest } from './requests.ts';
+import { because } from '../runtime/effect-input.ts';
+import { onObserverBroken, withError, withField, withOutput } from '../runtime/params.ts';
+import type { SupervisorContext } from './context.ts';
+import { storeIsNeeded } from './disks.ts';
+import { ownLineages, seekerOf } from './identities.ts';
+import { machinesMissed, silenceRequest } from './missing-members.ts';
+import { standByRequest, successorRequest } from './other-clusters.ts';
+import { nodeSetup } from './setup.ts';
 
 const stateOfPath = {
   'restart-existing': 'restartingExisting',
@@ -27,14 +30,14 @@ function whenDecidedTo<Path extends LifecyclePath>(path: Path) {
   return {
     guard: { type: 'decidedTo', params: path },
     target: `#node.active.${stateOfPath[path]}`,
-    actions: { type: 'takePath', params: path },
+    actions: { type: 'recordPath', params: path },
     meta: { rule: ruleOfPath[path] },
   } as const;
 }
 
 const membersAreLost = {
   target: 'surveying',
-  actions: ['presumeMembersLost', 'decideOnWhatIsSeen'],
+  actions: ['presumeMembersLost', 'decideIfDataIsChecked'],
   meta: { rule: 'S2' },
 } as const;
 
@@ -43,16 +46,13 @@ const presumeLost = { guard: 'presumptionIsAllowed', ...membersAreLost } as cons
 const awaitMachinesGone = {
   id: 'awaitMachinesGone',
   src: 'awaitMachinesGone',
-  input: ({ context }: { readonly context: NodeContext }) => ({
+  input: ({ context }: { readonly context: SupervisorContext }) => ({
     machines: machinesMissed(context),
     ...because('S2', 'a machine that is gone for good does not come back with its data'),
   }),
   onDone: membersAreLost,
   onError: {
-    actions: {
-      type: 'takeFault',
-      params: ({ event }: { readonly event: { readonly error: unknown } }) => faultOf(event.error),
-    },
+    actions: withError('recordError'),
   },
 } as const;
 
@@ -61,9 +61,9 @@ export const deciding = nodeSetup.createStateConfig({
   description: 'Gathers facts until a path is decided on; unknown is not bad (S1).',
   tags: ['deciding'],
   initial: 'surveying',
-  entry: ['decideOnWhatIsSeen'],
+  entry: ['decideIfDataIsChecked'],
   // Whoever acts on what he saw changes it: the next decision looks again.
-  exit: ['forgetSurvey'],
+  exit: ['forgetDiskCheck'],
   invoke: [
     {
       id: 'surveyHost',
@@ -89,59 +89,50 @@ export const deciding = nodeSetup.createStateConfig({
   ],
   on: {
     'gossip.changed': {
-      actions: [{ type: 'takePeers', params: ({ event }) => event }, 'decideOnWhatIsSeen'],
+      actions: [{ type: 'recordPeers', params: ({ event }) => event }, 'decideIfDataIsChecked'],
     },
     'host.surveyed': [
       {
         // Whoever has data does not ask the store (S9); whoever has lost it must.
-        guard: { type: 'storeNeedChanges', params: ({ event }) => event.survey },
+        guard: withField('storeNeedChanges', 'survey'),
         target: '#node.active.deciding',
         reenter: true,
-        actions: { type: 'takeSurvey', params: ({ event }) => event.survey },
+        actions: withField('recordDiskCheck', 'survey'),
       },
       {
-        actions: [
-          { type: 'takeSurvey', params: ({ event }) => event.survey },
-          'decideOnWhatIsSeen',
-        ],
+        actions: [withField('recordDiskCheck', 'survey'), 'decideIfDataIsChecked'],
       },
     ],
     'store.read': [
       {
-        guard: { type: 'restoreIsApproved', params: ({ event }) => event.reading },
+        guard: withField('restoreIsApproved', 'reading'),
         actions: [
-          { type: 'takeApproval', params: ({ event }) => event.reading },
-          { type: 'takeStore', params: ({ event }) => event.reading },
-          'limitOrder',
-          'decideOnWhatIsSeen',
+          withField('acceptApproval', 'reading'),
+          withField('recordBackupStore', 'reading'),
+          'startRequestDeadline',
+          'decideIfDataIsChecked',
         ],
         meta: { rule: 'S4' },
       },
       {
-        actions: [
-          { type: 'takeStore', params: ({ event }) => event.reading },
-          'decideOnWhatIsSeen',
-        ],
+        actions: [withField('recordBackupStore', 'reading'), 'decideIfDataIsChecked'],
       },
     ],
     'operator.restore.requested': {
-      guard: { type: 'orderIsFit', params: ({ event }) => event.order },
+      guard: withField('requestIsAllowed', 'order'),
       actions: [
-        { type: 'takeOrder', params: ({ event }) => event.order },
-        'limitOrder',
-        'decideOnWhatIsSeen',
+        withField('acceptRequest', 'order'),
+        'startRequestDeadline',
+        'decideIfDataIsChecked',
       ],
       meta: { rule: 'S4' },
     },
     'shutdown.checked': {
-      actions: [
-        { type: 'takeShutdownCheck', params: ({ event }) => event.check },
-        'decideOnWhatIsSeen',
-      ],
+      actions: [withField('recordShutdownCheck', 'check'), 'decideIfDataIsChecked'],
       meta: { rule: 'S29' },
     },
     'cluster.surveyed': {
-      actions: [{ type: 'takeAnswer', params: ({ event }) => event.answer }, 'decideOnWhatIsSeen'],
+      actions: [withField('recordAnswer', 'answer'), 'decideIfDataIsChecked'],
     },
   },
   always: [
@@ -150,7 +141,7 @@ export const deciding = nodeSetup.createStateConfig({
     {
       guard: 'isAdmitted',
       target: '#node.active.makingRoom',
-      actions: [{ type: 'takePath', params: 'join' }, 'resumeAdmission'],
+      actions: [{ type: 'recordPath', params: 'join' }, 'resumeAdmission'],
       meta: { rule: 'S18' },
     },
     whenDecidedTo('join'),
@@ -182,23 +173,23 @@ export const deciding = nodeSetup.createStateConfig({
         input: ({ context }) => standByRequest(context),
         onDone: {
           target: 'surveying',
-          actions: { type: 'takeIdentity', params: ({ event }) => event.output },
+          actions: withOutput('recordIdentity'),
         },
-        onError: { actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) } },
+        onError: { actions: withError('recordError') },
       },
       after: { settleRetry: { target: 'surveying' } },
     },
     notingSuccessor: {
       description: 'Another cluster is in use in the place of its own: that is written down (S15).',
       invoke: {
-        id: 'noteSuccessor',
+        id: 'recordSuccessor',
         src: 'writeIdentity',
         input: ({ context }) => successorRequest(context),
         onDone: {
           target: 'surveying',
-          actions: { type: 'takeIdentity', params: ({ event }) => event.output },
+          actions: withOutput('recordIdentity'),
         },
-        onError: { actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) } },
+        onError: { actions: withError('recordError') },
       },
       after: { settleRetry: { target: 'surveying' } },
     },
@@ -208,7 +199,7 @@ export const deciding = nodeSetup.createStateConfig({
       after: {
         removalDoubt: {
           target: 'surveying',
-          actions: ['doubtRemoval', 'decideOnWhatIsSeen'],
+          actions: ['doubtRemoval', 'decideIfDataIsChecked'],
           meta: { rule: 'S1' },
         },
       },
@@ -219,7 +210,7 @@ export const deciding = nodeSetup.createStateConfig({
       after: {
         comparison: {
           target: 'surveying',
-          actions: ['noteStoresDiffer', 'decideOnWhatIsSeen'],
+          actions: ['recordStoresDiffer', 'decideIfDataIsChecked'],
           meta: { rule: 'S4' },
         },
       },
@@ -261,10 +252,10 @@ export const deciding = nodeSetup.createStateConfig({
       description:
         'Members are missed that may have data: for as long as an operator chose, or until their cloud says that their machines are gone (S2).',
       tags: ['waitsForOperator'],
-      entry: 'noteMissed',
+      entry: 'recordMissingMembers',
       invoke: awaitMachinesGone,
       always: [
-        { guard: 'othersAreMissed', target: 'surveying', meta: { rule: 'S2' } },
+        { guard: 'missingMembersChanged', target: 'surveying', meta: { rule: 'S2' } },
         { guard: 'shutdownIsRecorded', target: 'surveying', meta: { rule: 'S29' } },
       ],
       after: { presumeLost },
@@ -272,7 +263,7 @@ export const deciding = nodeSetup.createStateConfig({
     awaitingSilence: {
       description:
         'The cluster shut down cleanly. Its old members get the health-check timeout to return (S29).',
-      entry: 'noteMissed',
+      entry: 'recordMissingMembers',
       invoke: [
         awaitMachinesGone,
         {
@@ -281,7 +272,7 @@ export const deciding = nodeSetup.createStateConfig({
           input: ({ context }) => silenceRequest(context),
           onDone: {
             target: 'surveying',
-            actions: ['noteSilence', 'decideOnWhatIsSeen'],
+            actions: ['recordSilence', 'decideIfDataIsChecked'],
             meta: { rule: 'S29' },
           },
           onError: onObserverBroken,
@@ -289,7 +280,7 @@ export const deciding = nodeSetup.createStateConfig({
       ],
       always: [
         { guard: 'shutdownIsNoLongerRecorded', target: 'surveying', meta: { rule: 'S29' } },
-        { guard: 'othersAreMissed', target: 'surveying', meta: { rule: 'S2' } },
+        { guard: 'missingMembersChanged', target: 'surveying', meta: { rule: 'S2' } },
       ],
       after: { presumeLost },
     },

@@ -1,36 +1,12 @@
 import { ordersIn } from '../cluster-orders.ts';
-import type { BootstrapPlan, ClusterRecord, Identity } from '../facts.ts';
-import { ancestorsOf, lineageOfNode } from '../lifecycle/ancestry.ts';
+import type { ClusterView, NodeContext } from '../context.ts';
+import type { ClusterRecord, Identity } from '../facts.ts';
+import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
+import type { Seeker } from '../lifecycle/choose-cluster.ts';
 import { isBoundToGoBack } from '../lifecycle/going-back.ts';
 import { ownStatus } from '../member/status.ts';
-import { settingsAnew } from '../rolling-restart/next-settings.ts';
-import type { NodeContext } from './context.ts';
-
-/** The identity of this node as it is to be on disk. */
-
-/** The identity as it must be on disk before the plan's step may show (S7). */
-export function identityAfterStep(context: NodeContext): Identity {
-  const { identity, planStep: step, order } = context;
-  switch (step?.kind) {
-    case 'acknowledge': {
-      const { snapshot } = step.plan;
-      const former = snapshot && !snapshot.isOrdered ? formerMembersIn(context) : {};
-      const { takesOver: _, ...known } = identity;
-      const plan = { stage: 'acknowledged', plan: step.plan } as const;
-      return { ...known, ...former, ...shutdownToClaim(context), plan };
-    }
-    case 'commit':
-      return { ...identity, plan: { stage: 'committed', plan: step.plan } };
-    case 'launch':
-      return { ...asNew(context, step.plan), plan: { stage: 'launched', plan: step.plan } };
-    case 'release':
-      return order?.kind === 'callOff' && identity.plan?.plan.snapshot?.replaces !== undefined
-        ? { ...identity, plan: null, calledOff: identity.plan.plan.id }
-        : { ...identity, plan: null };
-    default:
-      return identity;
-  }
-}
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
 
 /**
  * Returns the members of the cluster that is to be restored. They are looked for from the first
@@ -44,29 +20,6 @@ export function formerMembersIn({
     id === undefined || peerUrl === undefined ? [] : [{ id, peerUrl }],
   );
   return formerMembers.length === 0 ? {} : { formerMembers };
-}
-
-/** S29: pinned with the plan, so that a coordinator that restarts still claims the record. */
-function shutdownToClaim({ decision, storeOrigin }: NodeContext): Pick<Identity, 'takesOver'> {
-  const shutdown = storeOrigin?.shutdown;
-  if (decision?.rule !== 'S29' || shutdown === undefined) return {};
-  return { takesOver: { lineage: shutdown.lineage, number: shutdown.number } };
-}
-
-/** S5: a restored cluster is another one: nothing of the old member is this node's any more. */
-function asNew(context: NodeContext, { snapshot }: BootstrapPlan): Identity {
-  const { identity, storeOrigin } = context;
-  if (snapshot === undefined) return identity;
-  // The record of the new one is to name those before it.
-  const ancestors = ancestorsOf(identity);
-  return {
-    ...ofLineage(identity, null),
-    memberId: null,
-    clusterId: null,
-    ...settingsAnew(identity.settings ?? storeOrigin?.settings, snapshot.copy),
-    ...(ancestors.length === 0 ? {} : { ancestors }),
-    ...formerMembersIn(context),
-  };
 }
 
 /**
@@ -122,7 +75,7 @@ export function identityOfPlan(context: Pick<NodeContext, 'identity' | 'data'>):
  * Returns the identity of a settled member. Its plan is dropped, since the cluster is known to
  * exist; only a plan to go back still binds.
  */
-export function settledIdentity(context: NodeContext): Identity {
+export function settledIdentity(context: ClusterView): Identity {
   const { identity } = context;
   const status = ownStatus(context);
   if (status === null) return identity;
@@ -143,4 +96,29 @@ export function beforeLaunch(identity: Identity): Identity {
   return plan?.stage === 'launched'
     ? { ...identity, plan: { ...plan, stage: 'committed' } }
     : identity;
+}
+
+export function takenBackRequest({
+  identity,
+}: Pick<NodeContext, 'identity'>): EffectInput<'writeIdentity'> {
+  return {
+    identity: beforeLaunch(identity),
+    ...because('S7', 'etcd ended before it wrote anything, so the plan is still to be launched'),
+  };
+}
+
+/** Returns the lineages that this node remembers: its own, and that one's parent. */
+export function ownLineages({ identity }: Pick<NodeContext, 'identity'>): readonly string[] {
+  const { lineage, parentLineage } = identity;
+  return [lineage, parentLineage].filter((one) => typeof one === 'string');
+}
+
+/** Returns the facts that tell which of several clusters is this node's (S22). */
+export function seekerOf({
+  identity,
+  successor,
+}: Pick<NodeContext, 'identity' | 'successor'>): Seeker {
+  const { clusterId, peerUrl, requiredSize } = identity;
+  const seeker = { ...descentOf(identity), clusterId, peerUrl, requiredSize };
+  return successor === null ? seeker : { ...seeker, successor };
 }

@@ -1,28 +1,107 @@
-import { spawnChild } from 'xstate';
-import { running } from '../member/machine.ts';
-import { yielding } from '../member/succession-region.ts';
+import { spawnChild, stopChild } from 'xstate';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { because } from '../runtime/effect-input.ts';
 import {
-  bootstrappingNew,
-  joining,
-  makingRoom,
-  registeringAddress,
-  replacingSelf,
-  restartingExisting,
-} from '../paths/admission.ts';
-import { restoringFromSnapshot } from '../paths/restore-from-snapshot/machine.ts';
-import { takingBack } from '../paths/undo-restore/machine.ts';
-import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
+  onObserverBroken,
+  supervise,
+  withData,
+  withError,
+  withField,
+  withOutput,
+} from '../runtime/params.ts';
 import { shutdownClaimRequest } from '../shutdown/decisions.ts';
-import { stopping } from '../shutdown/machine.ts';
-import { initialContext } from './context.ts';
+import { supervisorContext } from './context.ts';
 import { deciding } from './deciding.ts';
-import { because, gossipKeysRequest } from './requests.ts';
+import { gossipKeysRequest } from './peers.ts';
+import { onReports } from './reports.ts';
+import { running, yielding } from './running.ts';
+import { nodeSetup } from './setup.ts';
 
-/** The life of one node: facts come in as events, and go out as states and effects with reasons. */
-export const nodeMachine = nodeSetup.createMachine({
+const takeRequest = [withField('acceptRequest', 'order'), 'startRequestDeadline'] as const;
+const decideAgain = { target: 'deciding', actions: 'forgetAnswer' } as const;
+const admitted = { target: 'makingRoom', actions: withData('becomeLearner') } as const;
+const completed = { target: 'running', actions: withData('recordLaunchFlags') } as const;
+
+/** Each path is a chart of its own. It runs while the supervisor is in the state for it. */
+const paths = nodeSetup.createStateConfig({
+  states: {
+    restartingExisting: {
+      description: 'restart-existing: this node has its data, and etcd starts from it.',
+      invoke: supervise('restart-existing'),
+      on: { 'path.completed': completed },
+    },
+    registeringAddress: {
+      description: 'This node has its data, but the cluster must first learn its new address.',
+      invoke: supervise('register-address'),
+      on: { 'path.ended': decideAgain },
+    },
+    joining: {
+      description: 'join: a cluster is running, and this node is not a member yet.',
+      invoke: supervise('join'),
+      on: { 'member.admitted': admitted, 'path.ended': decideAgain },
+    },
+    replacingSelf: {
+      description: 'remove-dead-then-rejoin: this node’s member has lost its data.',
+      invoke: supervise('remove-dead-then-rejoin'),
+      on: { 'member.admitted': admitted, 'path.ended': decideAgain },
+    },
+    makingRoom: {
+      description: 'The cluster has admitted this node. Old data is moved aside (S3).',
+      invoke: supervise('clear-data'),
+      on: { 'path.completed': completed },
+    },
+    bootstrappingNew: {
+      description: 'bootstrap-new: there is no cluster and no backup (S7).',
+      invoke: supervise('bootstrap-new'),
+      on: {
+        'path.completed': completed,
+        'path.ended': 'deciding',
+        'operator.restore.requested': {
+          guard: withField('cancellationIsAllowed', 'order'),
+          actions: takeRequest,
+          meta: { rule: 'S7' },
+        },
+      },
+    },
+    restoringFromSnapshot: {
+      description: 'restore-from-snapshot: the data is lost, or an operator asked for it (S4).',
+      invoke: supervise('restore-from-snapshot'),
+      on: {
+        'path.completed': completed,
+        'path.ended': { target: 'deciding', actions: ['keepEtcd', 'finishRequest'] },
+        'restore.waiting': { target: 'deciding', actions: ['keepEtcd', 'forgetAnswer'] },
+        'restore.outdated': { target: 'takingBack', actions: 'finishRequest' },
+        'gossip.changed': {
+          actions: [{ type: 'recordPeers', params: ({ event }) => event }, 'decideUnlessBound'],
+        },
+        'operator.restore.requested': [
+          {
+            guard: withField('cancellationIsAllowed', 'order'),
+            actions: takeRequest,
+            meta: { rule: 'S2' },
+          },
+          // The snapshot that is being retried may be permanently unusable.
+          {
+            guard: withField('approvalIsAllowed', 'order'),
+            actions: takeRequest,
+            meta: { rule: 'S4' },
+          },
+        ],
+      },
+    },
+    takingBack: {
+      description: 'Undoes a restore that too few nodes completed.',
+      invoke: supervise('undo-restore'),
+      on: { 'path.ended': { target: 'deciding', actions: 'keepEtcd' } },
+    },
+  },
+}).states;
+
+const machine = nodeSetup.createMachine({
   id: 'node',
-  description: 'The life of one node: one e2d beside one etcd.',
-  context: ({ input }) => initialContext(input),
+  description: 'The supervisor: prepares the node, decides, runs one path, serves and stops.',
+  context: ({ input }) => input,
+  on: onReports,
   initial: 'preparing',
   options: { maxIterations: 100 },
   states: {
@@ -34,10 +113,10 @@ export const nodeMachine = nodeSetup.createMachine({
         input: because('S18', 'a node finds its place by looking, not by remembering'),
         onDone: [
           {
-            guard: { type: 'shutdownCheckIsPending', params: ({ event }) => event.output },
+            guard: withOutput('shutdownCheckIsPending'),
             target: 'active',
             actions: [
-              { type: 'takePrepared', params: ({ event }) => event.output },
+              withOutput('recordPrepared'),
               // It runs in every state until the node stops, and only on a returning member.
               spawnChild('claimShutdown', {
                 id: 'claimShutdown',
@@ -48,19 +127,19 @@ export const nodeMachine = nodeSetup.createMachine({
           },
           {
             target: 'active',
-            actions: { type: 'takePrepared', params: ({ event }) => event.output },
+            actions: withOutput('recordPrepared'),
             meta: { rule: 'S18' },
           },
         ],
         onError: [
           {
-            guard: { type: 'diskIsInTrouble', params: ({ event }) => faultOf(event.error) },
+            guard: withError('diskIsInTrouble'),
             target: 'awaitingDisk',
-            actions: { type: 'takeLaunchFault', params: ({ event }) => faultOf(event.error) },
+            actions: withError('recordDiskError'),
           },
           {
             target: 'failed',
-            actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+            actions: withError('recordError'),
           },
         ],
       },
@@ -88,9 +167,9 @@ export const nodeMachine = nodeSetup.createMachine({
         },
       ],
       on: {
-        'gossip.changed': { actions: { type: 'takePeers', params: ({ event }) => event } },
+        'gossip.changed': { actions: { type: 'recordPeers', params: ({ event }) => event } },
         'gossipKeys.read': {
-          guard: { type: 'gossipKeysAreNew', params: ({ event }) => event.reading },
+          guard: withField('gossipKeysAreNew', 'reading'),
           // In every state alike, and without leaving it.
           actions: spawnChild('useGossipKeys', {
             id: 'useGossipKeys',
@@ -99,32 +178,32 @@ export const nodeMachine = nodeSetup.createMachine({
           meta: { rule: 'S22' },
         },
         'shutdown.checked': {
-          actions: { type: 'takeShutdownCheck', params: ({ event }) => event.check },
+          actions: withField('recordShutdownCheck', 'check'),
           meta: { rule: 'S29' },
         },
-        'loop.delayed': { actions: 'doubtSelf', meta: { rule: 'S17' } },
+        'observer.failed': {
+          target: 'failed',
+          actions: withData('recordError'),
+          meta: { rule: 'S16' },
+        },
         'operator.stop.requested': { target: 'stopping' },
         'operator.restore.lapsed': {
-          guard: 'orderMayLapse',
-          actions: 'withdrawOrder',
+          guard: 'requestMayExpire',
+          actions: 'withdrawRequest',
           meta: { rule: 'S2' },
         },
       },
-      states: {
-        deciding,
-        restartingExisting,
-        registeringAddress,
-        joining,
-        replacingSelf,
-        bootstrappingNew,
-        restoringFromSnapshot,
-        makingRoom,
-        running,
-        yielding,
-        takingBack,
+      states: { deciding, ...paths, running, yielding },
+    },
+    stopping: {
+      description: 'An operator asked e2d to stop.',
+      invoke: supervise('shutdown'),
+      on: {
+        // A claim that is still being retried would void the report of this stop.
+        'shutdown.reporting': { actions: stopChild('claimShutdown') },
+        'path.ended': 'stopped',
       },
     },
-    stopping,
     stopped: { description: 'Ended in order.', type: 'final', tags: ['ended'] },
     failed: {
       description: 'Ended by a failure; the fault or the decision says which.',
@@ -134,4 +213,4 @@ export const nodeMachine = nodeSetup.createMachine({
   },
 });
 
-export type NodeMachine = typeof nodeMachine;
+export const node: Chart = { context: supervisorContext, machine };

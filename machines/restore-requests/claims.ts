@@ -1,6 +1,6 @@
+import type { NodeContext } from '../context.ts';
 import type { Peer } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
-import type { NodeContext } from '../node/context.ts';
 
 /**
  * The number of failures after which the others need not wait for this node. A store that is away
@@ -9,7 +9,10 @@ import type { NodeContext } from '../node/context.ts';
 const attemptsToGoBack = 5;
 
 /** Finds the peer that has our cluster go back, while this node has not agreed to it. */
-export function claimantOf({ peers, identity }: NodeContext): Peer | undefined {
+export function claimantOf({
+  peers,
+  identity,
+}: Pick<NodeContext, 'peers' | 'identity'>): Peer | undefined {
   if (identity.plan !== null) return undefined;
   return peers.find((peer) => proposesToReplace(peer, identity));
 }
@@ -20,34 +23,23 @@ export function cannotGoBack(context: NodeContext): boolean {
 }
 
 /** Returns the nodes of this node's own plan to go back that say that they cannot follow it. */
-export function unableToGoBack({ peers, identity }: NodeContext): readonly Peer[] {
+export function unableToGoBack({
+  peers,
+  identity,
+}: Pick<NodeContext, 'peers' | 'identity'>): readonly Peer[] {
   const { members = [] } = identity.plan?.plan ?? {};
   return peers
     .filter(({ liveness, cannotGoBack: isUnable }) => liveness === 'alive' && isUnable)
     .filter((peer) => members.some(({ nodeId }) => nodeId === peer.nodeId));
 }
 
-function unprovenClaims({ peers, identity, vouchedPlan }: NodeContext): readonly Peer[] {
-  if (identity.plan !== null) return [];
-  return peers.filter((peer) => proposesToReplace(peer, identity) && peer.plan?.id !== vouchedPlan);
-}
-
-/**
- * Finds the peer whose claim in gossip, that our cluster is to go back, is to be checked next.
- * Claims that were never checked come first: nobody can hide an order behind a false claim.
- */
-export function claimToProve(context: NodeContext): Peer | undefined {
-  const claims = unprovenClaims(context);
-  const isRefused = ({ plan }: Peer) =>
-    context.refusedClaims.some(({ planId }) => planId === plan?.id);
-  return claims.find((claim) => !isRefused(claim)) ?? claims[0];
-}
-
 /**
  * Returns the nodes, by name, that do not say that they have the etcd which all keys are to be
  * copied for; none without such an order to this node.
  */
-export function withoutEtcdForCopy(context: NodeContext): readonly string[] {
+export function withoutEtcdForCopy(
+  context: Pick<NodeContext, 'peers' | 'identity' | 'order' | 'fetchedEtcd'>,
+): readonly string[] {
   const { order, identity, fetchedEtcd, peers } = context;
   const version = order?.etcdVersion;
   if (version === undefined) return [];

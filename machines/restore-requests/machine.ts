@@ -1,5 +1,27 @@
-import { claimRequest, discardRequest } from '../paths/restore-from-snapshot/effect-inputs.ts';
-import { faultOf, nodeSetup } from '../runtime/chart-setup.ts';
+import { isCalledBack } from '../lifecycle/going-back.ts';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { withError } from '../runtime/params.ts';
+import {
+  claimIsUnchecked,
+  claimRequest,
+  claimRetryMs,
+  claimsAreOver,
+  discardRequest,
+  forgetClaims,
+  refuseClaim,
+  requestsContext,
+  restoreHasFailed,
+  rollbackIsCancelled,
+} from './decisions.ts';
+
+const chart = chartSetup({
+  context: requestsContext,
+  invokes: ['discardStaged', 'vouchForOrder'],
+  guards: { restoreHasFailed, isCalledBack, claimIsUnchecked, rollbackIsCancelled, claimsAreOver },
+  actions: { refuseClaim, forgetClaims },
+  delays: { claimRetry: claimRetryMs },
+});
 
 /**
  * The region that watches for an order to take this cluster back to a snapshot. Gossip can only
@@ -7,7 +29,7 @@ import { faultOf, nodeSetup } from '../runtime/chart-setup.ts';
  * its etcd. A node that is bound by such a plan runs and tends its etcd until the plan asks
  * something of it.
  */
-export const orders = nodeSetup.createStateConfig({
+const active = chart.createStateConfig({
   description: 'Whether the cluster is to go back: on its own word, never on that of gossip (S2).',
   initial: 'choosing',
   states: {
@@ -20,12 +42,12 @@ export const orders = nodeSetup.createStateConfig({
       always: [
         {
           guard: 'isCalledBack',
-          target: '#node.active.restoringFromSnapshot',
-          actions: ['decideAnew', { type: 'takePath', params: 'restore-from-snapshot' }],
+          target: '#restore-requests.inactive',
+          actions: 'send restore.joined',
           meta: { rule: 'S2' },
         },
-        { guard: 'claimIsUnproven', target: 'asking', meta: { rule: 'S2' } },
-        { guard: 'goingBackIsOver', target: 'clearing', actions: 'forgetGoingBack' },
+        { guard: 'claimIsUnchecked', target: 'asking', meta: { rule: 'S2' } },
+        { guard: 'rollbackIsCancelled', target: 'clearing', actions: 'send restore.cancelled' },
       ],
     },
     clearing: {
@@ -37,7 +59,7 @@ export const orders = nodeSetup.createStateConfig({
         onDone: { target: 'heeding' },
         onError: {
           target: 'heeding',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -49,12 +71,12 @@ export const orders = nodeSetup.createStateConfig({
         input: ({ context }) => claimRequest(context),
         onDone: {
           target: 'heeding',
-          actions: { type: 'takeConfirmed', params: ({ event }) => event.output.planId },
+          actions: { type: 'send restore.confirmed', params: ({ event }) => event.output.planId },
           meta: { rule: 'S2' },
         },
         onError: {
           target: 'pausing',
-          actions: { type: 'refuseClaim', params: ({ event }) => faultOf(event.error) },
+          actions: withError('refuseClaim'),
           meta: { rule: 'S2' },
         },
       },
@@ -66,3 +88,12 @@ export const orders = nodeSetup.createStateConfig({
     },
   },
 });
+
+export const restoreRequests: Chart = {
+  context: requestsContext,
+  machine: chart.createMachine({
+    id: 'restore-requests',
+    description: 'Checks with etcd whether a restore that a peer announces was really requested.',
+    ...supervised(active),
+  }),
+};

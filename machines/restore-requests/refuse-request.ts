@@ -1,16 +1,32 @@
 import { isOwnData } from '../backup/snapshot-id.ts';
+import type { NodeContext } from '../context.ts';
+import { clusterView } from '../context.ts';
 import { writesAreRefused } from '../defrag/quota.ts';
 import type { Peer, RestoreOrder } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
+import { logFor } from '../member/own-log.ts';
 import { isSettled, ownStatus, quorumIsHeld } from '../member/status.ts';
 import { seatsOf } from '../membership/size.ts';
-import { logFor } from '../node/announcement.ts';
-import type { NodeContext } from '../node/context.ts';
 import { lineageHere } from '../node/identities.ts';
 import { isBeside, memberName, runsWithQuorum, votersOf } from '../quorum.ts';
 import { checkOf, salvageOf } from '../recovery/survivor.ts';
 
+/** The facts that decide whether this node accepts a restore request. */
+export const requestView = [
+  ...clusterView,
+  'data',
+  'dataIsSeen',
+  'hasServed',
+  'store',
+  'storeSentence',
+  'decision',
+  'order',
+] as const;
+
+type RequestView = Pick<NodeContext, (typeof requestView)[number]>;
+
 const notSettled = 'this node is no settled voter of a cluster with quorum';
+
 const allMustRun = 'to go back, every one of them must';
 
 /** Tells whether a refusal is one that also occurs for a few seconds after nodes have started. */
@@ -19,7 +35,7 @@ export function mayPassAfterStart(refusal: string): boolean {
 }
 
 /** Returns a sentence on why an operator's order cannot be carried out now; null when it can. */
-export function refuseOrder(context: NodeContext, order: RestoreOrder): string | null {
+export function refuseOrder(context: RequestView, order: RestoreOrder): string | null {
   if (order.kind === 'callOff') return refuseCallingOff(context, order);
   const { plan, lineage } = context.identity;
   const cameTrue = order.kind === 'rebuild' && lineage === null && lineageHere(context) !== null;
@@ -38,7 +54,7 @@ export function refuseOrder(context: NodeContext, order: RestoreOrder): string |
  * Only the coordinator can have committed; while it is alive, it is the one to ask. Until it has,
  * it takes its own order back.
  */
-function refuseCallingOff(context: NodeContext, order: RestoreOrder): string | null {
+function refuseCallingOff(context: RequestView, order: RestoreOrder): string | null {
   const { identity, peers } = context;
   if (order.lineage !== identity.lineage) return refuseLineage(context, order);
   const pinned = identity.plan;
@@ -66,7 +82,7 @@ function refuseCallingOff(context: NodeContext, order: RestoreOrder): string | n
 }
 
 function refuseApproval(
-  { data, store, storeSentence, settings, decision }: NodeContext,
+  { data, store, storeSentence, settings, decision }: RequestView,
   order: RestoreOrder,
 ): string | null {
   if (data.kind === 'unknown') return `this node may have data (S1): ${data.problem}`;
@@ -85,7 +101,7 @@ function refuseApproval(
   return `the store holds no snapshot that could be restored (${storeSentence ?? store})`;
 }
 
-function refuseGoingBack(context: NodeContext, order: RestoreOrder): string | null {
+function refuseGoingBack(context: RequestView, order: RestoreOrder): string | null {
   const { identity, peers } = context;
   const unnamed = refuseLineage(context, order);
   if (unnamed !== null) return unnamed;
@@ -114,7 +130,7 @@ function refuseGoingBack(context: NodeContext, order: RestoreOrder): string | nu
   return `${present} of ${requiredSize} nodes run${missing}: ${allMustRun}`;
 }
 
-function refuseCopying(context: NodeContext, mates: readonly Peer[]): string | null {
+function refuseCopying(context: RequestView, mates: readonly Peer[]): string | null {
   if (context.identity.wantedSettings !== undefined) {
     return 'an earlier order for the etcd of all members is still carried out';
   }
@@ -126,7 +142,7 @@ function refuseCopying(context: NodeContext, mates: readonly Peer[]): string | n
     : `the e2d on ${unable.join(', ')} is too old to go on with copied keys: upgrade it first`;
 }
 
-function refuseRebuilding(context: NodeContext, order: RestoreOrder): string | null {
+function refuseRebuilding(context: RequestView, order: RestoreOrder): string | null {
   const unnamed = refuseLineage(context, order);
   if (unnamed !== null) return unnamed;
   if (quorumIsHeld(context)) {
@@ -140,7 +156,7 @@ function refuseRebuilding(context: NodeContext, order: RestoreOrder): string | n
 }
 
 /** S15: nobody gives up writes of this node that he was not shown. */
-function refuseUnseenWrites(context: NodeContext, { ownRevision }: RestoreOrder): string | null {
+function refuseUnseenWrites(context: RequestView, { ownRevision }: RestoreOrder): string | null {
   if (ownRevision === undefined || context.data.kind === 'none') return null;
   const revision = recoverableRevision(context);
   if (revision === undefined) {
@@ -151,7 +167,7 @@ function refuseUnseenWrites(context: NodeContext, { ownRevision }: RestoreOrder)
 }
 
 /** Returns 0 only if a completed check found nothing readable, and undefined if it is unknown. */
-function recoverableRevision(context: NodeContext): number | undefined {
+function recoverableRevision(context: RequestView): number | undefined {
   const { data } = context;
   if (data.kind !== 'unreadable')
     return ownStatus(context)?.revision ?? logFor(context).log?.revision;
@@ -159,7 +175,7 @@ function recoverableRevision(context: NodeContext): number | undefined {
   return check === undefined ? undefined : (salvageOf(check)?.revision ?? 0);
 }
 
-function refuseLineage(context: NodeContext, { lineage }: RestoreOrder): string | null {
+function refuseLineage(context: RequestView, { lineage }: RestoreOrder): string | null {
   const here = lineageHere(context);
   if (here === null) return 'this node belongs to no cluster yet';
   if (here === lineage) return null;
@@ -171,4 +187,16 @@ export function recoversFromOwnData({ path, order, identity }: NodeContext): boo
   if (path !== 'restore-from-snapshot') return false;
   if (order !== null) return order.kind === 'rebuild' && order.snapshotId === null;
   return isOwnData(identity.plan?.plan.snapshot?.id ?? identity.parent?.snapshotId ?? '');
+}
+
+export function requestIsAllowed(context: RequestView, order: RestoreOrder): boolean {
+  return refuseOrder(context, order) === null;
+}
+
+export function cancellationIsAllowed(context: RequestView, order: RestoreOrder): boolean {
+  return order.kind === 'callOff' && requestIsAllowed(context, order);
+}
+
+export function approvalIsAllowed(context: RequestView, order: RestoreOrder): boolean {
+  return order.kind === 'approve' && requestIsAllowed(context, order);
 }

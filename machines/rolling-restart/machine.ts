@@ -1,53 +1,111 @@
-import { snapshotBeforeChange } from '../node/backup-requests.ts';
+import { snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { withData, withError, withOutput } from '../runtime/params.ts';
+import { restartContext } from './context.ts';
 import {
-  fetchRequest,
-  renewalRequest,
-  rotationRequest,
-  storageRequest,
-  turnRequest,
-  yieldRequest,
-} from '../node/certificate-requests.ts';
-import { faultOf, nodeSetup, onObserverBroken } from '../runtime/chart-setup.ts';
+  binaryIsMissing,
+  certificatesGoFirst,
+  dataNeedsDowngrade,
+  downgradeIsCancelled,
+  etcdIsNotCutOff,
+  etcdMayBeCutOff,
+  etcdWasStopped,
+  lockIsGranted,
+  lockIsLost,
+  newVersionHasServed,
+  noMemberIsNext,
+  restartedEtcdIsDown,
+  restartedEtcdServes,
+  restartIsDue,
+  restartRetryMs,
+  stoppedWithoutLock,
+  upgradeNeedsSnapshot,
+} from './decisions.ts';
+import { binaryRequest, lockRequest, releaseRequest, storageRequest } from './effect-inputs.ts';
+import {
+  becomeBusy,
+  becomeIdle,
+  countFailedSnapshot,
+  forgetBinary,
+  forgetRequestError,
+  recordBinary,
+  recordDowngrade,
+  recordEtcdStopped,
+  recordRestartError,
+  recordUpgradeSnapshot,
+  recordVersionError,
+  restartWithoutLock,
+  takeTurn,
+} from './results.ts';
 
-/**
- * The region for certificates: those that run out are renewed in time. etcd reads its own
- * certificates anew at every handshake, but the authorities that it trusts, its settings and its
- * version are those of its start. So a change of them costs a restart: one member of the cluster
- * after the other (S14).
- */
-export const certificates = nodeSetup.createStateConfig({
-  description:
-    'Renews this node’s certificates, and restarts etcd for other authorities or settings.',
+const chart = chartSetup({
+  context: restartContext,
+  invokes: ['fetchEtcd', 'takeSnapshot', 'lowerStorage', 'takeTurn', 'yieldTurn'],
+  guards: {
+    etcdWasStopped,
+    certificatesGoFirst,
+    binaryIsMissing,
+    upgradeNeedsSnapshot,
+    dataNeedsDowngrade,
+    restartIsDue,
+    etcdMayBeCutOff,
+    etcdIsNotCutOff,
+    downgradeIsCancelled,
+    lockIsGranted,
+    lockIsLost,
+    stoppedWithoutLock,
+    newVersionHasServed,
+    restartedEtcdServes,
+    restartedEtcdIsDown,
+    noMemberIsNext,
+  },
+  actions: {
+    recordBinary,
+    recordVersionError,
+    takeTurn,
+    recordRestartError,
+    becomeIdle,
+    becomeBusy,
+    restartWithoutLock,
+    recordDowngrade,
+    recordEtcdStopped,
+    forgetRequestError,
+    forgetBinary,
+    recordUpgradeSnapshot,
+    countFailedSnapshot,
+  },
+  delays: {
+    certificateRetry: restartRetryMs,
+    cutOffPause: 10_000,
+    turnDeadline: 60_000,
+    // A new version must serve for this long before the next member restarts.
+    trial: 10_000,
+  },
+});
+
+/** etcd reads its CAs, its flags and its binary only when it starts. */
+const active = chart.createStateConfig({
+  description: 'Restarts this member when it is its turn, one member at a time (S14).',
   initial: 'resuming',
-  invoke: {
-    id: 'observeCertificates',
-    src: 'observeCertificates',
-    input: null,
-    onError: onObserverBroken,
-  },
-  on: {
-    'certificates.read': {
-      actions: { type: 'takeCertificates', params: ({ event }) => event.reading },
-    },
-  },
   states: {
     resuming: {
       description:
         'Did etcd end in the middle of its turn? The next member waits for the end of that.',
       always: [
-        { guard: 'turnIsUsed', target: 'restarting', meta: { rule: 'S14' } },
+        { guard: 'etcdWasStopped', target: 'restarting', meta: { rule: 'S14' } },
         { target: 'watching' },
       ],
     },
     watching: {
-      description: 'Nothing is due, or there are no certificates.',
-      entry: 'forgetTurn',
+      description: 'No restart is due.',
+      entry: 'becomeIdle',
+      exit: 'becomeBusy',
       always: [
-        { guard: 'rotationHasWork', target: 'rotating', meta: { rule: 'S14' } },
-        { guard: 'renewalIsDue', target: 'renewing', meta: { rule: 'S18' } },
-        { guard: 'etcdIsToBeFetched', target: 'fetching', meta: { rule: 'S23' } },
-        { guard: 'upgradeIsUnsecured', target: 'securing', meta: { rule: 'S6' } },
-        { guard: 'storageIsToBeLowered', target: 'lowering', meta: { rule: 'S23' } },
+        { guard: 'certificatesGoFirst' },
+        { guard: 'binaryIsMissing', target: 'fetching', meta: { rule: 'S23' } },
+        { guard: 'upgradeNeedsSnapshot', target: 'securing', meta: { rule: 'S6' } },
+        { guard: 'dataNeedsDowngrade', target: 'lowering', meta: { rule: 'S23' } },
         { guard: 'restartIsDue', target: 'asking', meta: { rule: 'S14' } },
         { guard: 'etcdMayBeCutOff', target: 'cutOff', meta: { rule: 'S14' } },
       ],
@@ -58,70 +116,22 @@ export const certificates = nodeSetup.createStateConfig({
       tags: ['danger'],
       always: { guard: 'etcdIsNotCutOff', target: 'watching' },
       after: {
-        cutOffPause: { target: 'restarting', actions: 'takeOwnTurn', meta: { rule: 'S14' } },
+        cutOffPause: { target: 'restarting', actions: 'restartWithoutLock', meta: { rule: 'S14' } },
       },
-    },
-    renewing: {
-      description: 'Has the authority sign the same keys anew; etcd takes them up by itself.',
-      invoke: {
-        id: 'renewCertificates',
-        src: 'renewCertificates',
-        input: ({ context }) => renewalRequest(context),
-        onDone: { target: 'watching', actions: 'noteRenewed' },
-        onError: {
-          target: 'obstructed',
-          actions: { type: 'takeCertificateFault', params: ({ event }) => faultOf(event.error) },
-        },
-      },
-    },
-    rotating: {
-      description: 'The authority of the cluster is changed: this node’s files follow.',
-      invoke: {
-        id: 'followRotation',
-        src: 'followRotation',
-        input: ({ context }) => rotationRequest(context),
-        onDone: { target: 'watching', actions: 'noteRotated' },
-        onError: {
-          target: 'obstructed',
-          actions: {
-            type: 'takeCertificateFault',
-            params: ({ event }) => ({ ...faultOf(event.error), work: 'rotation' as const }),
-          },
-        },
-      },
-    },
-    obstructed: {
-      description: 'A file or the authority is in the way; somebody may be putting it right.',
-      tags: ['danger'],
-      on: {
-        'certificates.read': {
-          target: 'watching',
-          actions: { type: 'takeCertificates', params: ({ event }) => event.reading },
-        },
-      },
-      always: [
-        { guard: 'storageIsToBeLowered', target: 'lowering', meta: { rule: 'S23' } },
-        { guard: 'restartIsDue', target: 'asking', meta: { rule: 'S14' } },
-        { guard: 'etcdMayBeCutOff', target: 'cutOff', meta: { rule: 'S14' } },
-      ],
-      after: { obstructionRetry: { target: 'watching' } },
     },
     fetching: {
       description: 'Another version of etcd is ordered: every member gets it before one restarts.',
       invoke: {
         id: 'fetchEtcd',
         src: 'fetchEtcd',
-        input: ({ context }) => fetchRequest(context),
+        input: ({ context }) => binaryRequest(context),
         onDone: {
           target: 'watching',
-          actions: { type: 'noteEtcdFetched', params: ({ event }) => event.output },
+          actions: withOutput('recordBinary'),
         },
         onError: {
           target: 'pausing',
-          actions: {
-            type: 'takeCertificateFault',
-            params: ({ event }) => ({ ...faultOf(event.error), work: 'order' as const }),
-          },
+          actions: withError('recordVersionError'),
         },
       },
     },
@@ -133,14 +143,11 @@ export const certificates = nodeSetup.createStateConfig({
         input: ({ context }) => snapshotBeforeChange(context),
         onDone: {
           target: 'watching',
-          actions: [
-            { type: 'takeSnapshotTaken', params: ({ event }) => event.output },
-            'noteUpgradeSecured',
-          ],
+          actions: [withOutput('send snapshot.taken'), 'recordUpgradeSnapshot'],
         },
         onError: {
           target: 'pausing',
-          actions: { type: 'takeSnapshotFault', params: ({ event }) => faultOf(event.error) },
+          actions: [withError('send snapshot.failed'), 'countFailedSnapshot'],
           meta: { rule: 'S19' },
         },
       },
@@ -148,18 +155,15 @@ export const certificates = nodeSetup.createStateConfig({
     lowering: {
       description: 'etcd takes its data to an earlier version, whose programs can then go on.',
       // Otherwise it would begin that way again after it was called off.
-      always: { guard: 'noEarlierVersionIsOrdered', target: 'watching' },
+      always: { guard: 'downgradeIsCancelled', target: 'watching' },
       invoke: {
         id: 'lowerStorage',
         src: 'lowerStorage',
         input: ({ context }) => storageRequest(context),
-        onDone: { target: 'asking', actions: 'noteStorageLowered' },
+        onDone: { target: 'asking', actions: 'recordDowngrade' },
         onError: {
           target: 'pausing',
-          actions: {
-            type: 'takeCertificateFault',
-            params: ({ event }) => ({ ...faultOf(event.error), work: 'order' as const }),
-          },
+          actions: withError('recordVersionError'),
         },
       },
     },
@@ -168,41 +172,41 @@ export const certificates = nodeSetup.createStateConfig({
       invoke: {
         id: 'takeTurn',
         src: 'takeTurn',
-        input: ({ context }) => turnRequest(context),
+        input: ({ context }) => lockRequest(context),
         onDone: [
           {
-            guard: { type: 'turnIsGranted', params: ({ event }) => event.output },
+            guard: withOutput('lockIsGranted'),
             target: 'restarting',
-            actions: { type: 'takeTurn', params: ({ event }) => event.output },
+            actions: withOutput('takeTurn'),
             meta: { rule: 'S14' },
           },
           {
             target: 'pausing',
-            actions: { type: 'takeTurn', params: ({ event }) => event.output },
+            actions: withOutput('takeTurn'),
             meta: { rule: 'S14' },
           },
         ],
         onError: {
           target: 'pausing',
-          actions: { type: 'takeCertificateFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('recordRestartError'),
         },
       },
     },
     restarting: {
       description: 'It is this node’s turn: etcd hands over, ends and starts, and serves again.',
       always: [
-        { guard: 'turnIsDropped', target: 'pausing' },
-        { guard: 'ownTurnIsUsed', target: 'watching' },
+        { guard: 'lockIsLost', target: 'pausing' },
+        { guard: 'stoppedWithoutLock', target: 'watching' },
         { guard: 'newVersionHasServed', target: 'proving', meta: { rule: 'S23' } },
-        { guard: 'turnHasServed', target: 'yielding', meta: { rule: 'S14' } },
+        { guard: 'restartedEtcdServes', target: 'yielding', meta: { rule: 'S14' } },
       ],
       after: { turnDeadline: { target: 'pausing' } },
     },
     proving: {
       description: 'Another version of etcd serves: the next member waits to see that it goes on.',
       always: [
-        { guard: 'turnHasNotServed', target: 'restarting' },
-        { guard: 'nobodyIsNext', target: 'yielding' },
+        { guard: 'restartedEtcdIsDown', target: 'restarting' },
+        { guard: 'noMemberIsNext', target: 'yielding' },
       ],
       after: { trial: { target: 'yielding' } },
     },
@@ -211,11 +215,11 @@ export const certificates = nodeSetup.createStateConfig({
       invoke: {
         id: 'yieldTurn',
         src: 'yieldTurn',
-        input: ({ context }) => yieldRequest(context),
+        input: ({ context }) => releaseRequest(context),
         onDone: { target: 'watching' },
         onError: {
           target: 'pausing',
-          actions: { type: 'takeCertificateFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('recordRestartError'),
         },
       },
     },
@@ -225,3 +229,19 @@ export const certificates = nodeSetup.createStateConfig({
     },
   },
 });
+
+export const rollingRestart: Chart = {
+  context: restartContext,
+  machine: chart.createMachine({
+    id: 'rolling-restart',
+    description: 'Restarts etcd for new settings, a new version or a new CA.',
+    ...supervised(active),
+    on: {
+      'restart.etcdStopped': { actions: 'recordEtcdStopped' },
+      'restart.failed': { actions: withData('recordRestartError') },
+      'settings.requested': { actions: 'forgetRequestError' },
+      'fallback.cleared': { actions: 'forgetBinary' },
+      'etcd.fetched': { actions: withData('recordBinary') },
+    },
+  }),
+};

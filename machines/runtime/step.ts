@@ -1,144 +1,193 @@
+import { type AnyEventObject, type AnyMachineSnapshot, initialTransition } from 'xstate';
+import type { NodeContext } from '../context.ts';
+import type { ChartName } from '../index.ts';
 import {
-  type AnyActorScope,
-  type AnyEventObject,
-  createActor,
-  createMachine,
-  type EventFromLogic,
-  type ExecutableActionObject,
-  initialTransition,
-  type SnapshotFrom,
-  type StateValue,
-} from 'xstate';
-import type { NodeContext, NodeSettings } from '../node/context.ts';
-import { type NodeMachine, nodeMachine } from '../node/machine.ts';
-import { delayNameOf, timerEvent, timerNameOf } from './timers.ts';
+  chartContext,
+  chartNames,
+  charts,
+  contexts,
+  initialContext,
+  isChartName,
+  publishedBy,
+} from '../index.ts';
+import type { NodeSettings } from '../node/settings.ts';
+import { mapValues } from './chart-setup.ts';
+import { faultOf } from './params.ts';
+import type { Action, StepEffect } from './run-chart.ts';
+import { effectOf, messageOf, runChart } from './run-chart.ts';
+import type { ChartSnapshots, NodeSnapshot } from './snapshot.ts';
+import { isActive, nodeSnapshot, ownerOf, timerState } from './snapshot.ts';
+import { timerNameOf } from './timers.ts';
 
-export type NodeSnapshot = SnapshotFrom<NodeMachine>;
-
-/** An effect of a step, as data: an actor to start or stop, a timer to set or cancel. */
-export type StepEffect =
-  | { readonly kind: 'start'; readonly id: string; readonly src: string; readonly input: unknown }
-  | { readonly kind: 'stop'; readonly id: string }
-  | {
-      readonly kind: 'schedule';
-      readonly id: string;
-      readonly delayMs: number;
-      readonly event: AnyEventObject;
-    }
-  | { readonly kind: 'cancel'; readonly id: string };
-
-/** The result of one event: the chart's next state, and the effects to carry out. */
+/** The result of one input: the next state of all charts, and the effects to carry out. */
 export interface Step {
   readonly snapshot: NodeSnapshot;
   readonly effects: readonly StepEffect[];
+  /** The chart that the input was for. If several handle it, this is the first. */
+  readonly actor: ChartName;
 }
 
-/** The event under which a chart's first step is recorded. */
+/** Sees every action that a chart takes. The simulation measures its coverage with this. */
+export type ActionWatcher = (action: Action) => void;
+
+/** The event under which the first step is recorded. */
 export const firstEvent = { type: 'xstate.init' } as const;
 
-/** The step with which a node's life begins. */
-export function firstStep(settings: NodeSettings): Step {
-  return stepOf(initialTransition(nodeMachine, settings));
+/** Starts the charts of a node. `machines` may be instrumented copies. */
+export function firstStep(settings: NodeSettings, machines = charts): Step {
+  const context = initialContext(settings);
+  const started = mapValues(machines, (machine, name) =>
+    initialTransition(machine, chartContext(name as ChartName, context)),
+  );
+  const snapshots = mapValues(started, ([snapshot]) => snapshot) as ChartSnapshots;
+  const actions: readonly Action[] = started['node']?.[1] ?? [];
+  const effects = actions.flatMap((action) => effectOf(action) ?? []);
+  return { snapshot: nodeSnapshot(snapshots, context), effects, actor: 'node' };
 }
-
-/** Folds one event in. Pure: the same snapshot and event give the same step, live and replayed. */
-export function nextStep(snapshot: NodeSnapshot, event: AnyEventObject): Step {
-  return stepOf(transition(nodeMachine, snapshot, event));
-}
-
-const idle = createActor(createMachine({}));
-const nothing = () => {};
-const scope: AnyActorScope = {
-  self: idle,
-  system: idle.system,
-  id: '',
-  sessionId: '',
-  logger: nothing,
-  defer: nothing,
-  stopChild: nothing,
-  emit: nothing,
-  actionExecutor: nothing,
-};
 
 /**
- * Does what XState's function of this name does. That one makes a whole actor for every event, with
- * the chart's first state, which takes longer than most events do.
+ * Gives one input to the charts, and runs them until none has anything left to do. It is pure, so
+ * the same snapshot and input give the same step, live and in a replay.
  */
-export function transition(
-  machine: NodeMachine,
+export function nextStep(
   snapshot: NodeSnapshot,
   event: AnyEventObject,
-): [NodeSnapshot, Action[]] {
-  const actions: Action[] = [];
+  watch?: ActionWatcher,
+): Step {
+  const step = new StepInProgress(snapshot, watch);
+  const deliveries = route(snapshot, event);
+  for (const delivery of deliveries) step.deliver(delivery);
+  step.settle();
+  return {
+    snapshot: nodeSnapshot(step.charts, step.context, snapshot),
+    effects: step.effects,
+    actor: deliveries[0]?.to ?? 'node',
+  };
+}
+
+interface Delivery {
+  readonly to: ChartName;
+  readonly event: AnyEventObject;
+}
+
+/** A result or a timer goes to the chart that waits for it, and a fact to all that handle it. */
+function route(snapshot: NodeSnapshot, event: AnyEventObject): readonly Delivery[] {
   const timer = timerNameOf(event.type);
-  const state = timer === null ? null : timerState(snapshot, timer);
-  const chartEvent = state === null ? event : { type: `xstate.after.${timer}.${state}` };
-  const next = machine.transition(snapshot, chartEvent as EventFromLogic<NodeMachine>, {
-    ...scope,
-    actionExecutor: (action) => void actions.push(action),
-  });
-  return [next, actions];
-}
-
-/**
- * Returns the id of the active state that has this delay, or null. States that can be active
- * together never share the name of a delay.
- */
-export function timerState(snapshot: NodeSnapshot, name: string): string | null {
-  return snapshot._nodes.find(({ config }) => config.after?.[name] !== undefined)?.id ?? null;
-}
-
-/** A chart at rest, as plain data: enough to go on folding events from there. */
-export interface Checkpoint {
-  readonly value: StateValue;
-  readonly context: NodeContext;
-  /** Ids of the actors that run. */
-  readonly children: readonly string[];
-}
-
-export function checkpointOf({ value, context, children }: NodeSnapshot): Checkpoint {
-  return { value, context, children: Object.keys(children) };
-}
-
-/**
- * The snapshot that a checkpoint was taken of. Its actors are mere names: they can be stopped, and
- * do nothing else. @throws Error when the chart has no such state.
- */
-export function snapshotOf(
-  { value, context, children }: Checkpoint,
-  machine: NodeMachine = nodeMachine,
-): NodeSnapshot {
-  const snapshot = machine.resolveState({ value, context });
-  const named = Object.fromEntries(children.map((id) => [id, { id }]));
-  return Object.assign(snapshot, { children: named });
-}
-
-type Action = ExecutableActionObject;
-
-/** Converts the result of XState's pure functions into a step. */
-export function stepOf([snapshot, actions]: [NodeSnapshot, Action[]]): Step {
-  return { snapshot, effects: actions.flatMap(effectOf) };
-}
-
-/** An action of XState's as our own data; context updates are no effects, and are left out. */
-function effectOf(action: Action): readonly StepEffect[] {
-  const params = (action.params ?? {}) as Readonly<Record<string, unknown>>;
-  const id = String(params['id']);
-  switch (action.type as string) {
-    case 'xstate.spawnChild':
-      return [{ kind: 'start', id, src: String(params['src']), input: params['input'] }];
-    case 'xstate.stopChild':
-      return action.params === undefined ? [] : [{ kind: 'stop', id }];
-    case 'xstate.raise': {
-      const name = delayNameOf(id);
-      const event = name === null ? (params['event'] as AnyEventObject) : timerEvent(name);
-      return [{ kind: 'schedule', id: name ?? id, delayMs: Number(params['delay'] ?? 0), event }];
-    }
-    case 'xstate.cancel': {
-      const sendId = String(params['sendId']);
-      return [{ kind: 'cancel', id: delayNameOf(sendId) ?? sendId }];
-    }
-    default:
-      return [];
+  if (timer !== null) {
+    const state = timerState(snapshot, timer);
+    if (state === null) return [];
+    const [to] = state.split('.') as [ChartName];
+    return [{ to, event: { type: `xstate.after.${timer}.${state}` } }];
   }
+  const [, id] = /^xstate\.(?:done|error)\.actor\.(.+)$/.exec(event.type) ?? [];
+  if (id === undefined) return broadcast(event).filter(({ to }) => isActive(snapshot.charts[to]));
+  const to = ownerOf(snapshot, id);
+  return to === null ? [] : [{ to, event }];
+}
+
+const handlers = new Map<string, ChartName[]>();
+for (const name of chartNames) {
+  for (const type of charts[name].events) handlers.set(type, [...(handlers.get(type) ?? []), name]);
+}
+
+function broadcast(event: AnyEventObject): readonly Delivery[] {
+  return (handlers.get(event.type) ?? []).map((to) => ({ to, event }));
+}
+
+/** No chart handles this event. It only makes a chart check its eventless transitions. */
+const recheck = { type: 'view.changed' } as const;
+
+/** Only a bug, such as two charts that answer each other forever, reaches this. */
+const mostDeliveries = 1_000;
+
+class StepInProgress {
+  readonly charts: Record<ChartName, AnyMachineSnapshot>;
+  context: NodeContext;
+  readonly effects: StepEffect[] = [];
+  readonly #watch: ActionWatcher | undefined;
+  readonly #mailbox: Delivery[] = [];
+  /** The charts that paused after a message, or that read a fact that has changed since. */
+  readonly #toRecheck = new Set<ChartName>();
+  #deliveries = 0;
+
+  constructor(snapshot: NodeSnapshot, watch: ActionWatcher | undefined) {
+    this.charts = { ...snapshot.charts };
+    this.context = snapshot.context;
+    this.#watch = watch;
+  }
+
+  /** Delivers an event, and then all messages that follow from it, in the order they were sent. */
+  deliver(first: Delivery): void {
+    for (let next: Delivery | undefined = first; next; next = this.#mailbox.shift()) {
+      this.#deliveries += 1;
+      if (this.#deliveries > mostDeliveries) throw new Error(`${next.event.type} never settles`);
+      this.#run(next);
+    }
+  }
+
+  /** The supervisor goes first, so a chart that it stops requests nothing on the way out. */
+  settle(): void {
+    while (this.#toRecheck.size > 0) {
+      const to = chartNames.find((name) => this.#toRecheck.has(name)) ?? 'node';
+      this.#toRecheck.delete(to);
+      if (isActive(this.charts[to])) this.deliver({ to, event: recheck });
+    }
+  }
+
+  #run({ to, event }: Delivery): void {
+    if (this.charts[to].status !== 'active') return;
+    const before = { ...this.charts[to], context: this.#freshContext(to, event) };
+    const [after, actions] = runChart(before, event, sendsMessage);
+    this.charts[to] = after;
+    this.#toRecheck.delete(to);
+    if (after.context !== before.context) this.#publish(to);
+    for (const action of actions) this.#take(action);
+    if (this.#mailbox.length > 0) this.#toRecheck.add(to);
+  }
+
+  #freshContext(name: ChartName, event: AnyEventObject): object {
+    const context = { ...this.charts[name].context };
+    for (const key of contexts[name].reads) context[key] = this.context[key];
+    if (event.type.startsWith('xstate.error.')) context.error = faultOf(event['error']);
+    return context;
+  }
+
+  #publish(name: ChartName): void {
+    const own: NodeContext = this.charts[name].context;
+    const changed = publishedBy(name).filter((key) => own[key] !== this.context[key]);
+    if (changed.length === 0) return;
+    this.context = {
+      ...this.context,
+      ...Object.fromEntries(changed.map((key) => [key, own[key]])),
+    };
+    for (const reader of chartNames) {
+      if (changed.some((key) => contexts[reader].reads.includes(key))) this.#toRecheck.add(reader);
+    }
+  }
+
+  #take(action: Action): void {
+    this.#watch?.(action);
+    const sent = messageOf(action);
+    if (sent !== null) this.#mailbox.push(...broadcast(sent));
+    const effect = effectOf(action);
+    if (effect === null) return;
+    if (!isChartName(effect.id)) this.#request(effect);
+    else {
+      const type = effect.kind === 'start' ? 'chart.started' : 'chart.stopped';
+      this.#mailbox.push({ to: effect.id, event: { type } });
+    }
+  }
+
+  /** An effect or a timer that is cancelled in the step that requested it never begins. */
+  #request(effect: StepEffect): void {
+    const undone = effect.kind === 'stop' ? 'start' : effect.kind === 'cancel' ? 'schedule' : null;
+    const at = this.effects.findLastIndex(({ kind, id }) => kind === undone && id === effect.id);
+    if (at < 0) this.effects.push(effect);
+    else this.effects.splice(at, 1);
+  }
+}
+
+/** Starting or stopping a child chart is a message too. */
+function sendsMessage(action: Action): boolean {
+  return messageOf(action) !== null || isChartName(effectOf(action)?.id ?? '');
 }

@@ -1,23 +1,132 @@
+import { changesAreWanted } from '../backup/change-log.ts';
+import { storeChangesRequest } from '../backup/storing-changes.ts';
+import type { ClusterView } from '../context.ts';
+import { clusterView } from '../context.ts';
+import type { HostSurvey } from '../disk-facts.ts';
 import type { Peer } from '../facts.ts';
-import type { NodeContext } from '../node/context.ts';
+import { etcdIsNotRunning, firstLaunchNeverServed, isSettled } from '../member/status.ts';
 import type { NodeEffects } from '../node/effects.ts';
-import { formerMembersIn } from '../node/identities.ts';
 import type { NodeObservers } from '../node/observers.ts';
-import { because } from '../node/requests.ts';
+import { healthyVoters, isBeside, quorumOf, votersOf } from '../quorum.ts';
+import type { ContextOf } from '../runtime/chart-context.ts';
+import { defineContext } from '../runtime/chart-context.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
 
-type Input<Name extends keyof NodeEffects> = NodeEffects[Name]['input'];
+export const shutdownContext = defineContext({
+  publishes: {},
+  keeps: {},
+  reads: [
+    ...clusterView,
+    'pid',
+    'adoptedPid',
+    'hasServed',
+    'launch',
+    'path',
+    'planStep',
+    'backup',
+    'changes',
+  ],
+});
+
+type ShutdownContext = ContextOf<typeof shutdownContext>;
+
+/**
+ * The cluster loses its quorum once the etcd of this node is stopped: no snapshot can be taken from
+ * then on. Nobody counts on members whose e2d is being stopped, too.
+ */
+export function stopEndsQuorum(context: ClusterView): boolean {
+  const { settings, observation, peers } = context;
+  if (settings.snapshots === null || settings.keepEtcdOnExit || !isSettled(context)) return false;
+  const { members, statuses } = observation ?? { members: [], statuses: {} };
+  const leaving = [settings, ...peers.filter(({ status }) => status === 'stopping')];
+  const staying = healthyVoters(members, statuses).filter(
+    (member) => !leaving.some((node) => isBeside(node, member)),
+  );
+  return staying.length < quorumOf(votersOf(members).length);
+}
+
+export function etcdIsKeptOnExit({ settings }: ShutdownContext): boolean {
+  return settings.keepEtcdOnExit;
+}
+
+/** S25: whoever started this node so ordered its departure. */
+export function memberLeavesOnExit({ settings }: ShutdownContext): boolean {
+  return settings.leavesOnExit === true;
+}
+
+/** A plan's launch is being written to disk, and may be there already; etcd was not started. */
+export function launchIsBeingPinned(context: ShutdownContext): boolean {
+  const { identity, planStep } = context;
+  const isBound = identity.plan !== null && identity.plan.stage !== 'launched';
+  return isBound && planStep?.kind === 'launch' && etcdIsNotRunning(context);
+}
+
+export function launchNeverServed(context: ShutdownContext): boolean {
+  return firstLaunchNeverServed(context) || launchIsBeingPinned(context);
+}
+
+export function nothingIsWritten(_: ShutdownContext, { data }: HostSurvey): boolean {
+  return data.kind === 'none';
+}
+
+/**
+ * Every node completes the change log when it stops. It cannot know whether the node that writes
+ * the log is stopping too, or is in the middle of a takeover.
+ */
+export function changesNeedFlush(context: ShutdownContext): boolean {
+  const { lineage, plan } = context.identity;
+  // During a restore, etcd may already belong to another lineage than the identity says.
+  const isMember = context.hasServed && lineage !== null && plan === null;
+  return context.changes?.followed !== undefined || (isMember && changesAreWanted(context));
+}
+
+export function lastChangesRequest(context: ShutdownContext): NodeEffects['storeChanges']['input'] {
+  const { lineage } = context.identity;
+  return {
+    ...storeChangesRequest(context),
+    areLast: true,
+    ...(context.changes?.followed === undefined && lineage !== null && { lineage }),
+    ...because('S6', 'this node stops, and all others may do so too'),
+  };
+}
+
+export function departureRequest({ identity }: ShutdownContext): EffectInput<'leaveCluster'> {
+  return {
+    name: identity.name,
+    ...because('S25', 'this node was started with --on-exit=leave'),
+  };
+}
+
+/**
+ * S29: a member reports its stop only if its etcd served until now, and if every other node of the
+ * cluster would claim the shutdown record before it starts again.
+ */
+export function stopIsToBeReported(context: ShutdownContext): boolean {
+  const { settings, identity, pid, hasServed } = context;
+  const isMember = identity.lineage !== null && identity.plan === null;
+  if (settings.snapshots === null || !isMember || pid === null || !hasServed) return false;
+  return peersWithoutClaim(context).length === 0;
+}
+
+export function clusterIsDown(
+  _: ShutdownContext,
+  { isDown }: { readonly isDown: boolean },
+): boolean {
+  return isDown;
+}
 
 /** Returns the nodes of this cluster that would restart without claiming the shutdown record. */
 export function peersWithoutClaim({
   identity: { clusterId },
   peers,
-}: NodeContext): readonly Peer[] {
+}: ClusterView): readonly Peer[] {
   return peers.filter(
     (peer) => clusterId !== null && peer.clusterId === clusterId && !peer.claimsShutdown,
   );
 }
 
-export function stopReportRequest({ identity, peers }: NodeContext): Input<'reportStop'> {
+export function stopReportRequest({ identity, peers }: ShutdownContext): EffectInput<'reportStop'> {
   const { lineage, clusterId } = identity;
   return {
     lineage: lineage ?? '',
@@ -27,22 +136,14 @@ export function stopReportRequest({ identity, peers }: NodeContext): Input<'repo
   };
 }
 
-export function shutdownRecordRequest(context: NodeContext): Input<'recordShutdown'> {
+export function shutdownRecordRequest(context: ShutdownContext): EffectInput<'recordShutdown'> {
   return {
     lineage: context.identity.lineage ?? '',
     ...because('S29', 'the cluster has stopped, and new machines may have to restore it'),
   };
 }
 
-export function silenceRequest(context: NodeContext): Input<'awaitSilence'> {
-  return {
-    members: formerMembersIn(context).formerMembers ?? [],
-    forMs: context.settings.policy.healthCheckTimeoutMs,
-    ...because('S29', 'the old members may only be restarting'),
-  };
-}
-
-export function shutdownClaimRequest({ identity }: NodeContext): NodeObservers['claimShutdown'] {
+export function shutdownClaimRequest({ identity }: ClusterView): NodeObservers['claimShutdown'] {
   return {
     lineage: identity.lineage ?? '',
     memberId: identity.memberId ?? '',

@@ -1,17 +1,76 @@
-import { stopChild } from 'xstate';
-import { lastSnapshotRequest } from '../node/backup-requests.ts';
-import { lastChangesRequest } from '../node/change-requests.ts';
-import { because, takenBackRequest } from '../node/requests.ts';
-import { departureRequest } from '../node/size-requests.ts';
-import { faultOf, nodeSetup } from '../runtime/chart-setup.ts';
-import { shutdownRecordRequest, stopReportRequest } from './decisions.ts';
+import { lastSnapshotRequest } from '../backup/snapshot-inputs.ts';
+import { handOverDeadlineMs } from '../member/launch.ts';
+import { etcdIsNotRunning } from '../member/status.ts';
+import { takenBackRequest } from '../node/identities.ts';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { because } from '../runtime/effect-input.ts';
+import { withError, withField, withOutput } from '../runtime/params.ts';
+import {
+  changesNeedFlush,
+  clusterIsDown,
+  departureRequest,
+  etcdIsKeptOnExit,
+  lastChangesRequest,
+  launchIsBeingPinned,
+  launchNeverServed,
+  memberLeavesOnExit,
+  nothingIsWritten,
+  shutdownContext,
+  shutdownRecordRequest,
+  stopIsToBeReported,
+  stopReportRequest,
+} from './decisions.ts';
+
+/** With the other steps, this stays within the 90 s after which systemd and Kubernetes kill. */
+const uploadDeadlineMs = 45_000;
+
+const chart = chartSetup({
+  context: shutdownContext,
+  invokes: [
+    'surveyHost',
+    'writeIdentity',
+    'takeSnapshot',
+    'storeChanges',
+    'handOverLeadership',
+    'leaveCluster',
+    'stopEtcd',
+    'reportStop',
+    'recordShutdown',
+    'leaveGossip',
+  ],
+  guards: {
+    nothingIsWritten,
+    launchIsBeingPinned,
+    etcdIsKeptOnExit,
+    etcdIsNotRunning,
+    changesNeedFlush,
+    memberLeavesOnExit,
+    launchNeverServed,
+    stopIsToBeReported,
+    clusterIsDown,
+  },
+  actions: {},
+  delays: {
+    lastSnapshotDeadline: uploadDeadlineMs,
+    lastChangesDeadline: 10_000,
+    handOverDeadline: handOverDeadlineMs,
+    departureDeadline: 30_000,
+    stopDeadline: ({ settings }) => settings.stopGraceMs + 5_000,
+    stopReportDeadline: 10_000,
+    shutdownRecordDeadline: uploadDeadlineMs,
+    leaveDeadline: 3_000,
+  },
+});
 
 /**
  * The states that take back a first launch that wrote nothing. Without them, the node would take
  * itself at its next start for one that lost its disk (S8).
  */
-function takingBack<Next extends '#node.stopped' | '#node.stopping.leavingGossip'>(next: Next) {
-  return nodeSetup.createStateConfig({
+function takingBack<Next extends '#shutdown.active.done' | '#shutdown.active.leavingGossip'>(
+  next: Next,
+) {
+  return chart.createStateConfig({
     description: 'Nobody heard from a first launch: if it left no data, it is taken back (S7).',
     initial: 'looking',
     after: { leaveDeadline: { target: next } },
@@ -22,7 +81,7 @@ function takingBack<Next extends '#node.stopped' | '#node.stopping.leavingGossip
         on: {
           'host.surveyed': [
             {
-              guard: { type: 'nothingIsWritten', params: ({ event }) => event.survey },
+              guard: withField('nothingIsWritten', 'survey'),
               target: 'writing',
               meta: { rule: 'S7' },
             },
@@ -39,7 +98,7 @@ function takingBack<Next extends '#node.stopped' | '#node.stopping.leavingGossip
           onDone: { target: next },
           onError: {
             target: next,
-            actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+            actions: withError('send error.reported'),
           },
         },
       },
@@ -49,10 +108,7 @@ function takingBack<Next extends '#node.stopped' | '#node.stopping.leavingGossip
 
 const stopAnyway = {
   target: 'leavingGossip',
-  actions: {
-    type: 'takeFault',
-    params: ({ event }: { readonly event: { readonly error: unknown } }) => faultOf(event.error),
-  },
+  actions: withError('send error.reported'),
   meta: { rule: 'S19' },
 } as const;
 
@@ -60,7 +116,7 @@ const stopAnyway = {
  * An orderly end: leadership is handed over, etcd stopped, gossip left; each step is bounded. Where
  * quorum ends with it, a last snapshot comes first; where changes were followed, their last do.
  */
-export const stopping = nodeSetup.createStateConfig({
+const active = chart.createStateConfig({
   description: 'An operator asked for an orderly end; every step is bounded in time.',
   initial: 'choosing',
   on: { 'operator.hurry.requested': { target: '.hurrying' } },
@@ -73,11 +129,11 @@ export const stopping = nodeSetup.createStateConfig({
         input: ({ context }) => lastSnapshotRequest(context),
         onDone: {
           target: 'choosing',
-          actions: { type: 'takeSnapshotTaken', params: ({ event }) => event.output },
+          actions: withOutput('send snapshot.taken'),
         },
         onError: {
           target: 'choosing',
-          actions: { type: 'takeSnapshotFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send snapshot.failed'),
           meta: { rule: 'S19' },
         },
       },
@@ -89,7 +145,7 @@ export const stopping = nodeSetup.createStateConfig({
         { guard: 'launchIsBeingPinned', target: 'stoppingEtcd', meta: { rule: 'S7' } },
         { guard: 'etcdIsKeptOnExit', target: 'leavingGossip', meta: { rule: 'S16' } },
         { guard: 'etcdIsNotRunning', target: 'stoppingEtcd' },
-        { guard: 'changesAreLeft', target: 'storingChanges', meta: { rule: 'S6' } },
+        { guard: 'changesNeedFlush', target: 'storingChanges', meta: { rule: 'S6' } },
         { target: 'handingOver' },
       ],
     },
@@ -101,11 +157,11 @@ export const stopping = nodeSetup.createStateConfig({
         input: ({ context }) => lastChangesRequest(context),
         onDone: {
           target: 'handingOver',
-          actions: { type: 'takeStoredChanges', params: ({ event }) => event.output },
+          actions: withOutput('send changes.stored'),
         },
         onError: {
           target: 'handingOver',
-          actions: { type: 'takeChangesFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send changes.failed'),
           meta: { rule: 'S19' },
         },
       },
@@ -120,7 +176,7 @@ export const stopping = nodeSetup.createStateConfig({
         onDone: { target: 'staying' },
         onError: {
           target: 'staying',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
       after: { handOverDeadline: { target: 'staying' } },
@@ -142,7 +198,7 @@ export const stopping = nodeSetup.createStateConfig({
         onDone: { target: 'stoppingEtcd' },
         onError: {
           target: 'stoppingEtcd',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
       after: { departureDeadline: { target: 'stoppingEtcd' } },
@@ -157,13 +213,13 @@ export const stopping = nodeSetup.createStateConfig({
           ...because('S16', 'an orderly stop of the service ends etcd too'),
         }),
         onDone: [
-          { guard: 'launchIsMute', target: 'takingBack' },
+          { guard: 'launchNeverServed', target: 'takingBack' },
           { guard: 'stopIsToBeReported', target: 'reportingStop', meta: { rule: 'S29' } },
           { target: 'leavingGossip' },
         ],
         onError: {
           target: 'leavingGossip',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
       after: { stopDeadline: { target: 'leavingGossip' } },
@@ -171,14 +227,14 @@ export const stopping = nodeSetup.createStateConfig({
     reportingStop: {
       description: 'Reports in the backup store that this member has stopped (S29).',
       // A claim that is still being retried would void the new report.
-      entry: stopChild('claimShutdown'),
+      entry: 'send shutdown.reporting',
       invoke: {
         id: 'reportStop',
         src: 'reportStop',
         input: ({ context }) => stopReportRequest(context),
         onDone: [
           {
-            guard: { type: 'clusterIsDown', params: ({ event }) => event.output },
+            guard: withOutput('clusterIsDown'),
             target: 'recordingShutdown',
             meta: { rule: 'S29' },
           },
@@ -199,21 +255,22 @@ export const stopping = nodeSetup.createStateConfig({
       },
       after: { shutdownRecordDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
     },
-    takingBack: takingBack('#node.stopping.leavingGossip'),
+    takingBack: takingBack('#shutdown.active.leavingGossip'),
     leavingGossip: {
       description: 'Tells the other nodes that this one leaves of its own will.',
       invoke: {
         id: 'leaveGossip',
         src: 'leaveGossip',
         input: because('S17', 'nobody should have to suspect a node that stops on purpose'),
-        onDone: { target: '#node.stopped' },
+        onDone: { target: '#shutdown.active.done' },
         onError: {
-          target: '#node.stopped',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          target: '#shutdown.active.done',
+          actions: withError('send error.reported'),
         },
       },
-      after: { leaveDeadline: { target: '#node.stopped' } },
+      after: { leaveDeadline: { target: '#shutdown.active.done' } },
     },
+    done: { description: 'e2d can exit.', type: 'final', entry: 'send path.ended' },
     hurrying: {
       description: 'A second signal: etcd ends at once, unless it is to be kept.',
       initial: 'choosing',
@@ -222,7 +279,7 @@ export const stopping = nodeSetup.createStateConfig({
           description: 'Is etcd to be stopped with e2d?',
           always: [
             { guard: 'launchIsBeingPinned', target: 'killingEtcd', meta: { rule: 'S7' } },
-            { guard: 'etcdIsKeptOnExit', target: '#node.stopped' },
+            { guard: 'etcdIsKeptOnExit', target: '#shutdown.active.done' },
             { target: 'killingEtcd' },
           ],
         },
@@ -232,13 +289,26 @@ export const stopping = nodeSetup.createStateConfig({
             id: 'killEtcd',
             src: 'stopEtcd',
             input: { graceMs: 0, ...because('S16', 'the operator asked twice') },
-            onDone: [{ guard: 'launchIsMute', target: 'takingBack' }, { target: '#node.stopped' }],
-            onError: { target: '#node.stopped' },
+            onDone: [
+              { guard: 'launchNeverServed', target: 'takingBack' },
+              { target: '#shutdown.active.done' },
+            ],
+            onError: { target: '#shutdown.active.done' },
           },
-          after: { leaveDeadline: { target: '#node.stopped' } },
+          after: { leaveDeadline: { target: '#shutdown.active.done' } },
         },
-        takingBack: takingBack('#node.stopped'),
+        takingBack: takingBack('#shutdown.active.done'),
       },
     },
   },
 });
+
+export const shutdown: Chart = {
+  context: shutdownContext,
+  machine: chart.createMachine({
+    id: 'shutdown',
+    description: 'Stops etcd and e2d in order.',
+    ...supervised(active),
+    on: { 'quorum.ending': { target: '.active.backingUp', meta: { rule: 'S6' } } },
+  }),
+};

@@ -1,11 +1,29 @@
-import { listingRequest, relistRequest } from '../node/requests.ts';
-import { faultOf, nodeSetup } from '../runtime/chart-setup.ts';
+import { recordChange, refusalRetryMs } from '../membership/change-results.ts';
+import type { Chart } from '../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { withData, withError, withOutput } from '../runtime/params.ts';
+import {
+  listingIsNew,
+  listingRequest,
+  migrationContext,
+  recordListing,
+  relistRequest,
+  schemesAreOutdated,
+} from './decisions.ts';
+
+const chart = chartSetup({
+  context: migrationContext,
+  invokes: ['rememberListing', 'changeMembership'],
+  guards: { listingIsNew, schemesAreOutdated },
+  actions: { recordListing, recordChange },
+  delays: { relistRetry: refusalRetryMs },
+});
 
 /**
  * This node's part of the way from plain HTTP to TLS: the steps themselves are an operator's, who
  * restarts one node after the other with another `--tls-migration`.
  */
-export const tlsMigration = nodeSetup.createStateConfig({
+const active = chart.createStateConfig({
   description: 'Has the others look for this member by the schemes that it is configured for.',
   initial: 'watching',
   states: {
@@ -24,11 +42,11 @@ export const tlsMigration = nodeSetup.createStateConfig({
         input: ({ context }) => listingRequest(context),
         onDone: {
           target: 'watching',
-          actions: { type: 'takeListing', params: ({ event }) => event.output },
+          actions: withOutput('recordListing'),
         },
         onError: {
           target: 'pausing',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -40,12 +58,12 @@ export const tlsMigration = nodeSetup.createStateConfig({
         input: ({ context }) => relistRequest(context),
         onDone: {
           target: 'relisted',
-          actions: { type: 'takeChange', params: ({ event }) => event.output },
+          actions: withOutput('recordChange'),
           meta: { rule: 'S10' },
         },
         onError: {
           target: 'pausing',
-          actions: { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
+          actions: withError('send error.reported'),
         },
       },
     },
@@ -61,3 +79,13 @@ export const tlsMigration = nodeSetup.createStateConfig({
     },
   },
 });
+
+export const tlsMigration: Chart = {
+  context: migrationContext,
+  machine: chart.createMachine({
+    id: 'tls-migration',
+    description: 'Updates this member’s peer URLs while the cluster moves from HTTP to TLS.',
+    ...supervised(active),
+    on: { 'node.prepared': { actions: withData('recordListing') } },
+  }),
+};

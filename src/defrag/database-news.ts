@@ -1,9 +1,9 @@
+import type { NodeContext } from '../../machines/context.ts';
 import type { PrefixUse, SpaceOutcome } from '../../machines/defrag/outcomes.ts';
 import { isComfortable, scarceRoom, writesAreRefused } from '../../machines/defrag/quota.ts';
 import { inSeries } from '../../machines/in-series.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
 import { ownStatus } from '../../machines/member/status.ts';
-import type { NodeContext } from '../../machines/node/context.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
 import { type Advice, advise, takeAction } from '../../machines/remedy.ts';
 import type { RoomReport } from '../../machines/status-report.ts';

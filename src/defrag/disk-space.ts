@@ -1,8 +1,8 @@
+import type { NodeContext } from '../../machines/context.ts';
 import { databaseUse, isFragmented } from '../../machines/defrag/defragmentation.ts';
 import { freeBytesOf, neededFreeBytes } from '../../machines/defrag/disk-space.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
-import { ownStatus, tendsCluster } from '../../machines/member/status.ts';
-import type { NodeContext } from '../../machines/node/context.ts';
+import { isResponsibleNode, ownStatus } from '../../machines/member/status.ts';
 import { memberName } from '../../machines/quorum.ts';
 import type { DiskSpaceReport } from '../../machines/status-report.ts';
 
@@ -39,7 +39,7 @@ function lowDisk(where: string, disk: DiskSpaceReport | null): readonly string[]
 /** Says why a fragmented member is skipped. Only the node that runs defragmentations knows. */
 export function skippedDefragmentations(context: NodeContext): readonly string[] {
   const { defragmentation, observation } = context;
-  if (defragmentation?.skipped === undefined || !tendsCluster(context)) return [];
+  if (defragmentation?.skipped === undefined || !isResponsibleNode(context)) return [];
   return defragmentation.skipped.flatMap(({ memberId, name, blocker }) => {
     const use = databaseUse(observation?.statuses[memberId]);
     if (use === null || !isFragmented(use)) return [];

@@ -1,8 +1,9 @@
+import type { NodeContext } from '../../machines/context.ts';
 import { databaseUse, isFragmented } from '../../machines/defrag/defragmentation.ts';
+import type { DefragmentationFacts } from '../../machines/defrag/facts.ts';
 import type { DefragmentationOutcome } from '../../machines/defrag/outcomes.ts';
 import { inSeries } from '../../machines/in-series.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
-import type { DefragmentationFacts, NodeContext } from '../../machines/node/context.ts';
 import { formatDuration } from '../config/durations.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { News } from '../runtime/news.ts';

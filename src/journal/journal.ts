@@ -1,7 +1,7 @@
 import { basename, join } from 'node:path';
 import type { RecordingReport } from '../../machines/inspect-report.ts';
-import type { NodeSettings } from '../../machines/node/context.ts';
-import { checkpointOf } from '../../machines/runtime/step.ts';
+import type { NodeSettings } from '../../machines/node/settings.ts';
+import { checkpointOf } from '../../machines/runtime/checkpoint.ts';
 import type { Clock } from '../clock/clock.ts';
 import { Archive } from './archive.ts';
 import { formatName, formatVersion, type Header } from './entry.ts';

@@ -1,7 +1,7 @@
+import type { NodeContext } from '../../machines/context.ts';
 import { clientsAreShutOut } from '../../machines/defrag/quota.ts';
 import { inSeries } from '../../machines/in-series.ts';
 import { type DataVerdict, isUndecided } from '../../machines/membership/judge-data.ts';
-import type { NodeContext } from '../../machines/node/context.ts';
 import { copiesInWords } from './compare-members.ts';
 
 const findOut = 'Find out whose is right, and replace the other members by "e2d node replace NAME"';

@@ -1,4 +1,4 @@
-import type { NodeContext } from '../../machines/node/context.ts';
+import type { NodeContext } from '../../machines/context.ts';
 import { restartsUnderWay } from '../../machines/rolling-restart/progress.ts';
 
 /** S27: says which members fell back and why, until the request is repeated or withdrawn. */

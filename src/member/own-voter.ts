@@ -1,6 +1,6 @@
 import { matchesState } from 'xstate';
 import type { MemberId } from '../../machines/facts.ts';
-import type { NodeSnapshot } from '../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 
 const voting = { active: { running: { standing: 'voting' } } };
 

@@ -1,7 +1,7 @@
+import type { NodeContext } from '../../machines/context.ts';
 import type { Member } from '../../machines/facts.ts';
 import { inSeries } from '../../machines/in-series.ts';
 import { zoneOf } from '../../machines/membership/zones.ts';
-import type { NodeContext } from '../../machines/node/context.ts';
 import { isListedAt, leaderStatus } from '../../machines/quorum.ts';
 import type { MemberReport } from '../../machines/status-report.ts';
 

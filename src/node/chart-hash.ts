@@ -1,4 +1,4 @@
-import { nodeMachine } from '../../machines/node/machine.ts';
+import { charts } from '../../machines/index.ts';
 import { definitionHash } from '../visualize/definition-hash.ts';
 import { readChart } from '../visualize/read-chart.ts';
 
@@ -8,6 +8,6 @@ declare const chartHashOfBuild: string;
 /** Returns the hash of the node's chart, by which an event log tells what decided. */
 export function ownChartHash(): string {
   return typeof chartHashOfBuild === 'undefined'
-    ? definitionHash(readChart('node', nodeMachine))
+    ? definitionHash(readChart('node', charts.node))
     : chartHashOfBuild;
 }

@@ -1,6 +1,6 @@
 import { quorumWitnesses } from '../../machines/member/status.ts';
 import { votersOf } from '../../machines/quorum.ts';
-import type { NodeSnapshot } from '../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { isSecure } from '../../machines/schemes.ts';
 import { type DistrustWatch, watchDistrust } from '../certificates/distrust.ts';
 import { FileCertificateManager, type KnownMembers } from '../certificates/manager.ts';

@@ -1,4 +1,4 @@
-import type { NodeSnapshot } from '../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 
 /**

@@ -1,6 +1,6 @@
+import type { NodeContext } from '../../machines/context.ts';
 import type { MemberId } from '../../machines/facts.ts';
 import { ownStatus, quorumIsHeld } from '../../machines/member/status.ts';
-import type { NodeContext } from '../../machines/node/context.ts';
 import { memberName } from '../../machines/quorum.ts';
 import type { MemberMetricsReport } from '../../machines/status-report.ts';
 import type { Clock } from '../clock/clock.ts';

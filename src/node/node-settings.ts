@@ -1,4 +1,4 @@
-import type { NodeSettings } from '../../machines/node/context.ts';
+import type { NodeSettings } from '../../machines/node/settings.ts';
 import { usualLagEntries } from '../../machines/quorum.ts';
 import { parseStoreUrl } from '../backup/store/store-url.ts';
 import { e2dVersion } from '../config/e2d-version.ts';

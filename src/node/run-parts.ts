@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { asyncScheduler } from 'rxjs';
-import type { NodeSettings } from '../../machines/node/context.ts';
+import type { NodeSettings } from '../../machines/node/settings.ts';
 import { systemClock } from '../clock/clock.ts';
 import { e2dCommit } from '../config/e2d-version.ts';
 import type { NodeConfig } from '../config/node-config.ts';

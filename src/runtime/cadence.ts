@@ -1,7 +1,7 @@
 import { isAdmittedLearner, ownStatus, quorumIsHeld } from '../../machines/member/status.ts';
 import { seatsOf } from '../../machines/membership/size.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
-import type { NodeSnapshot } from '../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 
 const attentiveMs = 200;

@@ -2,18 +2,13 @@ import { setMaxListeners } from 'node:events';
 import type { Observable, Subscription } from 'rxjs';
 import type { AnyEventObject } from 'xstate';
 import type { Fault } from '../../machines/facts.ts';
-import type { NodeSettings } from '../../machines/node/context.ts';
 import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { NodeObservers } from '../../machines/node/observers.ts';
-import {
-  firstEvent,
-  firstStep,
-  type NodeSnapshot,
-  nextStep,
-  type Step,
-  type StepEffect,
-} from '../../machines/runtime/step.ts';
+import type { NodeSettings } from '../../machines/node/settings.ts';
+import type { StepEffect } from '../../machines/runtime/run-chart.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
+import { firstEvent, firstStep, nextStep, type Step } from '../../machines/runtime/step.ts';
 import type { Clock } from '../clock/clock.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { faultOf } from '../../machines/runtime/chart-setup.ts';
+import { faultOf } from '../../machines/runtime/params.ts';
 import { peersWithoutClaim } from '../../machines/shutdown/decisions.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { News } from '../runtime/news.ts';

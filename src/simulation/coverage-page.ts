@@ -1,4 +1,3 @@
-import { nodeMachine } from '../../machines/node/machine.ts';
 import { type RuleId, rules } from '../../machines/rules.ts';
 import { type CoverageData, guardNames, stateNames, transitionNames } from './coverage.ts';
 import { type FaultKind, faultKinds } from './faults.ts';
@@ -16,7 +15,7 @@ export interface CampaignFigures {
 export function renderCoveragePage(figures: CampaignFigures, command: string): string {
   const { seeds, virtualMs, faults, coverage } = figures;
   const hours = Math.round(virtualMs / 3_600_000);
-  const missed = transitionNames(nodeMachine).filter((name) => !(name in coverage.transitions));
+  const missed = transitionNames().filter((name) => !(name in coverage.transitions));
   const byHand = reachByHand(coverage.samples, missed);
   const sections = [
     table(
@@ -36,7 +35,7 @@ export function renderCoveragePage(figures: CampaignFigures, command: string): s
     table(
       'States',
       ['State', 'Reached'],
-      stateNames(nodeMachine).map((name) => [
+      stateNames().map((name) => [
         `\`${name}\``,
         coverage.states[name] ?? (byHand.states.has(name) ? 'by hand' : 'by a test'),
       ]),
@@ -44,7 +43,7 @@ export function renderCoveragePage(figures: CampaignFigures, command: string): s
     table(
       'Transitions',
       ['Transition', 'Taken'],
-      transitionNames(nodeMachine).map((name) => [
+      transitionNames().map((name) => [
         `\`${name}\``,
         coverage.transitions[name] ?? (byHand.transitions.has(name) ? 'by hand' : 'by a test'),
       ]),

@@ -1,6 +1,8 @@
-import type { AnyStateNode } from 'xstate';
-import { type NodeMachine, nodeMachine } from '../../machines/node/machine.ts';
-import type { Checkpoint } from '../../machines/runtime/step.ts';
+import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import { charts } from '../../machines/index.ts';
+import { mapValues } from '../../machines/runtime/chart-setup.ts';
+import type { Checkpoint } from '../../machines/runtime/checkpoint.ts';
+import type { ActionWatcher } from '../../machines/runtime/step.ts';
 
 /** The number of times that each part of the chart was reached, by the name of the part. */
 export type Counts = Map<string, number>;
@@ -55,54 +57,65 @@ export function tally(counts: Counts, key: string, by = 1): void {
 const markAction = 'simulation.mark';
 
 /**
- * Returns a copy of the node's chart that behaves the same, but counts the guards it asks and marks
- * the transitions it takes.
+ * Returns copies of the charts that behave the same, but count the guards they ask and mark the
+ * transitions they take.
  */
-export function markedChart(coverage: Coverage): NodeMachine {
-  const guards = nodeMachine.implementations.guards as Readonly<Record<string, Guard>>;
-  const counted = Object.fromEntries(
-    Object.entries(guards).map(([name, guard]) => {
-      const asked: Guard = (args, params) => {
+export function markedCharts(coverage: Coverage): typeof charts {
+  const mark = (machine: AnyStateMachine, chart: string) => {
+    const guards = mapValues(machine.implementations.guards as Guards, (guard, name) => {
+      const key = `${chart}: ${name}`;
+      return (args: unknown, params: unknown) => {
         const holds = guard(args, params);
-        tally(holds ? coverage.guardsHeld : coverage.guardsFailed, name);
+        tally(holds ? coverage.guardsHeld : coverage.guardsFailed, key);
         return holds;
       };
-      return [name, asked];
-    }),
-  );
-  const marked = nodeMachine.provide({ guards: counted as never });
-  for (const state of statesOf(marked.root)) markTransitions(state);
-  return marked;
+    });
+    const marked = machine.provide({ guards });
+    for (const state of statesOf(marked.root)) markTransitions(state);
+    return marked;
+  };
+  return mapValues(charts, mark) as typeof charts;
 }
 
-type Guard = (args: unknown, params: unknown) => boolean;
+type Guards = Readonly<Record<string, (args: unknown, params: unknown) => boolean>>;
 
-/** Returns the names under which the transitions of a chart are counted. */
-export function transitionNames(machine: NodeMachine): readonly string[] {
-  return statesOf(machine.root).flatMap((state) =>
+function allStates(): readonly AnyStateNode[] {
+  return Object.values(charts).flatMap(({ root }) => statesOf(root));
+}
+
+/** Returns the names under which transitions are counted. */
+export function transitionNames(): readonly string[] {
+  return allStates().flatMap((state) =>
     transitionsOf(state).map((transition, index) => nameOf(state, transition, index)),
   );
 }
 
-export function stateNames(machine: NodeMachine): readonly string[] {
-  return statesOf(machine.root).map(({ id }) => id);
+export function stateNames(): readonly string[] {
+  return allStates().map(({ id }) => id);
 }
 
+/** Returns each guard that a chart uses, as `chart: guard`. */
 export function guardNames(): readonly string[] {
-  return Object.keys(nodeMachine.implementations.guards).sort();
+  const used = allStates().flatMap((state) =>
+    transitionsOf(state).flatMap(({ guard }) =>
+      guard === undefined ? [] : [`${state.machine.id}: ${guardNameOf(guard)}`],
+    ),
+  );
+  return [...new Set(used)].sort();
 }
 
-/** Counts the transitions that a marked chart took, by the marks among its actions. */
-export function countMarks(
-  coverage: Coverage,
-  actions: readonly { readonly type: string; readonly params?: unknown }[],
-): void {
-  for (const { type, params } of actions) {
-    if (type !== markAction) continue;
+function guardNameOf(guard: unknown): string {
+  return typeof guard === 'string' ? guard : (guard as { readonly type: string }).type;
+}
+
+/** Returns a watcher that counts the transitions of marked charts. */
+export function countMarks(coverage: Coverage): ActionWatcher {
+  return ({ type, params }) => {
+    if (type !== markAction) return;
     const { name, targets } = params as Mark;
     tally(coverage.transitions, name);
     for (const target of targets) tally(coverage.states, target);
-  }
+  };
 }
 
 interface Mark {
@@ -146,8 +159,7 @@ function statesOf(state: AnyStateNode): readonly AnyStateNode[] {
  * Names a transition. The index tells apart those that differ only in the parameters of a guard.
  */
 function nameOf(state: AnyStateNode, { eventType, guard, target }: Transition, index: number) {
-  const guardName = typeof guard === 'string' ? guard : ((guard as { type?: string })?.type ?? '');
-  const when = guardName === '' ? '' : ` [${guardName}]`;
+  const when = guard === undefined ? '' : ` [${guardNameOf(guard)}]`;
   const to = target?.map(({ id }) => id).join(', ') ?? '(stays)';
   return `${state.id} #${index} ${eventType === '' ? 'always' : eventType}${when} → ${to}`;
 }

@@ -1,7 +1,7 @@
 import type { Identity } from '../../machines/facts.ts';
-import type { NodeSettings } from '../../machines/node/context.ts';
 import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
+import type { NodeSettings } from '../../machines/node/settings.ts';
 import { keepLooking } from '../clock/keep-looking.ts';
 import type { EtcdEndpoint, WatchOptions } from '../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';

@@ -1,6 +1,8 @@
 import type { AnyEventObject } from 'xstate';
-import { type Checkpoint, snapshotOf, transition } from '../../machines/runtime/step.ts';
-import { Coverage, countMarks, markedChart } from './coverage.ts';
+import { type Checkpoint, snapshotOf } from '../../machines/runtime/checkpoint.ts';
+import { nextStep } from '../../machines/runtime/step.ts';
+import { delayNameOf, timerEvent } from '../../machines/runtime/timers.ts';
+import { Coverage, countMarks, markedCharts } from './coverage.ts';
 
 /** Ways for etcd to end that no seed brings about. */
 const exits = ['corrupt-data', 'removed-from-cluster', 'member-mismatch'];
@@ -30,14 +32,13 @@ export function reachByHand(
   names: readonly string[],
 ): Coverage {
   const coverage = new Coverage();
-  const chart = markedChart(coverage);
+  const charts = markedCharts(coverage);
   for (const name of names) {
     const [state = '', , eventType = ''] = name.split(' ');
     const sample = samples[state];
     if (sample === undefined) continue;
     for (const event of eventsOf(eventType)) {
-      const [, actions] = transition(chart, snapshotOf(sample, chart), event);
-      countMarks(coverage, actions);
+      nextStep(snapshotOf(sample, charts), event, countMarks(coverage));
     }
   }
   return coverage;
@@ -51,5 +52,7 @@ function eventsOf(type: string): readonly AnyEventObject[] {
   if (type === 'etcd.exited') {
     return exits.map((kind) => ({ type, atMs: 0, reason: { kind, sentence: kind } }));
   }
-  return type.startsWith('xstate.after.') || type.startsWith('operator.') ? [{ type }] : [];
+  const delay = delayNameOf(type);
+  if (delay !== null) return [timerEvent(delay)];
+  return type.startsWith('operator.') ? [{ type }] : [];
 }

@@ -277,7 +277,7 @@ function give(world: World, { life, name }: SimulatedMachine, order: RestoreOrde
   const { driver } = life.node;
   const event = { type: 'operator.restore.requested', order } as const;
   if (refuseOrder(driver.snapshot.context, order) !== null) return false;
-  if (!driver.snapshot.can(event)) return false;
+  if (!driver.snapshot.charts.node.can(event)) return false;
   world.happened({ kind: 'ordered', machine: name, order });
   driver.send(event);
   return true;

@@ -1,5 +1,5 @@
 import { quorumWitnesses } from '../../machines/member/status.ts';
-import type { NodeSnapshot } from '../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { statusReport } from '../node/reports/status.ts';
 import { hostOf } from './etcd/world.ts';

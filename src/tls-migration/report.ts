@@ -1,5 +1,6 @@
-import { ownMember, ownPeerUrls } from '../../machines/member/status.ts';
-import type { NodeContext } from '../../machines/node/context.ts';
+import type { NodeContext } from '../../machines/context.ts';
+import { ownMember } from '../../machines/member/status.ts';
+import { ownPeerUrls } from '../../machines/tls-migration/decisions.ts';
 import { isListedOtherwise } from '../../machines/tls-migration/listing.ts';
 import { progressOf, progressSentence } from '../../machines/tls-migration/progress.ts';
 

@@ -263,8 +263,8 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'after a change the cluster gets time to show its outcome',
     prevents: 'A second change that rests on what was seen before the first.',
     file: 'machines/membership/machine.ts',
-    find: "target: 'cooldown',\n            actions: { type: 'takeChange'",
-    without: "target: 'watching',\n            actions: { type: 'takeChange'",
+    find: "target: 'cooldown',\n            actions: { type: 'recordChange'",
+    without: "target: 'watching',\n            actions: { type: 'recordChange'",
     caughtBy: caughtBy('pauses after a change, and stops at the cap until an hour has seen less'),
   },
   {
@@ -430,8 +430,8 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'nothing is decided on data that was not looked at since',
     prevents: 'A first start made again on a disk that was lost: a quorum without its writes.',
     file: 'machines/node/updates.ts',
-    find: 'context.dataIsSeen ? decideAnew(context) : { decision: null }',
-    without: 'decideAnew(context)',
+    find: 'context.dataIsSeen ? makeDecision(context) : { decision: null }',
+    without: 'makeDecision(context)',
     caughtBy: inLooking('data that is gone is a lost disk'),
   },
   {

@@ -31,7 +31,7 @@ export const orderGuards: readonly Guard[] = [
     guard: 'a cluster that serves on without the coordinator lets go of its order to go back',
     prevents: 'Hours of writes that are left behind once a coordinator comes back.',
     file: 'machines/member/observations.ts',
-    find: '...letGoOfPlan(context, atMs),',
+    find: '...checkCoordinator(context, atMs),',
     without: '',
     caughtBy: inOrders('is let go of once the cluster serves on without it'),
   },

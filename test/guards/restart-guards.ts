@@ -87,7 +87,7 @@ export const restartGuards: readonly Guard[] = [
     guard: 'no member gets another version of etcd before all have its programs',
     prevents: 'A cluster that stays between two versions.',
     file: 'machines/rolling-restart/progress.ts',
-    find: 'if (withoutPrograms(members, context).length > 0) return false;',
+    find: 'if (withoutBinary(members, context).length > 0) return false;',
     without: '',
     caughtBy: {
       file: 'test/unit/machines/node/settings.test.ts',
@@ -100,10 +100,11 @@ export const restartGuards: readonly Guard[] = [
     guard: 'no etcd ends for an earlier version before it has taken its data there',
     prevents: 'A member that stays down: the older etcd cannot start on its data.',
     file: 'machines/rolling-restart/machine.ts',
-    find: `        { guard: 'upgradeIsUnsecured', target: 'securing', meta: { rule: 'S6' } },
-        { guard: 'storageIsToBeLowered', target: 'lowering', meta: { rule: 'S23' } },
+    find: `        { guard: 'upgradeNeedsSnapshot', target: 'securing', meta: { rule: 'S6' } },
+        { guard: 'dataNeedsDowngrade', target: 'lowering', meta: { rule: 'S23' } },
 `,
-    without: "        { guard: 'upgradeIsUnsecured', target: 'securing', meta: { rule: 'S6' } },\n",
+    without:
+      "        { guard: 'upgradeNeedsSnapshot', target: 'securing', meta: { rule: 'S6' } },\n",
     caughtBy: {
       file: 'test/unit/machines/node/downgrade.test.ts',
       test: 'S23: an earlier minor version starts only after etcd has taken its data there',
@@ -138,8 +139,8 @@ export const restartGuards: readonly Guard[] = [
     guard: 'after its own standstill a node gives a silent etcd its time anew',
     prevents: 'An etcd that is ended because its e2d was the slow one.',
     file: 'machines/member/pulse-region.ts',
-    find: "          reenter: true,\n          actions: 'doubtSelf',",
-    without: "          actions: 'doubtSelf',",
+    find: "          reenter: true,\n          actions: 'distrustObservations',",
+    without: "          actions: 'distrustObservations',",
     caughtBy: {
       file: 'test/unit/machines/node/pulse.test.ts',
       test: 'is given its time anew when we stood still ourselves',

@@ -7,7 +7,7 @@ import type {
   MembershipPolicy,
   RaftLooks,
 } from '../../machines/membership/evidence.ts';
-import type { NodeSettings } from '../../machines/node/context.ts';
+import type { NodeSettings } from '../../machines/node/settings.ts';
 
 /** Facts for tests: ordinary ones, of which a test changes what it is about. */
 

@@ -1,19 +1,15 @@
 import type { AnyEventObject } from 'xstate';
 import type { HostSurvey } from '../../machines/disk-facts.ts';
 import type { Identity, MembersObservation } from '../../machines/facts.ts';
-import type { NodeSettings } from '../../machines/node/context.ts';
 import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { NodeObservers } from '../../machines/node/observers.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
+import type { NodeSettings } from '../../machines/node/settings.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
-import {
-  firstStep,
-  type NodeSnapshot,
-  nextStep,
-  type Step,
-  type StepEffect,
-} from '../../machines/runtime/step.ts';
+import type { StepEffect } from '../../machines/runtime/run-chart.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
+import { firstStep, nextStep, type Step } from '../../machines/runtime/step.ts';
 import { statePath } from '../../machines/state-path.ts';
 import { hostSurvey, identity, settings, status } from './builders.ts';
 

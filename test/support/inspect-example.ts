@@ -1,13 +1,8 @@
 import type { AnyEventObject } from 'xstate';
 import type { Fault } from '../../machines/facts.ts';
 import type { InspectReport, RecordingReport } from '../../machines/inspect-report.ts';
-import {
-  firstEvent,
-  firstStep,
-  type NodeSnapshot,
-  nextStep,
-  type Step,
-} from '../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
+import { firstEvent, firstStep, nextStep, type Step } from '../../machines/runtime/step.ts';
 import type { Clock } from '../../src/clock/clock.ts';
 import { Inspection } from '../../src/node/reports/inspect.ts';
 import type { StepBounds } from '../../src/node/reports/inspect-steps.ts';

@@ -1,23 +1,27 @@
+import { knownMachines } from '../../backup/snapshot-inputs.ts';
 import type { BootstrapPlan } from '../../facts.ts';
-import { ownLineages } from '../../member/status.ts';
-import { knownMachines } from '../../node/backup-requests.ts';
-import { fetchForCopy } from '../../node/certificate-requests.ts';
-import type { NodeContext } from '../../node/context.ts';
-import type { NodeEffects } from '../../node/effects.ts';
-import { because, ofDecision } from '../../node/requests.ts';
-import { claimToProve } from '../../restore-requests/claims.ts';
-
-/** The inputs of the effects of a restore, made by total functions of the context. */
-type Input<Name extends keyof NodeEffects> = NodeEffects[Name]['input'];
+import { ownLineages } from '../../node/identities.ts';
+import { fetchForCopy } from '../../rolling-restart/effect-inputs.ts';
+import type { EffectInput } from '../../runtime/effect-input.ts';
+import { because, ofDecision } from '../../runtime/effect-input.ts';
+import type { RestoreContext } from './context.ts';
 
 const noPlan: BootstrapPlan = { id: '', coordinator: '', members: [] };
 
 /** Returns the plan of the next step; if that has none, the pinned one. */
-function planOf({ planStep, identity }: NodeContext): BootstrapPlan {
+function planOf({ planStep, identity }: RestoreContext): BootstrapPlan {
   return planStep !== null && 'plan' in planStep ? planStep.plan : (identity.plan?.plan ?? noPlan);
 }
 
-export function securingRequest(context: NodeContext): Input<'takeSnapshot'> {
+/** Drops a launched plan: it binds no node whose data is gone, and a new plan is made. */
+export function dropPlanRequest({ identity }: RestoreContext): EffectInput<'writeIdentity'> {
+  return {
+    identity: { ...identity, plan: null },
+    ...because('S4', `plan ${identity.plan?.plan.id} came true here, and its data is lost`),
+  };
+}
+
+export function lastBackupRequest(context: RestoreContext): EffectInput<'takeSnapshot'> {
   const { identity, settings } = context;
   const endsAt = identity.plan?.plan.snapshot?.copy?.ofRevision;
   return {
@@ -32,22 +36,22 @@ export function securingRequest(context: NodeContext): Input<'takeSnapshot'> {
   };
 }
 
-export function equippingRequest(context: NodeContext): Input<'fetchEtcd'> {
+export function copyBinaryRequest(context: RestoreContext): EffectInput<'fetchEtcd'> {
   return fetchForCopy(context, { version: context.order?.etcdVersion ?? '', isOwn: true });
 }
 
-export function choiceRequest(context: NodeContext): Input<'chooseSnapshot'> {
+export function choiceRequest(context: RestoreContext): EffectInput<'chooseSnapshot'> {
   const others = context.peers.filter(({ liveness }) => liveness === 'alive');
   const foundFit = others.flatMap(({ fit }) => (fit === undefined ? [] : [fit]));
   const isAlone = context.identity.requiredSize === 1;
   return { order: context.order, foundFit: isAlone ? null : foundFit, ...fetchRequest(context) };
 }
 
-export function fetchRequest(context: NodeContext): Input<'fetchAhead'> {
+export function fetchRequest(context: RestoreContext): EffectInput<'fetchAhead'> {
   return { lineages: ownLineages(context), ...ofDecision(context) };
 }
 
-export function stageRequest(context: NodeContext): Input<'stageSnapshot'> {
+export function stageRequest(context: RestoreContext): EffectInput<'stageSnapshot'> {
   const plan = planOf(context);
   const next = context.identity.plan === null ? 'is acknowledged' : 'goes on';
   return {
@@ -56,18 +60,17 @@ export function stageRequest(context: NodeContext): Input<'stageSnapshot'> {
   };
 }
 
-export function discardRequest({ identity }: NodeContext): Input<'discardStaged'> {
-  return because('S4', `the cluster of lineage ${identity.lineage} does not go back any more`);
-}
-
-export function withdrawalRequest({ identity, fault }: NodeContext): Input<'writeIdentity'> {
+export function withdrawalRequest({
+  identity,
+  error,
+}: RestoreContext): EffectInput<'writeIdentity'> {
   return {
     identity: { ...identity, plan: null },
-    ...because('S4', `what this node proposed cannot be restored: ${fault?.message}`),
+    ...because('S4', `what this node proposed cannot be restored: ${error?.message}`),
   };
 }
 
-export function confirmationRequest(context: NodeContext): Input<'vouchForOrder'> {
+export function confirmationRequest(context: RestoreContext): EffectInput<'vouchForOrder'> {
   const plan = planOf(context);
   return {
     plan,
@@ -79,24 +82,11 @@ export function confirmationRequest(context: NodeContext): Input<'vouchForOrder'
   };
 }
 
-/** Asks the cluster whether it has the order that is claimed in gossip. */
-export function claimRequest(context: NodeContext): Input<'vouchForOrder'> {
-  const claim = claimToProve(context);
-  const { id = '', proposal } = claim?.plan ?? {};
-  const snapshot = proposal?.snapshot;
-  return {
-    plan: {
-      id,
-      coordinator: claim?.nodeId ?? '',
-      members: [],
-      ...(snapshot === undefined ? {} : { snapshot }),
-    },
-    isOwn: false,
-    ...because('S2', `${claim?.name} says that this cluster is to go back: is there an order?`),
-  };
-}
-
-export function lossRequest({ pid, hasServed, identity }: NodeContext): Input<'confirmLoss'> {
+export function lossRequest({
+  pid,
+  hasServed,
+  identity,
+}: RestoreContext): EffectInput<'confirmLoss'> {
   const { plan, formerMembers = [], takesOver: shutdown } = identity;
   const { members: nodes, snapshot } = plan?.plan ?? noPlan;
   const claim = shutdown &&
@@ -106,7 +96,7 @@ export function lossRequest({ pid, hasServed, identity }: NodeContext): Input<'c
     : { pid, hasServed, formerMembers, ...claim, ...because('S2', 'data outranks a snapshot') };
 }
 
-export function installRequest({ identity }: NodeContext): Input<'installSnapshot'> {
+export function installRequest({ identity }: RestoreContext): EffectInput<'installSnapshot'> {
   const plan = identity.plan?.plan ?? noPlan;
   return { plan, ...because('S4', `plan ${plan.id} is committed, and its snapshot is ready here`) };
 }

@@ -1,16 +1,11 @@
-import type { NodeContext } from '../../node/context.ts';
 import type { NodeEvent } from '../../node/events.ts';
-import { faultOf } from '../../runtime/chart-setup.ts';
-
-/** Transitions that several steps of a restore have in common. */
+import { withError } from '../../runtime/params.ts';
+import type { RestoreContext } from './context.ts';
 
 /** The transition after a failed step: nothing has moved. */
 export const onFailed = {
   target: 'faltering',
-  actions: {
-    type: 'takeRestoreFault',
-    params: ({ event }: { readonly event: { readonly error: unknown } }) => faultOf(event.error),
-  },
+  actions: withError('recordRestoreError'),
   meta: { rule: 'S4' },
 } as const;
 
@@ -19,13 +14,13 @@ const onEtcdEnded = {
   target: 'faltering',
   actions: [
     {
-      type: 'takeRestoreFault',
+      type: 'recordRestoreError',
       params: ({ event }: { readonly event: Extract<NodeEvent, { type: 'etcd.exited' }> }) => ({
         code: 'etcd-ended',
         message: `etcd has ended: ${event.reason.sentence}`,
       }),
     },
-    'forgetEtcd',
+    'send etcd.stopped',
   ],
   meta: { rule: 'S4' },
 } as const;
@@ -34,14 +29,11 @@ const onEtcdEnded = {
 export const watchServingEtcd = {
   id: 'watchServingEtcd',
   src: 'watchEtcd',
-  input: ({ context }: { readonly context: NodeContext }) => ({
+  input: ({ context }: { readonly context: RestoreContext }) => ({
     pid: context.pid ?? context.adoptedPid ?? 0,
   }),
   onError: {
-    actions: {
-      type: 'takeFault',
-      params: ({ event }: { readonly event: { readonly error: unknown } }) => faultOf(event.error),
-    },
+    actions: withError('send error.reported'),
   },
 } as const;
 
@@ -58,12 +50,6 @@ export const whenEtcdEnds = [
  */
 export const onCommittedFailed = {
   target: 'faltering',
-  actions: [
-    {
-      type: 'takeRestoreFault',
-      params: ({ event }: { readonly event: { readonly error: unknown } }) => faultOf(event.error),
-    },
-    'resumeLaunch',
-  ],
+  actions: [withError('recordRestoreError'), 'send restore.installFailed'],
   meta: { rule: 'S4' },
 } as const;

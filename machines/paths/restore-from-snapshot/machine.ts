@@ -1,17 +1,23 @@
-import { because, planPinRequest, spentPlanRequest } from '../../node/requests.ts';
-import { faultOf, nodeSetup } from '../../runtime/chart-setup.ts';
+import type { Chart } from '../../runtime/chart-setup.ts';
+import { supervised } from '../../runtime/chart-setup.ts';
+import { because } from '../../runtime/effect-input.ts';
+import { withData, withError, withField, withOutput } from '../../runtime/params.ts';
+import { planPinRequest } from '../plan-steps.ts';
+import { restoreContext } from './context.ts';
 import {
   choiceRequest,
   confirmationRequest,
-  equippingRequest,
+  copyBinaryRequest,
+  dropPlanRequest,
   fetchRequest,
   installRequest,
+  lastBackupRequest,
   lossRequest,
-  securingRequest,
   stageRequest,
   withdrawalRequest,
 } from './effect-inputs.ts';
 import { onCommittedFailed, onFailed, watchServingEtcd, whenEtcdEnds } from './failures.ts';
+import { restoreSetup } from './setup.ts';
 
 /**
  * restore-from-snapshot: a two-phase commit over gossip, as for a new cluster. The coordinator
@@ -19,29 +25,16 @@ import { onCommittedFailed, onFailed, watchServingEtcd, whenEtcdEnds } from './f
  * time. Another node acknowledges, and the coordinator commits, only once the pinned snapshot is
  * restored beside its own data dir; until the commit nothing moves.
  */
-export const restoringFromSnapshot = nodeSetup.createStateConfig({
+const active = restoreSetup.createStateConfig({
   description:
     'Brings one pinned snapshot back on every node of a plan; a failure leaves all as it was (S4).',
   initial: 'beginning',
   on: {
-    'gossip.changed': {
-      actions: [{ type: 'takePeers', params: ({ event }) => event }, 'decideUnlessBound'],
+    'restoreRequest.accepted': {
+      target: '.agreeing',
+      actions: 'forgetChoice',
+      meta: { rule: 'S4' },
     },
-    'operator.restore.requested': [
-      {
-        guard: { type: 'callOffIsFit', params: ({ event }) => event.order },
-        actions: [{ type: 'takeOrder', params: ({ event }) => event.order }, 'limitOrder'],
-        target: '.agreeing',
-        meta: { rule: 'S2' },
-      },
-      {
-        // The snapshot that is tried again and again may be of no use for good.
-        guard: { type: 'approvalIsFit', params: ({ event }) => event.order },
-        actions: [{ type: 'takeOrder', params: ({ event }) => event.order }, 'limitOrder'],
-        target: '.agreeing',
-        meta: { rule: 'S4' },
-      },
-    ],
   },
   states: {
     beginning: {
@@ -49,7 +42,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
       always: [
         { guard: 'planIsLaunched', target: 'forgetting', meta: { rule: 'S4' } },
         { guard: 'copyLacksEtcd', target: 'equipping', meta: { rule: 'S2' } },
-        { guard: 'runningClusterIsToGoBack', target: 'securing', meta: { rule: 'S2' } },
+        { guard: 'rollbackIsRequested', target: 'securing', meta: { rule: 'S2' } },
         { target: 'agreeing' },
       ],
     },
@@ -58,10 +51,10 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
       invoke: {
         id: 'forgetPlan',
         src: 'writeIdentity',
-        input: ({ context }) => spentPlanRequest(context),
+        input: ({ context }) => dropPlanRequest(context),
         onDone: {
-          target: 'agreeing',
-          actions: { type: 'takeIdentity', params: ({ event }) => event.output },
+          target: 'pinned',
+          actions: withOutput('send identity.written'),
         },
         onError: onFailed,
       },
@@ -73,8 +66,8 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
         {
           id: 'fetchForCopy',
           src: 'fetchEtcd',
-          input: ({ context }) => equippingRequest(context),
-          onDone: { actions: { type: 'noteEtcdFetched', params: ({ event }) => event.output } },
+          input: ({ context }) => copyBinaryRequest(context),
+          onDone: { actions: withOutput('send etcd.fetched') },
           onError: onFailed,
         },
       ],
@@ -83,7 +76,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
       after: {
         equippingDeadline: {
           target: 'faltering',
-          actions: 'takeLackOfEtcd',
+          actions: 'failForMissingBinary',
           meta: { rule: 'S2' },
         },
       },
@@ -95,20 +88,17 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
       invoke: {
         id: 'secureBeforeRestore',
         src: 'takeSnapshot',
-        input: ({ context }) => securingRequest(context),
+        input: ({ context }) => lastBackupRequest(context),
         onDone: {
           target: 'agreeing',
-          actions: [
-            { type: 'takeSnapshotTaken', params: ({ event }) => event.output },
-            'noteSecured',
-          ],
+          actions: [withOutput('send snapshot.taken'), 'recordLastCheck'],
         },
         onError: onFailed,
       },
       on: {
         // The cluster has written on meanwhile: the last snapshot has to be a late one.
         'loop.delayed': {
-          guard: { type: 'stoodStillForLong', params: ({ event }) => event.delayMs },
+          guard: withField('processWasStalled', 'delayMs'),
           target: 'securing',
           reenter: true,
           meta: { rule: 'S17' },
@@ -117,34 +107,28 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
     },
     agreeing: {
       description: 'Looks at what the other nodes say of the plan, and takes the next step.',
-      entry: ['decideUnlessBound', 'stepPlan'],
+      entry: ['send decision.outdated', 'stepPlan'],
       invoke: watchServingEtcd,
       on: {
         'etcd.exited': whenEtcdEnds,
-        'gossip.changed': {
-          actions: [
-            { type: 'takePeers', params: ({ event }) => event },
-            'decideUnlessBound',
-            'stepPlan',
-          ],
-        },
+        'gossip.changed': { actions: 'stepPlan' },
       },
       always: [
         {
           guard: 'restoreIsOver',
-          target: '#node.active.deciding',
-          actions: ['keepEtcd', 'dropOrder'],
+          target: '#restore-from-snapshot.inactive',
+          actions: 'send path.ended',
           meta: { rule: 'S2' },
         },
         {
-          guard: 'planToGoBackRests',
-          target: '#node.active.deciding',
-          actions: ['keepEtcd', 'forgetAnswer'],
+          guard: 'rollbackWaitsForOthers',
+          target: '#restore-from-snapshot.inactive',
+          actions: 'send restore.waiting',
           meta: { rule: 'S4' },
         },
         { guard: { type: 'planSaysTo', params: 'choose' }, target: 'choosing' },
         { guard: { type: 'planSaysTo', params: 'fetch' }, target: 'fetchingAhead' },
-        { guard: 'orderNeedsVoucher', target: 'vouching', meta: { rule: 'S2' } },
+        { guard: 'rollbackNeedsConfirmation', target: 'vouching', meta: { rule: 'S2' } },
         { guard: 'proposalIsOwn', target: 'pinning', meta: { rule: 'S4' } },
         { guard: 'plannedSnapshotIsStaged', target: 'pinning', meta: { rule: 'S4' } },
         {
@@ -158,7 +142,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
           meta: { rule: 'S4' },
         },
         { guard: 'boundSnapshotIsNotStaged', target: 'staging', meta: { rule: 'S4' } },
-        { guard: 'commitIsUnsecured', target: 'securing', meta: { rule: 'S2' } },
+        { guard: 'commitNeedsSnapshot', target: 'securing', meta: { rule: 'S2' } },
         { guard: 'lossIsUnconfirmed', target: 'confirming', meta: { rule: 'S2' } },
         {
           guard: { type: 'planSaysTo', params: 'commit' },
@@ -171,13 +155,13 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
           meta: { rule: 'S4' },
         },
         {
-          guard: 'othersCannotGoBack',
+          guard: 'othersCannotRollBack',
           target: 'withdrawing',
-          actions: 'takeInability',
+          actions: 'failForOtherNodes',
           meta: { rule: 'S2' },
         },
       ],
-      after: { planRetry: { target: 'agreeing', reenter: true, actions: 'fetchUnlessFit' } },
+      after: { planRetry: { target: 'agreeing', reenter: true, actions: 'fetchAgainIfUnusable' } },
     },
     choosing: {
       description: 'Fetches the newest snapshot that can be opened; the others are told why not.',
@@ -189,7 +173,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
           input: ({ context }) => choiceRequest(context),
           onDone: {
             target: 'agreeing',
-            actions: { type: 'takeChoice', params: ({ event }) => event.output.choice },
+            actions: { type: 'recordChoice', params: ({ event }) => event.output.choice },
             meta: { rule: 'S4' },
           },
           onError: onFailed,
@@ -205,14 +189,14 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
         input: ({ context }) => fetchRequest(context),
         onDone: {
           target: 'agreeing',
-          actions: ['noteFetched', { type: 'takeFit', params: ({ event }) => event.output.fit }],
+          actions: [
+            'recordFetched',
+            { type: 'recordUsableSnapshot', params: ({ event }) => event.output.fit },
+          ],
         },
         onError: {
           target: 'agreeing',
-          actions: [
-            'noteFetched',
-            { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
-          ],
+          actions: ['recordFetched', withError('send error.reported')],
         },
       },
     },
@@ -228,12 +212,12 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
             {
               guard: 'rebuildIsProposed',
               target: 'confirming',
-              actions: { type: 'takeStaged', params: ({ event }) => event.output.planId },
+              actions: { type: 'recordStaged', params: ({ event }) => event.output.planId },
               meta: { rule: 'S15' },
             },
             {
               target: 'agreeing',
-              actions: { type: 'takeStaged', params: ({ event }) => event.output.planId },
+              actions: { type: 'recordStaged', params: ({ event }) => event.output.planId },
             },
           ],
           onError: [{ guard: 'proposalStands', ...onFailed, target: 'withdrawing' }, onFailed],
@@ -251,7 +235,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
         input: ({ context }) => withdrawalRequest(context),
         onDone: {
           target: 'faltering',
-          actions: { type: 'takeIdentity', params: ({ event }) => event.output },
+          actions: withOutput('send identity.written'),
         },
         onError: onFailed,
       },
@@ -264,7 +248,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
         input: ({ context }) => confirmationRequest(context),
         onDone: {
           target: 'agreeing',
-          actions: { type: 'takeConfirmed', params: ({ event }) => event.output.planId },
+          actions: { type: 'recordConfirmation', params: ({ event }) => event.output.planId },
           meta: { rule: 'S2' },
         },
         onError: onFailed,
@@ -278,7 +262,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
         input: ({ context }) => planPinRequest(context),
         onDone: {
           target: 'pinned',
-          actions: { type: 'takeIdentity', params: ({ event }) => event.output },
+          actions: withOutput('send identity.written'),
         },
         onError: onFailed,
       },
@@ -303,7 +287,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
         id: 'confirmLoss',
         src: 'confirmLoss',
         input: ({ context }) => lossRequest(context),
-        onDone: { target: 'agreeing', actions: 'noteSecured' },
+        onDone: { target: 'agreeing', actions: 'recordLastCheck' },
         onError: [
           {
             guard: 'rebuildIsProposed',
@@ -324,7 +308,7 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
           graceMs: context.settings.stopGraceMs,
           ...because('S4', 'all nodes of the plan have the snapshot ready, and it is committed'),
         }),
-        onDone: { target: 'installing', actions: 'forgetEtcd' },
+        onDone: { target: 'installing', actions: 'send etcd.stopped' },
         onError: onCommittedFailed,
       },
     },
@@ -335,16 +319,16 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
         src: 'installSnapshot',
         input: ({ context }) => installRequest(context),
         onDone: {
-          target: '#node.active.running',
-          actions: ['launchFromPlan', 'noteRestored'],
+          target: '#restore-from-snapshot.inactive',
+          actions: ['recordRestored', 'launchFromPlan'],
           meta: { rule: 'S5' },
         },
         onError: [
           {
             ...onCommittedFailed,
-            guard: { type: 'rebuildIsOutdated', params: ({ event }) => faultOf(event.error) },
-            target: '#node.active.takingBack.moving',
-            actions: [...onCommittedFailed.actions, 'dropOrder'],
+            guard: withError('rebuildIsOutdated'),
+            target: '#restore-from-snapshot.inactive',
+            actions: [...onCommittedFailed.actions, 'send restore.outdated'],
             meta: { rule: 'S2' },
           },
           onCommittedFailed,
@@ -355,8 +339,23 @@ export const restoringFromSnapshot = nodeSetup.createStateConfig({
       description: 'A step failed: all is looked at anew after a pause.',
       tags: ['danger'],
       after: {
-        restoreRetry: { target: '#node.active.deciding', actions: ['keepEtcd', 'dropOrder'] },
+        restoreRetry: { target: '#restore-from-snapshot.inactive', actions: 'send path.ended' },
       },
     },
   },
 });
+
+export const restoreFromSnapshot: Chart = {
+  context: restoreContext,
+  machine: restoreSetup.createMachine({
+    id: 'restore-from-snapshot',
+    description: 'Restores the cluster from a backup, or rebuilds it from one member’s data.',
+    ...supervised(active),
+    on: {
+      'restoreRequest.accepted': { actions: 'forgetChoice' },
+      'restoreRequest.withdrawn': { actions: withData('recordWithdrawal') },
+      'restore.confirmed': { actions: withData('recordConfirmation') },
+      'restore.cancelled': { actions: 'forgetRollback' },
+    },
+  }),
+};

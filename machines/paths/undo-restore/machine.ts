@@ -1,5 +1,26 @@
-import { because } from '../../node/requests.ts';
-import { faultOf, nodeSetup } from '../../runtime/chart-setup.ts';
+import { defineContext } from '../../runtime/chart-context.ts';
+import type { Chart } from '../../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../../runtime/chart-setup.ts';
+import { because } from '../../runtime/effect-input.ts';
+import { withError, withOutput } from '../../runtime/params.ts';
+
+const undoContext = defineContext({
+  publishes: { wayBackIsGone: false },
+  keeps: {},
+  reads: ['settings'],
+});
+
+function recordWayBack(_: unknown, way: 'gone' | 'open') {
+  return { wayBackIsGone: way === 'gone' };
+}
+
+const chart = chartSetup({
+  context: undoContext,
+  invokes: ['stopEtcd', 'takeDataBack'],
+  guards: {},
+  actions: { recordWayBack },
+  delays: {},
+});
 
 const reason = because(
   'S18',
@@ -12,7 +33,7 @@ const reason = because(
  * Or a cluster had quorum again while it was being rebuilt, and its data is still in place. Or a
  * restored cluster lost all other disks before it served: then this node has no data again, either.
  */
-export const takingBack = nodeSetup.createStateConfig({
+const active = chart.createStateConfig({
   description: 'Takes the data of before a restore again, which the others have gone on with.',
   initial: 'ending',
   states: {
@@ -22,10 +43,10 @@ export const takingBack = nodeSetup.createStateConfig({
         id: 'endUnfollowedEtcd',
         src: 'stopEtcd',
         input: ({ context }) => ({ graceMs: context.settings.stopGraceMs, ...reason }),
-        onDone: { target: 'moving', actions: 'forgetEtcd' },
+        onDone: { target: 'moving', actions: 'send etcd.stopped' },
         onError: {
-          target: '#node.active.deciding',
-          actions: [{ type: 'takeFault', params: ({ event }) => faultOf(event.error) }, 'keepEtcd'],
+          target: '#undo-restore.inactive',
+          actions: [withError('send error.reported'), 'send path.ended'],
         },
       },
     },
@@ -36,18 +57,32 @@ export const takingBack = nodeSetup.createStateConfig({
         src: 'takeDataBack',
         input: reason,
         onDone: {
-          target: '#node.active.deciding',
-          actions: { type: 'takeIdentity', params: ({ event }) => event.output },
+          target: '#undo-restore.inactive',
+          actions: [withOutput('send identity.written'), 'send path.ended'],
           meta: { rule: 'S18' },
         },
         onError: {
-          target: '#node.active.deciding',
+          target: '#undo-restore.inactive',
           actions: [
-            { type: 'takeFault', params: ({ event }) => faultOf(event.error) },
-            'noteWayBackIsGone',
+            withError('send error.reported'),
+            { type: 'recordWayBack', params: 'gone' },
+            'send path.ended',
           ],
         },
       },
     },
   },
 });
+
+export const undoRestore: Chart = {
+  context: undoContext,
+  machine: chart.createMachine({
+    id: 'undo-restore',
+    description: 'Returns to the previous data after a restore that too few nodes completed.',
+    ...supervised(active),
+    on: {
+      'restore.outdated': { target: '.active.moving', meta: { rule: 'S2' } },
+      'restore.installed': { actions: { type: 'recordWayBack', params: 'open' } },
+    },
+  }),
+};

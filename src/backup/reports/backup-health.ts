@@ -1,7 +1,7 @@
 import { changesAreWanted } from '../../../machines/backup/change-log.ts';
+import type { NodeContext } from '../../../machines/context.ts';
 import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { BackupHealthReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { News } from '../../runtime/news.ts';

@@ -1,8 +1,12 @@
-import { changesSuffice, endOfChain, olderMates } from '../../../machines/backup/change-log.ts';
-import type { BackupFacts } from '../../../machines/backup/context.ts';
+import {
+  changesSuffice,
+  peersWithoutChangeLog,
+  whyChangeLogEnded,
+} from '../../../machines/backup/change-log.ts';
+import type { SnapshotFacts } from '../../../machines/backup/facts.ts';
 import { timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeContext } from '../../../machines/context.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type {
   BackupHealthReport,
   ProofReport,
@@ -83,7 +87,7 @@ function changesReport(
 ): Pick<SnapshotReport, 'changes'> {
   const { settings, changes, backup } = context;
   if (settings.snapshots?.backupDelayMs === undefined || storing === undefined) return {};
-  const ended = endOfChain(context);
+  const ended = whyChangeLogEnded(context);
   // Until they are followed, the snapshots are all that there is to tell of.
   if (changes?.followed === undefined && ended === null) return {};
   return {
@@ -105,7 +109,7 @@ function followedFrom({ changes }: NodeContext): string | null {
   return takenAtMs === null ? null : utcSeconds(takenAtMs);
 }
 
-function proofReport({ proof }: BackupFacts, clock: AgeClock): ProofReport | null {
+function proofReport({ proof }: SnapshotFacts, clock: AgeClock): ProofReport | null {
   if (proof === null) return null;
   const { snapshotId, outcome, sentence, provenAt, rtoMs } = proof;
   const ageMs = Math.max(0, clock.wallTime().getTime() - Date.parse(provenAt));
@@ -162,14 +166,14 @@ export function behindWarning(health: BackupHealthReport): string | null {
 
 /** Says why changes are not stored though they are wanted; null while they are. */
 export function changesWarning(context: NodeContext): string | null {
-  const ended = endOfChain(context);
+  const ended = whyChangeLogEnded(context);
   if (ended !== null) return endedWarning(ended);
   const usersChanged = context.changes?.followed?.usersChanged === true;
   return usersChanged ? endedWarning('users or roles have changed') : olderMatesWarning(context);
 }
 
 export function olderMatesWarning(context: NodeContext): string | null {
-  const older = olderMates(context);
+  const older = peersWithoutChangeLog(context);
   if (older.length === 0 || context.settings.snapshots?.backupDelayMs === undefined) return null;
   return `snapshots are taken in place of changes: the e2d of ${older.join(', ')} is too old to restore those`;
 }

@@ -1,5 +1,5 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import { peersWithOtherStore } from '../../../machines/lifecycle/lifecycle-facts.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 
 /**
  * Returns the warning that nodes look for the snapshots of a cluster in different places, or null.

@@ -11,8 +11,8 @@ import type {
 } from '../../../machines/backup/snapshot-facts.ts';
 import { histories } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { NodeContext } from '../../../machines/context.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';

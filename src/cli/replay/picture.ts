@@ -1,4 +1,4 @@
-import type { NodeContext } from '../../../machines/node/context.ts';
+import type { NodeContext } from '../../../machines/context.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import { activeStates } from '../../journal/replay/state-paths.ts';

@@ -1,4 +1,4 @@
-import type { NodeSettings } from '../../../machines/node/context.ts';
+import type { NodeSettings } from '../../../machines/node/settings.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn } from '../own-flags.ts';

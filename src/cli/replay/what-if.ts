@@ -1,4 +1,4 @@
-import type { NodeSettings } from '../../../machines/node/context.ts';
+import type { NodeSettings } from '../../../machines/node/settings.ts';
 import type { Kind } from '../../config/kinds.ts';
 import { findOption, type OptionName, options } from '../../config/options.ts';
 import { didYouMean } from '../../config/suggest.ts';

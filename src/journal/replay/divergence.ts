@@ -1,5 +1,5 @@
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import type { StepEffect } from '../../../machines/runtime/step.ts';
+import type { StepEffect } from '../../../machines/runtime/run-chart.ts';
 import type { Entry } from '../entry.ts';
 
 type RecordedEffect = Entry['effects'][number];

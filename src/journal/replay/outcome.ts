@@ -1,5 +1,6 @@
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
-import type { Step, StepEffect } from '../../../machines/runtime/step.ts';
+import type { StepEffect } from '../../../machines/runtime/run-chart.ts';
+import type { Step } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 
 /** The state, decision and effects of a node at one moment, to compare two configurations. */
@@ -9,7 +10,7 @@ export interface Outcome {
   readonly effects: readonly StepEffect[];
 }
 
-export function outcomeOf({ snapshot, effects }: Step): Outcome {
+export function outcomeOf({ snapshot, effects }: Pick<Step, 'snapshot' | 'effects'>): Outcome {
   return { state: statePath(snapshot.value), decision: snapshot.context.decision, effects };
 }
 

@@ -1,8 +1,8 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import type { Member } from '../../../machines/facts.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import { memberAt } from '../../../machines/quorum.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { Entry } from '../entry.ts';
 
 const hourMs = 3_600_000;

@@ -1,13 +1,7 @@
-import type { NodeContext } from '../../../machines/node/context.ts';
-import {
-  checkpointOf,
-  firstEvent,
-  firstStep,
-  type NodeSnapshot,
-  nextStep,
-  type Step,
-  snapshotOf,
-} from '../../../machines/runtime/step.ts';
+import type { NodeContext } from '../../../machines/context.ts';
+import { checkpointOf, snapshotOf } from '../../../machines/runtime/checkpoint.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
+import { firstEvent, firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { contextHash } from '../context-hash.ts';

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import type { NodeContext, NodeSettings } from '../../../machines/node/context.ts';
+import type { NodeContext } from '../../../machines/context.ts';
+import type { NodeSettings } from '../../../machines/node/settings.ts';
 
 /** The settings that the chart cannot do without. Others that a log has are not checked. */
 const settingsSchema = z.looseObject({

@@ -1,11 +1,7 @@
-import type { NodeSettings } from '../../../machines/node/context.ts';
-import {
-  firstStep,
-  type NodeSnapshot,
-  nextStep,
-  type Step,
-  snapshotOf,
-} from '../../../machines/runtime/step.ts';
+import type { NodeSettings } from '../../../machines/node/settings.ts';
+import { snapshotOf } from '../../../machines/runtime/checkpoint.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
+import { firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { timerNameOf } from '../../../machines/runtime/timers.ts';
 import type { Entry, Header } from '../entry.ts';
 import { areAlike, type Outcome, outcomeOf } from './outcome.ts';

@@ -1,9 +1,9 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/member/crashes.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { isSecure } from '../../../machines/schemes.ts';
 import type {
   CrashReport,

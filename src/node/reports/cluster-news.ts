@@ -5,6 +5,7 @@ import {
   timeOfName,
   utcSeconds,
 } from '../../../machines/backup/snapshot-id.ts';
+import type { NodeContext } from '../../../machines/context.ts';
 import type {
   Member,
   MemberId,
@@ -15,7 +16,6 @@ import type {
 import { inSeries } from '../../../machines/in-series.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { leftByOrder } from '../../../machines/membership/size.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import type { NodeEffects } from '../../../machines/node/effects.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { RuleId } from '../../../machines/rules.ts';

@@ -1,3 +1,4 @@
+import { charts } from '../../../machines/index.ts';
 import type {
   ActiveState,
   InspectedActor,
@@ -6,10 +7,9 @@ import type {
 } from '../../../machines/inspect-report.ts';
 import { observerSentences } from '../../../machines/node/actor-sentences.ts';
 import type { Reason } from '../../../machines/node/effects.ts';
-import { nodeMachine } from '../../../machines/node/machine.ts';
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
-import { timerState } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
+import { timerState } from '../../../machines/runtime/snapshot.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { DriverEntry, PendingTimer } from '../../runtime/driver.ts';
@@ -146,7 +146,7 @@ export class Inspection {
    */
   #ownChart(): { readonly chart: Chart; readonly definitionHash: string } {
     if (this.#chart === null) {
-      const chart = readChart('node', nodeMachine);
+      const chart = readChart('node', charts.node);
       this.#chart = { chart, definitionHash: definitionHash(chart) };
     }
     return this.#chart;

@@ -1,5 +1,5 @@
-import { keptMemberOf } from '../../../machines/member/status.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
+import type { NodeContext } from '../../../machines/context.ts';
+import { keptMemberOf } from '../../../machines/membership/due-removal.ts';
 
 /**
  * Returns the warning that a member is gone and is not removed, with what a person can do; null

@@ -1,12 +1,12 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import { leftByOrder } from '../../../machines/membership/size.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';
 import { refusesSettings } from '../../../machines/rolling-restart/progress.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';

@@ -1,15 +1,15 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { inSeries } from '../../../machines/in-series.ts';
+import { logFor } from '../../../machines/member/own-log.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { isBesideReported } from '../../../machines/membership/untended.ts';
-import { logFor } from '../../../machines/node/announcement.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import { lineageHere } from '../../../machines/node/identities.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
 import { adviseOnDamage } from '../../../machines/recovery/damage-advice.ts';
 import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
 import { refuseOrder } from '../../../machines/restore-requests/refuse-request.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
 import { witnessesNow } from './witnesses.ts';

@@ -1,6 +1,6 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import { isBesideReported, untendedMembers } from '../../../machines/membership/untended.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';

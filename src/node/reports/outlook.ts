@@ -5,7 +5,7 @@ import { pauseSeen } from '../../../machines/member/status.ts';
 import { seatsOf, wasSentAway } from '../../../machines/membership/size.ts';
 import { isBesideReported } from '../../../machines/membership/untended.ts';
 import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import { stepsIn } from '../../backup/reports/restore-steps.ts';

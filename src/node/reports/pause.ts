@@ -1,6 +1,6 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import { pauseSeen } from '../../../machines/member/status.ts';
 import { byWhom, howLong } from '../../../machines/membership/refuse-paused.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { wholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';

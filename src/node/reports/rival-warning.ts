@@ -1,5 +1,5 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import { rivalsOf } from '../../../machines/lifecycle/succession.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 
 /**

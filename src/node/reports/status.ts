@@ -1,18 +1,20 @@
+import { etcdHasOutdatedCas } from '../../../machines/certificates/decisions.ts';
+import type { NodeContext } from '../../../machines/context.ts';
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { Peer, PeerLog } from '../../../machines/facts.ts';
 import { inSeries } from '../../../machines/in-series.ts';
 import { lackingIn } from '../../../machines/lifecycle/older-copy.ts';
-import { etcdTrustsOthers, ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
+import { logFor } from '../../../machines/member/own-log.ts';
+import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
 import { untendedMembers } from '../../../machines/membership/untended.ts';
-import { logFor, needsOperator } from '../../../machines/node/announcement.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
+import { needsOperator } from '../../../machines/node/announcement.ts';
 import { identityOfPlan } from '../../../machines/node/identities.ts';
 import { healthyVoters, leaderStatus, quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import { successorKnown } from '../../../machines/recovery/successor.ts';
 import { checkOf } from '../../../machines/recovery/survivor.ts';
 import { recoversFromOwnData } from '../../../machines/restore-requests/refuse-request.ts';
 import { restartsUnderWay, versionToCopyFor } from '../../../machines/rolling-restart/progress.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { replaceCertificates } from '../../../machines/schemes.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type {
@@ -215,11 +217,11 @@ function withOwnHealth(
  * Warns a node that waits for others that it may look for them at wrong addresses, or they for it.
  */
 function searchWarnings(
-  { context, tags }: NodeSnapshot,
+  { context, hasTag }: NodeSnapshot,
   { search }: StatusInputs,
 ): readonly string[] {
   const isWithOthers = context.answer.kind !== 'silent' || witnessesNow(context).length > 0;
-  if (search === null || tags.has('serving') || isWithOthers) return [];
+  if (search === null || hasTag('serving') || isWithOthers) return [];
   const { own, silent, seeksNobody } = search;
   if (silent.length > 0) {
     return [`no peer is heard at ${inSeries(silent)}; this one is to be found at ${own}`];
@@ -252,18 +254,20 @@ function warningsOfPeers({ peers }: NodeContext): readonly string[] {
  * fault of the certificates.
  */
 function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
-  const { lastTurn, fault } = context.certificates;
+  const { lastTurn, fault } = context.restart;
+  const fileFault = context.certificates.fault;
   const isOrdered =
     context.identity.wantedSettings !== undefined || versionToCopyFor(context) !== null;
   const refused =
-    etcdTrustsOthers(context) && lastTurn?.kind === 'refused' ? [lastTurn.refusal.sentence] : [];
+    etcdHasOutdatedCas(context) && lastTurn?.kind === 'refused' ? [lastTurn.refusal.sentence] : [];
   return [
     ...refused.map((sentence) => `etcd waits to be restarted for other authorities: ${sentence}`),
     ...(fault === null || (fault.work === 'order' && !isOrdered)
       ? []
       : fault.work === 'order'
         ? [`this node cannot do as was ordered of every etcd: ${fault.message}`]
-        : [`the certificates are not as they should be: ${fault.message}`]),
+        : [`etcd could not be restarted: ${fault.message}`]),
+    ...(fileFault ? [`the certificates are not as they should be: ${fileFault.message}`] : []),
   ];
 }
 

@@ -1,4 +1,4 @@
-import type { NodeContext } from '../../../machines/node/context.ts';
+import type { NodeContext } from '../../../machines/context.ts';
 
 /** S22: names the nodes of other clusters that share this gossip; nothing where there are none. */
 export function strangersWarning({ strangers }: Pick<NodeContext, 'strangers'>): readonly string[] {

@@ -1,6 +1,6 @@
 import { liveDataFills, writesAreRefused } from '../../../machines/defrag/quota.ts';
 import { isBoundToGoBack, stepBack } from '../../../machines/lifecycle/going-back.ts';
-import { clusterIsForeign } from '../../../machines/node/guards.ts';
+import { clusterIsForeign } from '../../../machines/member/status.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import {
   type Advice,
@@ -10,7 +10,7 @@ import {
   takeAction,
 } from '../../../machines/remedy.ts';
 import { claimantOf } from '../../../machines/restore-requests/claims.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
 import { fullOfLiveData } from '../../defrag/database-news.ts';
 import { withoutQuorum } from './lost-quorum.ts';
@@ -36,8 +36,8 @@ export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
   );
 }
 
-function undecided({ context: { decision }, tags }: NodeSnapshot): WaitReport | null {
-  if (!tags.has('deciding') || decision === null || decision.kind === 'act') return null;
+function undecided({ context: { decision }, hasTag }: NodeSnapshot): WaitReport | null {
+  if (!hasTag('deciding') || decision === null || decision.kind === 'act') return null;
   const { rule, reason: sentence } = decision;
   if (decision.kind === 'refuse') return { rule, sentence, command: null };
   const { command = null, remedies } = decision;
@@ -129,9 +129,9 @@ function refused(snapshot: NodeSnapshot): WaitReport | null {
   return { command: null, ...lastChange.refusal };
 }
 
-function failing({ context: { lastChange, decision }, tags }: NodeSnapshot): WaitReport | null {
+function failing({ context: { lastChange, decision }, hasTag }: NodeSnapshot): WaitReport | null {
   if (lastChange?.kind !== 'failed' || decision === null) return null;
-  if (!tags.has('seeksAdmission')) return null;
+  if (!hasTag('seeksAdmission')) return null;
   const sentence = `${decision.reason}; the last attempt failed: ${lastChange.fault.message}`;
   return { rule: decision.rule, sentence, command: null };
 }
@@ -222,10 +222,10 @@ function contested(snapshot: NodeSnapshot): WaitReport | null {
 /** Explains what a person has to mend before this node, or its etcd, goes on. */
 export function stuck({
   context: { lastExit, fault },
-  tags,
+  hasTag,
   ...snapshot
 }: NodeSnapshot): WaitReport | null {
-  if (!tags.has('waitsForOperator')) return null;
+  if (!hasTag('waitsForOperator')) return null;
   if (snapshot.matches('awaitingDisk')) {
     const repair = takeAction('repair-disk', 'Make the disk writable. e2d retries automatically.');
     return { rule: null, sentence: fault?.message ?? 'a disk cannot be used', ...advise(repair) };

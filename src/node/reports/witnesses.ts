@@ -1,6 +1,6 @@
+import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { quorumWitnesses } from '../../../machines/member/status.ts';
-import type { NodeContext } from '../../../machines/node/context.ts';
 import { isBeside, quorumOf, votersOf } from '../../../machines/quorum.ts';
 
 /**

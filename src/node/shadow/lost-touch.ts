@@ -1,4 +1,4 @@
-import type { NodeSnapshot } from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { startLooking } from '../../clock/keep-looking.ts';
 import type { Neighbour } from './neighbour.ts';

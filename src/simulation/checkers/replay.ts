@@ -1,14 +1,11 @@
-import { initialTransition } from 'xstate';
+import { checkpointOf } from '../../../machines/runtime/checkpoint.ts';
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
-import {
-  checkpointOf,
-  type NodeSnapshot,
-  type StepEffect,
-  stepOf,
-  transition,
-} from '../../../machines/runtime/step.ts';
+import type { StepEffect } from '../../../machines/runtime/run-chart.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
+import type { Step } from '../../../machines/runtime/step.ts';
+import { firstStep, nextStep } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
-import { type Coverage, countMarks, markedChart, tally } from '../coverage.ts';
+import { type Coverage, countMarks, markedCharts, tally } from '../coverage.ts';
 import type { Life } from '../life.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
@@ -20,11 +17,11 @@ import type { Checker, Violation } from './checker.ts';
 export class Replay implements Checker {
   readonly violations: Violation[] = [];
   readonly #coverage: Coverage;
-  readonly #chart: ReturnType<typeof markedChart>;
+  readonly #charts: ReturnType<typeof markedCharts>;
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
-    this.#chart = markedChart(coverage);
+    this.#charts = markedCharts(coverage);
   }
 
   finish(world: World): void {
@@ -39,13 +36,12 @@ export class Replay implements Checker {
   #divergence({ machine, settings, entries }: Life): string | null {
     let current: NodeSnapshot | null = null;
     let value: unknown = null;
+    const count = countMarks(this.#coverage);
     for (const { seq, event, snapshot, effects } of entries) {
-      const taken =
+      const step: Step =
         current === null
-          ? initialTransition(this.#chart, settings)
-          : transition(this.#chart, current, JSON.parse(JSON.stringify(event)));
-      countMarks(this.#coverage, taken[1]);
-      const step = stepOf(taken);
+          ? firstStep(settings, this.#charts)
+          : nextStep(current, plain(event), count);
       current = step.snapshot;
       this.#countReasons(step.effects);
       if (current.value !== value) this.#countStates(current);
@@ -63,8 +59,8 @@ export class Replay implements Checker {
   }
 
   #countStates(snapshot: NodeSnapshot): void {
-    const { _nodes, context } = snapshot;
-    for (const { id } of _nodes) {
+    const { charts, context } = snapshot;
+    for (const { id } of Object.values(charts).flatMap((chart) => chart._nodes)) {
       tally(this.#coverage.states, id);
       if (!this.#coverage.samples.has(id)) {
         this.#coverage.samples.set(id, plain(checkpointOf(snapshot)));

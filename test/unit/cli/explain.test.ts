@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { nodeMachine } from '../../../machines/node/machine.ts';
+import { charts } from '../../../machines/index.ts';
 import { rules } from '../../../machines/rules.ts';
 import { commands } from '../../../src/cli/commands.ts';
 import { renderTopic, renderTopicList } from '../../../src/cli/explain/render.ts';
@@ -13,7 +13,7 @@ import { newsMeanings } from '../../../src/runtime/news.ts';
 import { withDescendants } from '../../../src/visualize/chart.ts';
 import { readChart } from '../../../src/visualize/read-chart.ts';
 
-const chart = readChart('node', nodeMachine);
+const chart = readChart('node', charts.node);
 const states = withDescendants(chart.root);
 const transitions = states.flatMap((state) => state.transitions);
 const topics = topicsOf(chart);

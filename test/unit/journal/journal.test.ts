@@ -1,7 +1,8 @@
 import { appendFile, cp, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Checkpoint, nextStep, snapshotOf } from '../../../machines/runtime/step.ts';
+import { type Checkpoint, snapshotOf } from '../../../machines/runtime/checkpoint.ts';
+import { nextStep } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import { contextHash } from '../../../src/journal/context-hash.ts';
 import { openLogs } from '../../../src/journal/open-logs.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { AnyEventObject } from 'xstate';
-import type { NodeSettings } from '../../../machines/node/context.ts';
+import type { NodeSettings } from '../../../machines/node/settings.ts';
 import { firstEvent, firstStep, nextStep } from '../../../machines/runtime/step.ts';
 import type { Entry, Header } from '../../../src/journal/entry.ts';
 import type { RecordedStep } from '../../../src/journal/entry-encoder.ts';

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { initialTransition } from 'xstate';
 import type { CertificateReading } from '../../../machines/certificates/facts.ts';
+import { charts } from '../../../machines/index.ts';
 import type { ChangeOutcome } from '../../../machines/node/effects.ts';
-import { nodeMachine } from '../../../machines/node/machine.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
 import { rules } from '../../../machines/rules.ts';
 import { transition } from '../../../machines/runtime/step.ts';
@@ -410,8 +410,8 @@ const howTo = 'npm run simulate -- --seeds 450 --coverage docs/simulation-covera
 
 describe('the page of what the simulation reaches', () => {
   test.each([
-    ['States', stateNames(nodeMachine)],
-    ['Transitions', transitionNames(nodeMachine)],
+    ['States', stateNames(charts.node)],
+    ['Transitions', transitionNames(charts.node)],
     ['Guards', guardNames()],
     ['Rules', Object.keys(rules)],
     ['Faults', [...faultKinds]],

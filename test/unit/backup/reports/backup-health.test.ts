@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import type { SnapshotSettings } from '../../../../machines/node/context.ts';
+import type { SnapshotSettings } from '../../../../machines/node/settings.ts';
 import type { SnapshotReport } from '../../../../machines/status-report.ts';
 import { BackupHealth } from '../../../../src/backup/reports/backup-health.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { initialContext } from '../../../../machines/node/context.ts';
+import { initialContext } from '../../../../machines/index.ts';
 import { storeWarning } from '../../../../src/backup/reports/store-warning.ts';
 import { identity, peer, settings } from '../../../support/builders.ts';
 

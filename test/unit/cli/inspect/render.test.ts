@@ -1,12 +1,12 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { nodeMachine } from '../../../../machines/node/machine.ts';
+import { charts } from '../../../../machines/index.ts';
 import { enteredStates } from '../../../../src/cli/inspect/blocks.ts';
 import { renderInspect } from '../../../../src/cli/inspect/render.ts';
 import { readChart } from '../../../../src/visualize/read-chart.ts';
 import { askingRun, suspectingRun } from '../../../support/inspect-example.ts';
 
-const chart = readChart('node', nodeMachine);
+const chart = readChart('node', charts.node);
 const warnings = ['etcd 3.4 is past its end of life'];
 const suspecting = suspectingRun().report(undefined, warnings);
 const asking = askingRun().report(undefined, warnings);

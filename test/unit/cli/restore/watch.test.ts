@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer, RestoreOrder } from '../../../../machines/facts.ts';
+import { charts } from '../../../../machines/index.ts';
 import type { InspectReport } from '../../../../machines/inspect-report.ts';
 import type { NodeEffects } from '../../../../machines/node/effects.ts';
-import { nodeMachine } from '../../../../machines/node/machine.ts';
 import { steps } from '../../../../src/backup/reports/restore-steps.ts';
 import { followRestore } from '../../../../src/cli/restore/follow.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
@@ -245,7 +245,7 @@ test('every state that is told as a step is one of the chart', () => {
     paths.add(node.id);
     for (const child of node.states) walk(child);
   };
-  walk(readChart('node', nodeMachine).root);
+  walk(readChart('node', charts.node).root);
   const named = (state: string) => [...paths].some((path) => path.endsWith(`.${state}`));
   expect(Object.keys(steps).filter((state) => !named(state))).toEqual([]);
 });

@@ -1,13 +1,8 @@
 import type { AnyEventObject } from 'xstate';
-import type { NodeSettings } from '../../../../machines/node/context.ts';
-import {
-  checkpointOf,
-  firstEvent,
-  firstStep,
-  type NodeSnapshot,
-  nextStep,
-  type Step,
-} from '../../../../machines/runtime/step.ts';
+import type { NodeSettings } from '../../../../machines/node/settings.ts';
+import { checkpointOf } from '../../../../machines/runtime/checkpoint.ts';
+import type { NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
+import { firstEvent, firstStep, nextStep, type Step } from '../../../../machines/runtime/step.ts';
 import { statePath } from '../../../../machines/state-path.ts';
 import { contextHash } from '../../../../src/journal/context-hash.ts';
 import {

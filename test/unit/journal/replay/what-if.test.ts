@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { NodeSettings } from '../../../../machines/node/context.ts';
+import type { NodeSettings } from '../../../../machines/node/settings.ts';
 import { isDivergence, RunFold } from '../../../../src/journal/replay/run-fold.ts';
 import { type OutcomeDifference, WhatIf } from '../../../../src/journal/replay/what-if.ts';
 import { identity, member } from '../../../support/builders.ts';

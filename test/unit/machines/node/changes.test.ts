@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { recentReplacements, replacementPauseMs } from '../../../../machines/backup/change-log.ts';
+import { recordRestoreTests } from '../../../../machines/backup/restore-tests.ts';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { snapshotIsDue } from '../../../../machines/backup/taking-snapshots.ts';
-import { takeProofs } from '../../../../machines/node/backup-updates.ts';
 import { changesWarning } from '../../../../src/backup/reports/snapshot-status.ts';
 import { newsTeller } from '../../../../src/node/reports/cluster-news.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
@@ -149,7 +149,7 @@ describe('changes', () => {
     const daily = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 24 * hourMs } });
     const now = { ...followed().snapshot.context, settings: daily, observedAtMs: hours * hourMs };
     const proofs = { latest: null, ageMs: sinceProof * hourMs, newestId: 's1' };
-    expect(takeProofs(now, proofs)).toMatchObject({ backup: { toProve } });
+    expect(recordRestoreTests(now, proofs)).toMatchObject({ backup: { toProve } });
   });
 
   test('restart from a new snapshot at once when they cannot be continued', () => {

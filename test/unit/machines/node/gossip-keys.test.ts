@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { GossipKeyReading } from '../../../../machines/gossip-key-facts.ts';
-import type { StepEffect } from '../../../../machines/runtime/step.ts';
-import { firstStep, type NodeSnapshot, nextStep } from '../../../../machines/runtime/step.ts';
+import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
+import type { NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
+import { firstStep, nextStep } from '../../../../machines/runtime/step.ts';
 import { settings } from '../../../support/builders.ts';
 import { prepared, settledVoter } from '../../../support/chart-run.ts';
 

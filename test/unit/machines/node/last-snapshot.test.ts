@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
-import type { NodeSettings } from '../../../../machines/node/context.ts';
+import type { NodeSettings } from '../../../../machines/node/settings.ts';
 import { lastSnapshotNews } from '../../../../src/backup/reports/last-snapshot-news.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';

@@ -3,8 +3,8 @@ import type { SnapshotOrigin } from '../../../../machines/backup/snapshot-facts.
 import type { Identity, Peer, PinnedPlan, PinnedSnapshot } from '../../../../machines/facts.ts';
 import { type PlanStep, planStep, proposalOf } from '../../../../machines/lifecycle/plan.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
-import type { NodeSettings } from '../../../../machines/node/context.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
+import type { NodeSettings } from '../../../../machines/node/settings.ts';
 import { bound, plan as boundPlan } from '../../../support/bound-to-go-back.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import {

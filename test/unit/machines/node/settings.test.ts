@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterOrders, EtcdSettings } from '../../../../machines/cluster-orders.ts';
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
-import { forgetOrderFault, takeTurn } from '../../../../machines/node/certificate-updates.ts';
-import type { NodeSettings } from '../../../../machines/node/context.ts';
+import type { NodeSettings } from '../../../../machines/node/settings.ts';
 import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
 import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.ts';
+import { forgetRequestError, takeTurn } from '../../../../machines/rolling-restart/results.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -81,7 +81,7 @@ describe('S25: settings for every member', () => {
 
   test('of another version get a new snapshot when they are requested again', () => {
     const secured = { ...leader({}).context, securedSettings: mark };
-    expect(forgetOrderFault(secured)).toMatchObject({ securedSettings: null });
+    expect(forgetRequestError(secured)).toMatchObject({ securedSettings: null });
   });
 
   test('of another version are watched for a while, unless nobody comes after this member', () => {
@@ -214,12 +214,12 @@ describe('S27: a blocker in the preflight of a node', () => {
 
   test('outlasts a restart for certificates, and ends with the next request', () => {
     const run = leader({ settingsMark: mark });
-    expect(forgetOrderFault(run.context)).not.toHaveProperty('settingsBlocker');
+    expect(forgetRequestError(run.context)).not.toHaveProperty('settingsBlocker');
     run.done('takeTurn', { kind: 'blocked', mark, cause: 'Bad flag.' });
     const granted = { kind: 'granted', leaseId: '7', untilMs: 15_000 } as const;
     const later = { ...run.context, ...takeTurn(run.context, granted) };
     expect(restartsUnderWay(later)?.fallbacks).toEqual(['etcd on a was not restarted: Bad flag.']);
-    expect(forgetOrderFault(later)).toMatchObject({ settingsBlocker: null });
+    expect(forgetRequestError(later)).toMatchObject({ settingsBlocker: null });
   });
 
   test('is a download that fails three times, and ends when it succeeds', () => {

@@ -1,12 +1,8 @@
 import { expect, test } from 'vitest';
-import {
-  checkpointOf,
-  firstStep,
-  type NodeSnapshot,
-  nextStep,
-  type StepEffect,
-  snapshotOf,
-} from '../../../../machines/runtime/step.ts';
+import { checkpointOf, snapshotOf } from '../../../../machines/runtime/checkpoint.ts';
+import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
+import type { NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
+import { firstStep, nextStep } from '../../../../machines/runtime/step.ts';
 import { settings } from '../../../support/builders.ts';
 import { observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 

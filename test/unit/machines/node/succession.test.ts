@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { ClusterAnswer } from '../../../../machines/facts.ts';
-import { rebuildMs } from '../../../../machines/node/delays.ts';
+import { rebuildMs } from '../../../../machines/member/other-clusters.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { nextStep } from '../../../../machines/runtime/step.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
@@ -157,9 +157,9 @@ describe('S15: a second cluster of our origin', () => {
       const run = restarted().done('launchEtcd', { pid: 7 }).send(surveyed);
       expect(run.state).toBe('active.yielding');
       run.done('stopEtcd', null, 'endReplacedEtcd');
-      const { identity: own } = run.input('writeIdentity', 'noteSuccessor');
+      const { identity: own } = run.input('writeIdentity', 'recordSuccessor');
       expect(own.supersededBy).toEqual(supersededBy);
-      run.done('writeIdentity', own, 'noteSuccessor');
+      run.done('writeIdentity', own, 'recordSuccessor');
       expect(run.state).toContain('deciding.awaitingOperator');
       expect(reportOf(run).waitingFor).toMatchObject({
         rule: 'S15',
@@ -342,9 +342,9 @@ describe('S15: a second cluster of our origin', () => {
     run.send({ type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } });
     expect(run.state).toContain('awaitingOperator.asking');
     run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
-    const { identity: own } = run.elapse('rivalHeld').input('writeIdentity', 'noteSuccessor');
+    const { identity: own } = run.elapse('rivalHeld').input('writeIdentity', 'recordSuccessor');
     expect(own.supersededBy).toEqual({ clusterId: 'c2', lineage: 'l2' });
-    run.done('writeIdentity', own, 'noteSuccessor');
+    run.done('writeIdentity', own, 'recordSuccessor');
     expect(run.state).toContain('deciding.awaitingOperator.asking');
     expect(start(own).context.decision).toMatchObject({ kind: 'ask', rule: 'S15' });
   });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { AnyEventObject } from 'xstate';
-import type { StepEffect } from '../../../../machines/runtime/step.ts';
+import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
 import { logSteps } from '../../../../src/node/reports/log-lines.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';

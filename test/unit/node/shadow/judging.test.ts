@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { identityBeside } from '../../../../machines/lifecycle/identity-beside.ts';
-import { anyData } from '../../../../machines/node/context.ts';
+import { anyData } from '../../../../machines/node/facts.ts';
 import { firstStep, nextStep } from '../../../../machines/runtime/step.ts';
 import { shows } from '../../../../src/node/shadow/come-true.ts';
 import { afterOneWrite } from '../../../../src/node/shadow/judge-change.ts';

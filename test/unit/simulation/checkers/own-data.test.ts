@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { StepEffect } from '../../../../machines/runtime/step.ts';
+import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
 import { OwnDataKept } from '../../../../src/simulation/checkers/own-data.ts';
 import {
   answerOf,

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import type { StepEffect } from '../../../../machines/runtime/step.ts';
+import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
 import type { DriverEntry } from '../../../../src/runtime/driver.ts';
 import { Reasons } from '../../../../src/simulation/checkers/reasons.ts';
 import type { Life } from '../../../../src/simulation/life.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
-import type { StepEffect } from '../../../../machines/runtime/step.ts';
+import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
 import { Restores } from '../../../../src/simulation/checkers/restores.ts';
 import { sealed } from '../../../../src/simulation/etcd/keyspace.ts';
 import { restoredData } from '../../../../src/simulation/etcd/restored-data.ts';

@@ -1,0 +1,65 @@
+import type { Fault } from '../facts.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import { changeLogEndsSoon } from './change-log.ts';
+import type { BackupContext, BackupUpdate } from './context.ts';
+import { snapshotsAreOurs } from './responsibility.ts';
+import type { ProofStatus, SnapshotProof } from './snapshot-facts.ts';
+import { withSnapshotFacts } from './taking-snapshots.ts';
+
+export function restoreTestsAreOurs(context: BackupContext): boolean {
+  return snapshotsAreOurs(context) && context.settings.snapshots?.verifyIntervalMs !== null;
+}
+
+export function restoreTestIsDue({ backup }: BackupContext): boolean {
+  return backup.toProve !== null;
+}
+
+const longestPauseMs = 600_000;
+
+/** Checks often enough that a restore test is never much overdue. */
+export function restoreTestPauseMs({ settings }: BackupContext): number {
+  return Math.min((settings.snapshots?.verifyIntervalMs ?? longestPauseMs) / 4, longestPauseMs);
+}
+
+export function restoreTestsRequest({ identity }: BackupContext): EffectInput<'readProofs'> {
+  return {
+    lineage: identity.lineage ?? '',
+    ...because('S6', 'a backup counts for nothing until it was restored'),
+  };
+}
+
+export function restoreTestRequest({ backup }: BackupContext): EffectInput<'proveSnapshot'> {
+  return {
+    snapshotId: backup.toProve ?? '',
+    ...because('S6', 'the latest proof is older than it may become'),
+  };
+}
+
+/**
+ * The newest snapshot is to be proven once the latest proof is older than it may become. Or sooner,
+ * with all changes behind it: at its time the proof would find only the first behind the next one.
+ */
+export function recordRestoreTests(context: BackupContext, status: ProofStatus): BackupUpdate {
+  const { latest, ageMs, newestId } = status;
+  const { verifyIntervalMs: allowedMs = null, fullIntervalMs = 0 } =
+    context.settings.snapshots ?? {};
+  const isEarly = changeLogEndsSoon(context) && (ageMs ?? 0) >= fullIntervalMs / 2;
+  const soonerMs = isEarly ? fullIntervalMs : 0;
+  // The successor of a snapshot that failed is tested without waiting for the interval.
+  const isRetest = latest?.outcome === 'failed' && latest.snapshotId !== newestId;
+  const isDue = allowedMs !== null && (ageMs === null || ageMs + soonerMs >= allowedMs || isRetest);
+  return withSnapshotFacts(context, {
+    proof: latest,
+    toProve: isDue ? newestId : null,
+    proofFault: null,
+  });
+}
+
+export function recordRestoreTest(context: BackupContext, proof: SnapshotProof): BackupUpdate {
+  return withSnapshotFacts(context, { proof, toProve: null, proofFault: null });
+}
+
+export function recordRestoreTestError(context: BackupContext, proofFault: Fault): BackupUpdate {
+  return withSnapshotFacts(context, { proofFault });
+}

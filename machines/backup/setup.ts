@@ -1,0 +1,92 @@
+import { backoffMs } from '../runtime/backoff.ts';
+import { chartSetup } from '../runtime/chart-setup.ts';
+import { replacementPauseMs } from './change-log.ts';
+import { backupContext } from './context.ts';
+import {
+  noLongerStandsIn,
+  snapshotsAreNotOurs,
+  snapshotsAreOurs,
+  standInPauseMs,
+  standsInForLeader,
+} from './responsibility.ts';
+import {
+  recordRestoreTest,
+  recordRestoreTestError,
+  recordRestoreTests,
+  restoreTestIsDue,
+  restoreTestPauseMs,
+  restoreTestsAreOurs,
+} from './restore-tests.ts';
+import {
+  changeLogIsDue,
+  changeLogMustStop,
+  changesAreReady,
+  forgetFollowed,
+  recordChangesError,
+  recordFollowedChanges,
+  recordStoredChanges,
+} from './storing-changes.ts';
+import {
+  forgetSnapshots,
+  logIsSuperseded,
+  pruningIsDue,
+  recordPruning,
+  recordSnapshot,
+  recordSnapshotError,
+  snapshotIsDue,
+  snapshotIsToBeReplaced,
+  snapshotPauseMs,
+  snapshotRetryMs,
+  storeIsFull,
+  votersHaveChanged,
+} from './taking-snapshots.ts';
+
+export const backupSetup = chartSetup({
+  context: backupContext,
+  invokes: [
+    'takeSnapshot',
+    'thinStore',
+    'readProofs',
+    'proveSnapshot',
+    'followChanges',
+    'storeChanges',
+  ],
+  guards: {
+    standsInForLeader,
+    snapshotsAreOurs,
+    noLongerStandsIn,
+    snapshotsAreNotOurs,
+    votersHaveChanged,
+    snapshotIsToBeReplaced,
+    logIsSuperseded,
+    snapshotIsDue,
+    pruningIsDue,
+    storeIsFull,
+    restoreTestsAreOurs,
+    restoreTestIsDue,
+    changeLogIsDue,
+    changeLogMustStop,
+    changesAreReady,
+  },
+  actions: {
+    recordSnapshot,
+    recordSnapshotError,
+    recordStoredChanges,
+    recordChangesError,
+    recordPruning,
+    recordRestoreTests,
+    recordRestoreTestError,
+    recordRestoreTest,
+    recordFollowedChanges,
+    forgetSnapshots,
+    forgetFollowed,
+  },
+  delays: {
+    standInPause: standInPauseMs,
+    snapshotPause: snapshotPauseMs,
+    snapshotRetry: snapshotRetryMs,
+    replacementPause: replacementPauseMs,
+    proofPause: restoreTestPauseMs,
+    changesRetry: (context) => backoffMs(context.changes?.failures ?? 0, [1_000, 30_000], context),
+  },
+});

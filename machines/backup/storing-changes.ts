@@ -1,0 +1,86 @@
+import type { NodeContext } from '../context.ts';
+import type { Fault } from '../facts.ts';
+import type { NodeEffects } from '../node/effects.ts';
+import type { NodeObservers } from '../node/observers.ts';
+import { because } from '../runtime/effect-input.ts';
+import { changesAreWanted, whyChangeLogEnded } from './change-log.ts';
+import type { BackupContext, BackupUpdate } from './context.ts';
+import type { ChangeFacts } from './facts.ts';
+import { snapshotsAreOurs } from './responsibility.ts';
+import type { FollowedChanges, StoredChanges } from './snapshot-facts.ts';
+
+export function changeLogIsDue(context: BackupContext): boolean {
+  const { last } = context.backup;
+  const isThere = last !== null && whyChangeLogEnded(context) === null;
+  return changesAreWanted(context) && isThere && snapshotsAreOurs(context);
+}
+
+/** Also true once there is another full snapshot: changes are then followed from there. */
+export function changeLogMustStop(context: BackupContext): boolean {
+  const { followed } = context.changes ?? {};
+  const isAnother = followed !== undefined && followed.snapshotId !== context.backup.last?.id;
+  return isAnother || !changeLogIsDue(context);
+}
+
+export function changesAreReady({ changes }: BackupContext): boolean {
+  return changes?.followed?.waits ?? false;
+}
+
+export function followRequest({ backup }: BackupContext): NodeObservers['followChanges'] {
+  return { snapshotId: backup.last?.id ?? '' };
+}
+
+export function storeChangesRequest({
+  backup,
+}: Pick<NodeContext, 'backup'>): NodeEffects['storeChanges']['input'] {
+  return {
+    snapshotId: backup.last?.id ?? '',
+    ...because('S6', 'what was written is safe only once it is in the store'),
+  };
+}
+
+/** Returns an update that changes only the given facts about changes. */
+function withChangeFacts({ changes }: BackupContext, news: Partial<ChangeFacts>): BackupUpdate {
+  return { changes: { failures: 0, ...changes, ...news } };
+}
+
+/** They are not followed any more; the next time that may be from another full snapshot. */
+export function forgetFollowed({ changes }: BackupContext): BackupUpdate {
+  if (changes === undefined) return {};
+  const { followed: _, ...rest } = changes;
+  return { changes: rest };
+}
+
+export function recordFollowedChanges(
+  context: BackupContext,
+  followed: FollowedChanges,
+): BackupUpdate {
+  const { snapshotId, ended: sentence, restorableUpTo, isSuperseded } = followed;
+  // This node then looks up the newest change log, as when it first takes over.
+  if (isSuperseded) return { backup: { ...context.backup, last: null } };
+  const loss = restorableUpTo === undefined ? {} : { restorableUpTo };
+  const ended = sentence && { snapshotId, sentence, ...loss };
+  return withChangeFacts(context, { followed, ...(ended && { ended }) });
+}
+
+export function recordStoredChanges(
+  context: BackupContext,
+  stored: StoredChanges | null,
+): BackupUpdate {
+  const { followed, fault: _, ...rest } = { ...context.changes };
+  // More may have come to lie ready meanwhile.
+  const waits = stored !== null && (followed?.revision ?? 0) > stored.revision;
+  const isBehind = waits && stored.snapshotId === followed?.snapshotId;
+  return {
+    changes: {
+      ...rest,
+      failures: 0,
+      ...(followed && { followed: { ...followed, waits: isBehind } }),
+      ...(stored && { stored }),
+    },
+  };
+}
+
+export function recordChangesError(context: BackupContext, fault: Fault): BackupUpdate {
+  return withChangeFacts(context, { fault, failures: (context.changes?.failures ?? 0) + 1 });
+}

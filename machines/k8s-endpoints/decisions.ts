@@ -1,0 +1,71 @@
+import { clusterView } from '../context.ts';
+import { ancestorsOf } from '../lifecycle/ancestry.ts';
+import { isResponsibleNode, rivalsAreAlive } from '../member/status.ts';
+import { healthyVoters, votersOf } from '../quorum.ts';
+import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
+import { defineContext } from '../runtime/chart-context.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import type { ClientEndpoint } from './facts.ts';
+
+export const endpointsContext = defineContext({
+  publishes: { endpoints: null },
+  keeps: {},
+  reads: clusterView,
+});
+
+type EndpointsContext = ContextOf<typeof endpointsContext>;
+type EndpointsUpdate = UpdateOf<typeof endpointsContext>;
+
+/**
+ * Kubernetes is to be told where clients find the cluster, and it is this node's duty. Beside a
+ * rival cluster nobody moves the clients: what was last said stands until there is one again.
+ */
+export function endpointsAreOurs(context: EndpointsContext): boolean {
+  const { settings, identity, observation } = context;
+  const isWanted = settings.kubernetesService !== undefined && identity.lineage !== null;
+  return isWanted && observation !== null && !rivalsAreAlive(context) && isResponsibleNode(context);
+}
+
+export function endpointsAreNotOurs(context: EndpointsContext): boolean {
+  return !endpointsAreOurs(context);
+}
+
+export function endpointsHaveChanged(context: EndpointsContext): boolean {
+  return JSON.stringify(clientEndpoints(context)) !== JSON.stringify(context.endpoints);
+}
+
+/** Returns where clients find the voters, by name; a learner serves none. */
+function clientEndpoints({ observation }: EndpointsContext): readonly ClientEndpoint[] {
+  if (observation === null) return [];
+  const healthy = healthyVoters(observation.members, observation.statuses);
+  return votersOf(observation.members)
+    .flatMap((member) => {
+      const { name, clientUrls } = member;
+      const [clientUrl] = clientUrls;
+      return clientUrl === undefined
+        ? []
+        : [{ name, clientUrl, isReady: healthy.includes(member) }];
+    })
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Remembers what Kubernetes is told from now on. */
+export function recordEndpoints(context: EndpointsContext): EndpointsUpdate {
+  return { endpoints: clientEndpoints(context) };
+}
+
+export function forgetEndpoints(): EndpointsUpdate {
+  return { endpoints: null };
+}
+
+export function endpointsRequest(context: EndpointsContext): EffectInput<'publishEndpoints'> {
+  const { settings, identity, endpoints } = context;
+  return {
+    service: settings.kubernetesService ?? { namespace: '', name: '' },
+    lineage: identity.lineage ?? '',
+    ancestors: ancestorsOf(identity).map(({ lineage }) => lineage),
+    endpoints: endpoints ?? [],
+    ...because('S24', 'clients are to find the members that answer now'),
+  };
+}

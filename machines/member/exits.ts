@@ -1,0 +1,83 @@
+import type { EtcdExitKind, EtcdExitReason } from '../exit-facts.ts';
+import { backoffMs } from '../runtime/backoff.ts';
+import type { MemberContext, MemberUpdate } from './context.ts';
+import { isCrash, withCrash } from './crashes.ts';
+import { recordFallbackFailure } from './fallback.ts';
+import { forgetEtcd } from './observations.ts';
+import { firstLaunchNeverServed, nodesWithQuorum } from './status.ts';
+
+/** The starts in a row that fail by the same passing trouble before it counts as lasting. */
+const passingFailures = 8;
+
+/**
+ * Data that the system refused to read is damaged only if that lasts, and while others have quorum:
+ * they can replace it. Everybody else has nothing better, and goes on trying.
+ */
+export function kindOfExit(
+  context: MemberContext,
+  { kind, mayPass }: EtcdExitReason,
+): EtcdExitReason['kind'] {
+  const isReplaceable =
+    context.failedStarts >= passingFailures && nodesWithQuorum(context).length > 0;
+  return mayPass && !isReplaceable ? 'crashed' : kind;
+}
+
+export function exitIs(
+  _: MemberContext,
+  { kind, is }: { readonly kind: EtcdExitKind; readonly is: EtcdExitKind },
+): boolean {
+  return kind === is;
+}
+
+/** Exits whose cause stays until somebody, or time, takes it away: they are tried again slowly. */
+const obstructedExits: readonly EtcdExitKind[] = [
+  'port-taken',
+  'disk-full',
+  'bad-flags',
+  'newer-data',
+  'data-dir-permissions',
+];
+
+export function exitIsObstructed(_: MemberContext, kind: EtcdExitKind): boolean {
+  return obstructedExits.includes(kind);
+}
+
+/** Exits of an etcd that has not come as far as its data dir. */
+const earlyExits: readonly EtcdExitKind[] = ['bad-flags', 'port-taken', 'data-dir-permissions'];
+
+/**
+ * The first launch of a plan came to nothing, and nothing was written: without this the node would
+ * take itself for one that lost its disk (S8).
+ */
+export function launchIsUnused(context: MemberContext, kind: EtcdExitKind): boolean {
+  return firstLaunchNeverServed(context) && earlyExits.includes(kind);
+}
+
+export function recordExit(context: MemberContext, reason: EtcdExitReason): MemberUpdate {
+  return {
+    ...forgetEtcd(),
+    lastExit: reason,
+    ...recordFallbackFailure(context, {
+      failure: reason.sentence,
+      isDataNewer: reason.kind === 'newer-data',
+    }),
+    failedStarts: context.failedStarts + 1,
+  };
+}
+
+export function countCrash(
+  { crashes }: MemberContext,
+  exit: { readonly atMs: number; readonly reason: EtcdExitReason },
+): MemberUpdate {
+  return isCrash(exit.reason.kind) ? { crashes: withCrash(crashes, exit) } : {};
+}
+
+/** The first and the longest pause before etcd is started again. */
+export const restartBoundsMs = [500, 30_000] as const;
+
+/** Doubles with every failed start, and with every crash in a streak. */
+export function restartBackoffMs(context: MemberContext): number {
+  const { failedStarts, crashes, lastExit } = context;
+  const streak = isCrash(lastExit?.kind) ? (crashes?.streak ?? 0) : 0;
+  return backoffMs(Math.max(failedStarts, streak), restartBoundsMs, context);
+}

@@ -1,0 +1,97 @@
+import { seekerOf } from '../node/identities.ts';
+import { onObserverBroken, withField } from '../runtime/params.ts';
+import type { MemberContext } from './context.ts';
+import { memberSetup } from './setup.ts';
+
+/** Asks the other nodes whether another cluster has replaced this one, until this one serves. */
+const askForSuccessor = {
+  id: 'surveySuccessor',
+  src: 'surveySuccessor',
+  input: ({ context }: { readonly context: MemberContext }) => seekerOf(context),
+  onError: onObserverBroken,
+} as const;
+
+/** etcd must stop, because the new cluster would lack any write that it acknowledges. */
+const whenReplaced = {
+  guard: withField('clusterWasReplaced', 'answer'),
+  target: '#member.inactive',
+  actions: withField('send cluster.replaced', 'answer'),
+  meta: { rule: 'S15' },
+} as const;
+
+/** An operator may have requested other settings, because etcd does not start here. */
+const whenOrdered = {
+  actions: withField('send cluster.answered', 'answer'),
+  meta: { rule: 'S25' },
+} as const;
+
+/** An interrupted restore has split the cluster, so this node returns to the others. */
+const whenNeededBack = {
+  guard: 'oldClusterNeedsUs',
+  target: '#member.inactive',
+  actions: 'send restore.incomplete',
+  meta: { rule: 'S18' },
+} as const;
+
+/** If a member has two disks, the older one must not become part of a quorum. */
+const besideSecondDisk = {
+  guard: 'memberHasSecondDisk',
+  target: '#member.inactive',
+  actions: 'send disk.duplicated',
+  meta: { rule: 'S22' },
+} as const;
+
+/** The region for quorum: linearizable reads of the cluster, through this node's own etcd. */
+export const quorumRegion = memberSetup.createStateConfig({
+  description: 'Quorum, as a linearizable read through our own etcd tells.',
+  initial: 'unknown',
+  states: {
+    unknown: {
+      description: 'Not asked yet: others may know that our cluster was replaced (S15).',
+      invoke: askForSuccessor,
+      on: { 'cluster.surveyed': [whenReplaced, whenOrdered] },
+      always: [
+        { guard: 'quorumIsHeld', target: 'held' },
+        { guard: 'quorumIsLost', target: 'lost' },
+        whenNeededBack,
+        besideSecondDisk,
+      ],
+    },
+    held: {
+      description: 'A linearizable read succeeded.',
+      always: [
+        { guard: 'etcdIsNotProbed', target: 'unknown' },
+        { guard: 'quorumIsLost', target: 'lost' },
+      ],
+    },
+    lost: {
+      description: 'Linearizable reads fail: nothing is changed until they succeed again (S10).',
+      tags: ['danger'],
+      invoke: askForSuccessor,
+      on: {
+        'cluster.surveyed': [
+          whenReplaced,
+          {
+            guard: withField('answerIsRebuilt', 'answer'),
+            target: '#member.inactive',
+            actions: withField('send cluster.rebuilt', 'answer'),
+            meta: { rule: 'S15' },
+          },
+          {
+            guard: withField('clusterHasOldAddress', 'answer'),
+            target: '#member.inactive',
+            actions: withField('send address.outdated', 'answer'),
+            meta: { rule: 'S22' },
+          },
+          whenOrdered,
+        ],
+      },
+      always: [
+        { guard: 'etcdIsNotProbed', target: 'unknown' },
+        { guard: 'quorumIsHeld', target: 'held' },
+        whenNeededBack,
+        besideSecondDisk,
+      ],
+    },
+  },
+});

@@ -1,0 +1,133 @@
+import { ordersIn } from '../cluster-orders.ts';
+import type { ClusterRecord, Fault } from '../facts.ts';
+import { isOutdated } from '../lifecycle/cluster-record.ts';
+import { isBoundToGoBack } from '../lifecycle/going-back.ts';
+import type { LineageParent } from '../lineage-facts.ts';
+import { changeRequest } from '../membership/change-inputs.ts';
+import { message } from '../messages.ts';
+import { settledIdentity } from '../node/identities.ts';
+import type { OwnProbe } from '../probe-facts.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import type { MemberContext, MemberUpdate } from './context.ts';
+import { hasEnded, ownStatus } from './status.ts';
+
+export function hasCaughtUp({ steadySinceMs, settings }: MemberContext, atMs: number): boolean {
+  return steadySinceMs !== null && atMs - steadySinceMs >= settings.learnerSteadyMs;
+}
+
+/** The record of our cluster tells of a later order than this node remembers. */
+export function desiredStateHasChanged({ identity }: MemberContext, { size }: OwnProbe): boolean {
+  if (size === undefined || size.lineage !== identity.lineage) return false;
+  if (isOutdated(size, identity)) return false;
+  return (
+    hasEnded(identity) || JSON.stringify(ordersIn(size)) !== JSON.stringify(ordersIn(identity))
+  );
+}
+
+/** A cluster of one, which does without gossip, is to have other members. */
+export function growsFromOne({ identity }: MemberContext): boolean {
+  return identity.requiredSize === 1 && (identity.wantedSize ?? 1) > 1;
+}
+
+export function promotionRequest(context: MemberContext): EffectInput<'changeMembership'> {
+  return {
+    ...changeRequest(context),
+    change: { kind: 'promote', memberId: ownStatus(context)?.memberId ?? '' },
+    ...because('S13', 'this learner has stayed within the lag of its leader for the stated time'),
+  };
+}
+
+export function moveRequest(context: MemberContext): EffectInput<'changeMembership'> {
+  const { identity, settings } = context;
+  const { peerUrl, clientUrl } = settings;
+  return {
+    ...changeRequest(context),
+    endpoints: [clientUrl],
+    change: { kind: 'move', memberId: identity.memberId ?? '', peerUrl, isUnheard: false },
+    ...because('S10', `whoever joins this member would look for it elsewhere than at ${peerUrl}`),
+  };
+}
+
+export function meetPeersRequest({ identity }: MemberContext): EffectInput<'meetPeers'> {
+  return {
+    identity,
+    ...because(
+      'S25',
+      `an operator wants a cluster of ${identity.wantedSize}, and this node is alone`,
+    ),
+  };
+}
+
+export function recordRequest(context: MemberContext): EffectInput<'recordCluster'> {
+  const { identity } = context;
+  const plan = isBoundToGoBack(identity) ? undefined : identity.plan?.plan;
+  const clusterId = ownStatus(context)?.clusterId ?? '';
+  // Its record may be gone while a node joins: the members still know what it said.
+  const mate = context.peers.find((peer) => peer.clusterId === clusterId && peer.lineage !== null);
+  const lineage = identity.lineage ?? plan?.id ?? mate?.lineage ?? clusterId;
+  return {
+    record: recordOf(context, lineage),
+    restored: plan?.snapshot ?? null,
+    ...(plan?.snapshot
+      ? because('S5', 'what e2d wrote before the snapshot is no longer so, and watchers must know')
+      : because('S7', 'nodes of another cluster size must be able to see that they are')),
+  };
+}
+
+/** S22: clients may delete or overwrite the cluster's record, but the members still know it. */
+export function keptRecordRequest(context: MemberContext): EffectInput<'keepRecord'> {
+  return {
+    record: recordOf(context, context.identity.lineage ?? ''),
+    ...because('S22', 'clients may delete what e2d has written of this cluster'),
+  };
+}
+
+/** The record of a lineage, with all that this node remembers of it. */
+function recordOf({ identity }: MemberContext, lineage: string): ClusterRecord {
+  const { parentLineage, parent = parentOf(parentLineage), ancestors } = identity;
+  const isKnown = identity.lineage === lineage && parent !== undefined;
+  return {
+    lineage,
+    ...ordersIn(identity),
+    ...(isKnown ? { parent } : {}),
+    ...(ancestors === undefined ? {} : { ancestors }),
+  };
+}
+
+/** Returns the parent as identities of earlier versions know it: by its lineage only. */
+function parentOf(lineage: string | undefined): LineageParent | undefined {
+  return lineage === undefined ? undefined : { lineage, snapshotId: 'unknown', revision: 0 };
+}
+
+export function settledPinRequest(context: MemberContext): EffectInput<'writeIdentity'> {
+  return {
+    identity: settledIdentity(context),
+    ...because('S8', 'a member that loses its disk must know that it was one'),
+  };
+}
+
+/** S2: an older copy of a disk votes as if it were whole, and entries that it lacks can be lost. */
+export function reachRequest({ data, identity }: MemberContext): EffectInput<'rememberReach'> {
+  const { servedWithout } = data.kind === 'readable' ? data : {};
+  return {
+    requiredSize: identity.requiredSize,
+    ...(servedWithout === undefined ? {} : { servedWithout }),
+    ...because('S2', 'an older copy of its disk must be told from it'),
+  };
+}
+
+export function publishRequest({ identity }: MemberContext): EffectInput<'publishCertificates'> {
+  return {
+    member: { id: identity.memberId ?? '', name: identity.name },
+    ...because('S18', 'no change of authorities may lock anybody out'),
+  };
+}
+
+export function recordSettleError({ failedSettles }: MemberContext, fault: Fault): MemberUpdate {
+  return { failedSettles: failedSettles + 1, send: [message('error.reported', fault)] };
+}
+
+export function recordSettled(): MemberUpdate {
+  return { failedSettles: 0, send: [message('member.settled')] };
+}

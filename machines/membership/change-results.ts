@@ -1,0 +1,39 @@
+import type { NodeContext } from '../context.ts';
+import { message } from '../messages.ts';
+import type { ChangeOutcome } from '../node/effects.ts';
+import { backoffMs } from '../runtime/backoff.ts';
+
+interface ChangeCounter {
+  /** The number of this chart's membership changes in a row that were refused or failed. */
+  readonly failedChanges: number;
+}
+
+export const noFailedChanges: ChangeCounter = { failedChanges: 0 };
+
+export function changeIsDone(_: unknown, outcome: ChangeOutcome): boolean {
+  return outcome.kind === 'done';
+}
+
+export function changeIsRefused(_: unknown, outcome: ChangeOutcome): boolean {
+  return outcome.kind === 'refused';
+}
+
+export function changeIsCapped(_: unknown, outcome: ChangeOutcome): boolean {
+  if ('isPaused' in outcome) return false;
+  return outcome.kind === 'refused' && outcome.refusal.rule === 'S14';
+}
+
+/** Counts the outcome for the chart that asked, and passes it on to the others. */
+export function recordChange({ failedChanges }: ChangeCounter, outcome: ChangeOutcome) {
+  return {
+    failedChanges: outcome.kind === 'done' ? 0 : failedChanges + 1,
+    send: [message('change.answered', outcome)],
+  };
+}
+
+export function refusalRetryMs(context: ChangeCounter & Pick<NodeContext, 'settings'>): number {
+  return backoffMs(context.failedChanges, [1_000, 10_000], context);
+}
+
+/** The pause after the hourly cap on removals has been reached (S14). */
+export const capRetryMs = 60_000;

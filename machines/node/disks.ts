@@ -1,0 +1,161 @@
+import type { StoreReading } from '../backup/snapshot-facts.ts';
+import type { NodeContext } from '../context.ts';
+import type { HostSurvey, OwnData } from '../disk-facts.ts';
+import type { Fault } from '../facts.ts';
+import { withoutNeedlessRestore } from '../lifecycle/going-back.ts';
+import { firstLaunchNeverServed } from '../member/status.ts';
+import { message } from '../messages.ts';
+import type { CloudPlace } from '../probe-facts.ts';
+import type { SupervisorContext, SupervisorUpdate } from './context.ts';
+import type { SupervisorFacts } from './facts.ts';
+import { anyData } from './facts.ts';
+import { beforeLaunch } from './identities.ts';
+import { recordPeers } from './peers.ts';
+import type { Prepared } from './prepared.ts';
+
+export function recordPrepared(context: SupervisorContext, prepared: Prepared): SupervisorUpdate {
+  const { identity, data, peers = [], unheard, undiscovered } = prepared;
+  return {
+    identity,
+    data,
+    dataIsSeen: true,
+    occupied: prepared.occupied ?? null,
+    adoptedPid: prepared.adoptedPid,
+    store: prepared.store,
+    shutdownCheck: prepared.shutdownCheck,
+    etcdVersion: prepared.etcdVersion,
+    lastEtcdVersion: prepared.lastEtcdVersion,
+    ...recordPeers({ identity, data, answer: context.answer }, { peers, unheard, undiscovered }),
+    send: [message('node.prepared', prepared)],
+  };
+}
+
+export function diskIsInTrouble(_: SupervisorContext, { code }: Fault): boolean {
+  return ['E2D_DISK', 'E2D_DATA_DIR'].includes(code);
+}
+
+export function recordDiskError(context: SupervisorContext, fault: Fault): SupervisorUpdate {
+  return { fault, failedPreparations: context.failedPreparations + 1 };
+}
+
+export function recordError(_: SupervisorContext, fault: Fault): SupervisorUpdate {
+  return { fault };
+}
+
+/** Takes in one look at this node's disks. */
+export function recordDiskCheck(context: SupervisorContext, survey: HostSurvey): SupervisorUpdate {
+  const condemned = stillCondemned(context, survey);
+  const data = dataSeen(context, survey, condemned);
+  // Nothing was ever acknowledged from here, so the launch may be made again (S18).
+  const isUnused =
+    data.kind === 'none' && (survey.abandonedStart || firstLaunchNeverServed(context));
+  return {
+    dataIsSeen: true,
+    condemned,
+    occupied: survey.occupied ?? null,
+    lostAddress: survey.lostAddress ?? null,
+    data,
+    identity: isUnused
+      ? beforeLaunch(context.identity)
+      : withoutNeedlessRestore(context.identity, data),
+    etcdVersion: survey.etcd?.version ?? context.etcdVersion,
+    lastEtcdVersion: survey.etcd === undefined ? context.lastEtcdVersion : survey.etcd.last,
+    ...recordPlace(context, survey.place),
+  };
+}
+
+/** Takes in what the cloud has said of this machine since the start, if anything. */
+export function recordPlace(
+  { settings }: SupervisorContext,
+  place: CloudPlace | undefined,
+): SupervisorUpdate {
+  if (place === undefined) return {};
+  const { machineIsUnknown: _, ...known } = settings;
+  // A zone that the operator named stands.
+  return { settings: { ...place, ...known } };
+}
+
+/**
+ * Returns etcd's verdict that its data is damaged, while it is about the same data: data that was
+ * repaired or replaced is judged anew.
+ */
+function stillCondemned(
+  { condemned }: SupervisorContext,
+  { stamp }: HostSurvey,
+): SupervisorFacts['condemned'] {
+  if (condemned === null || stamp === null) return null;
+  return condemned.stamp === null || condemned.stamp === stamp ? { ...condemned, stamp } : null;
+}
+
+function dataSeen(
+  { adoptedPid }: SupervisorContext,
+  { data, check, checkError }: HostSurvey,
+  condemned: SupervisorFacts['condemned'],
+): OwnData {
+  // Whatever its files look like: an etcd runs on them.
+  if (adoptedPid !== null) return data.kind === 'readable' ? data : anyData;
+  const seen: OwnData = condemned ? { kind: 'unreadable', problem: condemned.problem } : data;
+  if (seen.kind !== 'unreadable' || check === undefined) return seen;
+  // etcd's last error often names the wrong file, so the check has precedence.
+  const isExplained = typeof check === 'object' && check.damaged !== null;
+  const problem = isExplained ? check.problem : seen.problem;
+  return { kind: 'unreadable', problem, check, ...(checkError !== undefined && { checkError }) };
+}
+
+export function recordDamage(_: SupervisorContext, problem: string): SupervisorUpdate {
+  return { condemned: { problem, stamp: null }, answer: { kind: 'silent' } };
+}
+
+export function forgetData(_: SupervisorContext): SupervisorUpdate {
+  return { data: { kind: 'none' }, removedByCluster: false };
+}
+
+/**
+ * Marks the last look at disks and addresses as outdated: once we have acted, the program at our
+ * addresses may be our own etcd.
+ */
+export function forgetDiskCheck(_: SupervisorContext): SupervisorUpdate {
+  return { dataIsSeen: false, occupied: null, lostAddress: null };
+}
+
+/** S9: whoever has data restarts from it, and does not ask the store. */
+export function storeIsNeeded({ data, store }: Pick<NodeContext, 'data' | 'store'>): boolean {
+  return data.kind !== 'readable' && store !== 'none';
+}
+
+export function storeNeedChanges(context: SupervisorContext, survey: HostSurvey): boolean {
+  return (
+    storeIsNeeded(context) !== storeIsNeeded({ ...context, ...recordDiskCheck(context, survey) })
+  );
+}
+
+/** S2: members that have taken another snapshot since they were missed are not lost. */
+export function recordBackupStore(
+  { indexWhenMissed }: SupervisorContext,
+  { fact, sentence, ...more }: StoreReading,
+): SupervisorUpdate {
+  const { origin = null, content = null, commands } = more;
+  const read = { store: fact, storeSentence: sentence, storeOrigin: origin, storeContent: content };
+  const areAlive = origin !== null && (origin.raftIndex ?? null) !== indexWhenMissed;
+  return {
+    ...read,
+    storesDiffer: false,
+    ...(areAlive && { membersPresumedLost: null }),
+    ...(commands && { commandsSeen: commands.map(({ key }) => key) }),
+  };
+}
+
+/** Forgets what the cluster and the store answered for the last decision: both are asked again. */
+export function forgetClusterAndStore({ store }: SupervisorContext): SupervisorUpdate {
+  return {
+    answer: { kind: 'silent' },
+    store: store === 'none' ? 'none' : 'unread',
+    storeSentence: null,
+    storeOrigin: null,
+    storeContent: null,
+  };
+}
+
+export function placeIsKnown(_: SupervisorContext, place: CloudPlace | undefined): boolean {
+  return place !== undefined;
+}

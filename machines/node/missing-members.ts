@@ -1,0 +1,84 @@
+import type { NodeContext } from '../context.ts';
+import { silentSince, takeoverOf } from '../lifecycle/clean-shutdown.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import type { ShutdownCheck } from '../shutdown/facts.ts';
+import type { SupervisorContext, SupervisorUpdate } from './context.ts';
+import { formerMembersIn } from './identities.ts';
+import type { Prepared } from './prepared.ts';
+
+/** The members that a restore waits for, as the decision names them; null when for none. */
+export function membersMissed({ decision }: Pick<NodeContext, 'decision'>): string | null {
+  const missed = decision?.facts['membersMissed'];
+  return typeof missed === 'string' ? missed : null;
+}
+
+/** The ids of their machines in their cloud; empty where one is not known. */
+export function machinesMissed({ decision }: Pick<NodeContext, 'decision'>): readonly string[] {
+  const missed = decision?.facts['machinesMissed'];
+  return typeof missed === 'string' ? missed.split(' ') : [];
+}
+
+export function missingMembersCanBePresumedLost(context: SupervisorContext): boolean {
+  const canBe = presumptionIsAllowed(context) || machinesMissed(context).length > 0;
+  return membersMissed(context) !== null && canBe;
+}
+
+export function presumptionIsAllowed({ settings }: SupervisorContext): boolean {
+  return (settings.snapshots?.presumeLostAfterMs ?? null) !== null;
+}
+
+/** Others are missed than before, or a newer snapshot shows that those are alive. */
+export function missingMembersChanged(context: SupervisorContext): boolean {
+  const index = context.storeOrigin?.raftIndex ?? null;
+  return membersMissed(context) !== context.membersMissed || index !== context.indexWhenMissed;
+}
+
+export function recordMissingMembers(context: SupervisorContext): SupervisorUpdate {
+  return {
+    membersMissed: membersMissed(context),
+    indexWhenMissed: context.storeOrigin?.raftIndex ?? null,
+  };
+}
+
+export function presumeMembersLost({ membersMissed: missed }: SupervisorContext): SupervisorUpdate {
+  return { membersPresumedLost: missed };
+}
+
+export function shutdownIsRecorded({ decision }: SupervisorContext): boolean {
+  return decision?.kind === 'wait' && decision.facts['shutdown'] !== undefined;
+}
+
+export function shutdownIsNoLongerRecorded(context: SupervisorContext): boolean {
+  return !shutdownIsRecorded(context);
+}
+
+export function silenceRequest(context: SupervisorContext): EffectInput<'awaitSilence'> {
+  return {
+    members: formerMembersIn(context).formerMembers ?? [],
+    forMs: context.settings.policy.healthCheckTimeoutMs,
+    ...because('S29', 'the old members may only be restarting'),
+  };
+}
+
+export function recordSilence({
+  membersMissed: missed,
+  storeOrigin,
+}: SupervisorContext): SupervisorUpdate {
+  return { membersPresumedLost: silentSince(missed ?? '', storeOrigin?.shutdown?.number ?? 0) };
+}
+
+export function shutdownCheckIsPending(_: SupervisorContext, { shutdownCheck }: Prepared): boolean {
+  return shutdownCheck?.kind === 'pending';
+}
+
+export function recordShutdownCheck(
+  _: SupervisorContext,
+  shutdownCheck: ShutdownCheck,
+): SupervisorUpdate {
+  return { shutdownCheck };
+}
+
+export function clusterWasTakenOver(context: SupervisorContext): boolean {
+  return takeoverOf(context) !== null;
+}

@@ -1,0 +1,121 @@
+import type { ClusterAnswer, Identity, KnownCluster, Peer } from '../facts.ts';
+import { takeoverOf } from '../lifecycle/clean-shutdown.ts';
+import { rivalIn, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
+import { heardAnswer } from '../lifecycle/strangers.ts';
+import { fitsSize } from '../membership/size.ts';
+import { memberName } from '../quorum.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import type { SupervisorContext, SupervisorUpdate } from './context.ts';
+
+/**
+ * Returns the cluster of the other nodes, by its own answer or by gossip; null for none. One that
+ * never had the size that this node is for is none of its business.
+ */
+export function clusterBeside({ answer, peers, identity }: SupervisorContext): KnownCluster | null {
+  const { requiredSize } = identity;
+  if (answer.kind === 'answers') {
+    const { clusterId, members, record } = answer;
+    if (record !== null && !fitsSize(record, requiredSize)) return null;
+    return { clusterId, names: members.map(memberName) };
+  }
+  const hasData = ({ data, status }: Peer) => data === 'readable' || status === 'running';
+  const mate = peers.find(
+    (peer) => peer.clusterId !== null && hasData(peer) && peer.requiredSize === requiredSize,
+  );
+  const clusterId = mate?.clusterId;
+  if (!clusterId) return null;
+  const mates = peers.filter((peer) => peer.clusterId === clusterId);
+  return { clusterId, names: mates.map(({ name }) => name) };
+}
+
+/**
+ * A node without data waits beside a cluster that it is not, or no longer, a member of, and has not
+ * written that down yet.
+ */
+export function standsByAnother(context: SupervisorContext): boolean {
+  const { identity, data, decision, answer } = context;
+  const { memberId, plan, standsBy } = identity;
+  const isListed = answer.kind !== 'answers' || answer.members.some(({ id }) => id === memberId);
+  const isSpare = plan === null && data.kind === 'none' && (memberId === null || !isListed);
+  const clusterId = decision?.kind === 'wait' ? clusterBeside(context)?.clusterId : undefined;
+  return isSpare && clusterId !== undefined && clusterId !== standsBy?.clusterId;
+}
+
+/**
+ * S2: records the cluster that this node waits beside: after a restart it would otherwise pass for
+ * a new machine.
+ */
+export function standByRequest(context: SupervisorContext): EffectInput<'writeIdentity'> {
+  const { identity } = context;
+  const cluster = clusterBeside(context);
+  return {
+    identity: cluster === null ? identity : { ...identity, standsBy: cluster },
+    ...because('S2', `cluster ${cluster?.clusterId} is there, and may come back with its data`),
+  };
+}
+
+/** Our data was given up for another cluster, and that is not written down yet. */
+export function successorIsNew(context: SupervisorContext): boolean {
+  const { data, answer, identity } = context;
+  const successor = data.kind === 'readable' ? successorIn(context, answer) : null;
+  return successor !== null && successor.clusterId !== identity.supersededBy?.clusterId;
+}
+
+/**
+ * S15: a cluster is in use that was restored from ours, or in its place. That is written down:
+ * after a loss of power everywhere, ours may be up first, and lacks what that one took.
+ */
+export function rivalIsNew(context: SupervisorContext): boolean {
+  const { data, identity } = context;
+  const rival = data.kind === 'readable' ? rivalIn(context, heardAnswer(context)) : null;
+  return rival !== null && rival.clusterId !== identity.supersededBy?.clusterId;
+}
+
+export function rivalIsNoLongerNew(context: SupervisorContext): boolean {
+  return !rivalIsNew(context);
+}
+
+/** S15: records the cluster that is in use in the place of ours: it may not be there next time. */
+export function successorRequest(context: SupervisorContext): EffectInput<'writeIdentity'> {
+  const { identity, answer } = context;
+  // As the guards that lead here see them.
+  const successor = successorIn(context, answer) ?? rivalIn(context, heardAnswer(context));
+  return {
+    identity: successor === null ? identity : { ...identity, supersededBy: successor },
+    ...because('S15', `cluster ${successor?.clusterId} took the place of ours, and may be back`),
+  };
+}
+
+export function recordSuccessor(_: SupervisorContext, answer: ClusterAnswer): SupervisorUpdate {
+  const heir = answer.kind === 'silent' ? answer.heir : answer;
+  return { successor: heir && 'clusterId' in heir ? heir.clusterId : null };
+}
+
+/** S22: an etcd beside a second disk ends at once, before the two members elect one another. */
+export function yieldRequest(context: SupervisorContext): EffectInput<'stopEtcd'> {
+  const { successor, identity, settings } = context;
+  if (takeoverOf(context) !== null) {
+    const sentence = 'new machines took over this cluster after it shut down';
+    return { graceMs: settings.stopGraceMs, ...because('S29', sentence) };
+  }
+  if (successor === null) {
+    const sentence = 'the data of one member is on two machines, and the older copy must not vote';
+    return { graceMs: 0, ...because('S22', sentence) };
+  }
+  return {
+    graceMs: settings.stopGraceMs,
+    ...because(
+      'S15',
+      `cluster ${successor} was restored from lineage ${identity.lineage} while this one did not serve, and takes writes`,
+    ),
+  };
+}
+
+/** Takes only `withstood`: this node may have learned more about itself meanwhile. */
+export function recordRivals(
+  { identity }: SupervisorContext,
+  { withstood }: Identity,
+): SupervisorUpdate {
+  return withstood === undefined ? {} : { identity: { ...identity, withstood } };
+}

@@ -1,0 +1,131 @@
+import type { ClusterRecord, EtcdLaunch, Identity } from '../facts.ts';
+import { isMisplaced } from '../member/status.ts';
+import type { Messages } from '../messages.ts';
+import { message } from '../messages.ts';
+import { memberAt } from '../quorum.ts';
+import type { SupervisorContext, SupervisorUpdate } from './context.ts';
+import type { ChangeOutcome } from './effects.ts';
+import { anyData } from './facts.ts';
+import { ofLineage } from './identities.ts';
+import { knowing } from './peers.ts';
+
+/**
+ * Takes the identity as it was written to disk. A nonce is used up once a plan with it may have
+ * been told to others.
+ */
+export function recordIdentity(context: SupervisorContext, identity: Identity): SupervisorUpdate {
+  const { identity: before, proposals } = context;
+  const isNewPlan = before.plan === null && identity.plan?.plan.coordinator === identity.nodeId;
+  const isCalledOff = context.order?.kind === 'callOff' && identity.plan === null;
+  return {
+    ...knowing(context, { identity }),
+    proposals: isNewPlan ? proposals + 1 : proposals,
+    ...(isCalledOff && { order: null }),
+  };
+}
+
+export function applyClusterRecord(
+  context: SupervisorContext,
+  record: ClusterRecord,
+): SupervisorUpdate {
+  const { movedFrom, wantedSettings } = context.identity;
+  const identity = ofLineage(context.identity, record);
+  const isNews = JSON.stringify(wantedSettings) !== JSON.stringify(identity.wantedSettings);
+  return {
+    identity: movedFrom && isMisplaced(context) ? { ...identity, movedFrom } : identity,
+    send: isNews ? [message('settings.requested')] : [],
+  };
+}
+
+export function recordChangeOutcome(
+  context: SupervisorContext,
+  outcome: ChangeOutcome,
+): SupervisorUpdate {
+  const identity = outcome.kind === 'done' ? context.identity : whereListed(context);
+  return { lastChange: outcome, identity };
+}
+
+/**
+ * S22: a new node that was to replace the member listed at its address belongs to that cluster. The
+ * member may be removed by now, and nothing else would tell this node from one of other clusters.
+ */
+function whereListed({ identity, answer }: SupervisorContext): Identity {
+  if (identity.clusterId !== null || answer.kind !== 'answers') return identity;
+  const { clusterId, members, record } = answer;
+  const isListed = memberAt(members, identity.peerUrl) !== undefined;
+  return isListed ? { ...identity, clusterId, lineage: record?.lineage ?? null } : identity;
+}
+
+export function becomeLearner(
+  { identity, answer }: SupervisorContext,
+  { members, memberId, clusterId }: Messages['member.admitted'],
+): SupervisorUpdate {
+  const record = answer.kind === 'answers' ? answer.record : null;
+  return {
+    launch: launchAmong(members, identity),
+    identity: { ...ofLineage(identity, record), memberId, clusterId, plan: null },
+  };
+}
+
+/** Resumes an admission whose etcd has not started yet, with the members as they are now. */
+export function resumeAdmission({ answer, identity }: SupervisorContext): SupervisorUpdate {
+  return answer.kind === 'answers' ? { launch: launchAmong(answer.members, identity) } : {};
+}
+
+function launchAmong(
+  members: Extract<ChangeOutcome, { kind: 'done' }>['members'],
+  identity: Identity,
+): EtcdLaunch {
+  const own = memberAt(members, identity.peerUrl);
+  const pairs = members.flatMap((member) =>
+    member.peerUrls.map(
+      (url) => `${member === own ? identity.name : member.name || member.id}=${url}`,
+    ),
+  );
+  return {
+    clusterState: 'existing',
+    initialCluster: pairs.join(','),
+    clusterToken: identity.lineage ?? 'e2d',
+  };
+}
+
+export function recordLaunchFlags(
+  _: SupervisorContext,
+  launch: EtcdLaunch | undefined,
+): SupervisorUpdate {
+  return launch === undefined ? {} : { launch };
+}
+
+/** A voter waits for no other cluster, and needs no approval for a restore. */
+export function becomeVoter({ order }: SupervisorContext): SupervisorUpdate {
+  // Commands that arrive while the cluster is alive do not approve a restore after its loss.
+  return { successor: null, order: order?.kind === 'approve' ? null : order, commandsSeen: null };
+}
+
+export function recordRemoval(_: SupervisorContext): SupervisorUpdate {
+  return { removedByCluster: true, answer: { kind: 'silent' } };
+}
+
+export function recordAdopted({ adoptedPid }: SupervisorContext): SupervisorUpdate {
+  return { pid: adoptedPid };
+}
+
+export function recordLaunched(context: SupervisorContext, pid: number): SupervisorUpdate {
+  const { data } = context;
+  const launched = data.kind === 'readable' ? { ...data, member: null } : anyData;
+  return { pid, adoptedPid: null, data: launched };
+}
+
+/** Treats an etcd that ran on unwatched, while this node saw to a restore, as one to be adopted. */
+export function keepEtcd({ pid, adoptedPid }: SupervisorContext): SupervisorUpdate {
+  return { adoptedPid: pid ?? adoptedPid };
+}
+
+export function forgetPid(): SupervisorUpdate {
+  return { pid: null, adoptedPid: null };
+}
+
+/** A rolling restart does not read the disk first, and etcd may have been writing for weeks. */
+export function recordDataHasGrown({ data }: SupervisorContext): SupervisorUpdate {
+  return data.kind === 'readable' ? { data: { ...data, hasGrown: true } } : {};
+}

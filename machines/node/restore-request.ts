@@ -1,0 +1,61 @@
+import type { Fault, RestoreOrder } from '../facts.ts';
+import { message } from '../messages.ts';
+import type { SupervisorContext, SupervisorUpdate } from './context.ts';
+import { anyData } from './facts.ts';
+import { beforeLaunch, identityOfPlan } from './identities.ts';
+
+/** A node cancels its own rollback by dropping the request. It then releases the plan. */
+export function acceptRequest(context: SupervisorContext, order: RestoreOrder): SupervisorUpdate {
+  const accepted = message('restoreRequest.accepted');
+  if (order.kind === 'callOff' && context.order?.kind === 'goBack') {
+    const withdrawn = message('restoreRequest.withdrawn', context.order);
+    return { order: null, fault: null, send: [withdrawn, accepted] };
+  }
+  const identity = order.kind === 'rebuild' ? identityOfPlan(context) : context.identity;
+  return { order, identity, fault: null, send: [accepted] };
+}
+
+export function withdrawRequest({ order }: SupervisorContext): SupervisorUpdate {
+  return { order: null, send: [message('restoreRequest.withdrawn', order)] };
+}
+
+/**
+ * An order to go back or to rebuild is given once. An approval stands while the store gives
+ * trouble, and falls when the snapshot that it names is the trouble.
+ */
+export function finishRequest(context: SupervisorContext): SupervisorUpdate {
+  const { order, fault } = context;
+  const isUnfit = order?.snapshotId !== null && fault?.code.startsWith('E2D_SNAPSHOT');
+  return order?.kind === 'approve' && !isUnfit ? {} : withdrawRequest(context);
+}
+
+/** A cluster that has no quorum writes nothing that an order could leave behind too late. */
+export function requestMayExpire({ order }: SupervisorContext): boolean {
+  return order !== null && order.kind !== 'rebuild';
+}
+
+export function callOffPlan({ identity: { lineage } }: SupervisorContext): SupervisorUpdate {
+  return { order: { kind: 'callOff', snapshotId: null, lineage } };
+}
+
+/**
+ * The backup store is read again before the next attempt (S1). Members that answered are not lost,
+ * so the wait for them starts again (S2).
+ */
+export function recordRestoreFailure({ store }: SupervisorContext, fault: Fault): SupervisorUpdate {
+  return {
+    fault,
+    ...(fault.code === 'E2D_DATA_AT_STAKE' && { membersPresumedLost: null }),
+    store: store === 'none' ? 'none' : 'unreadable',
+    storeSentence: fault.message,
+  };
+}
+
+/** S4: what was launched is not in place yet, so the node stays bound to put it there. */
+export function resumeLaunch({ identity }: SupervisorContext): SupervisorUpdate {
+  return { identity: beforeLaunch(identity) };
+}
+
+export function recordRestoreInstalled(): SupervisorUpdate {
+  return { data: anyData, order: null, membersPresumedLost: null, successor: null };
+}

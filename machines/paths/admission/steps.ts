@@ -1,0 +1,112 @@
+import { securingDeadlineMs, snapshotBeforeChange } from '../../backup/snapshot-inputs.ts';
+import {
+  capRetryMs,
+  changeIsCapped,
+  changeIsDone,
+  changeIsRefused,
+} from '../../membership/change-results.ts';
+import type { RuleId } from '../../rules.ts';
+import { chartSetup } from '../../runtime/chart-setup.ts';
+import { withError, withOutput } from '../../runtime/params.ts';
+import {
+  addressIsDecided,
+  admissionContext,
+  admissionRetryMs,
+  changeNeedsSnapshot,
+  changeRetryMs,
+  forgetFailures,
+  noSpareIsBetterPlaced,
+  recordAdmission,
+  recordOutcome,
+} from './decisions.ts';
+
+export const admissionSetup = chartSetup({
+  context: admissionContext,
+  invokes: ['takeSnapshot', 'addLearner', 'replaceMember', 'changeMembership', 'writeIdentity'],
+  guards: {
+    changeNeedsSnapshot,
+    changeIsDone,
+    changeIsCapped,
+    changeIsRefused,
+    noSpareIsBetterPlaced,
+    addressIsDecided,
+  },
+  actions: { recordOutcome, recordAdmission, forgetFailures },
+  delays: {
+    deference: 10_000,
+    securingDeadline: securingDeadlineMs,
+    changeRetry: changeRetryMs,
+    refusalRetry: admissionRetryMs,
+    capRetry: capRetryMs,
+  },
+});
+
+export const admitted = admissionSetup.createStateConfig({
+  description: 'The cluster has added this node as a learner.',
+  type: 'final',
+});
+
+export const ended = admissionSetup.createStateConfig({
+  description: 'The supervisor gathers the facts again, and makes a new decision.',
+  type: 'final',
+  entry: 'send path.ended',
+});
+
+export const retrying = admissionSetup.createStateConfig({
+  description: 'Another change was in flight, or it failed: the facts are gathered anew (S18).',
+  after: { changeRetry: 'ended' },
+});
+
+export const refused = admissionSetup.createStateConfig({
+  description: 'A rule forbids the change for now; the facts are gathered anew after a pause.',
+  after: { refusalRetry: 'ended' },
+});
+
+export const capped = admissionSetup.createStateConfig({
+  description: 'The hour’s cap on such changes is reached: an operator should look (S14).',
+  tags: ['danger', 'waitsForOperator'],
+  after: { capRetry: 'ended' },
+});
+
+export const beginning = admissionSetup.createStateConfig({
+  description: 'Is there a store for a snapshot to go to first?',
+  always: [{ guard: 'changeNeedsSnapshot', target: 'securing' }, { target: 'requesting' }],
+});
+
+export const securing = admissionSetup.createStateConfig({
+  description: 'A snapshot before the member list changes; without one it goes on (S19).',
+  invoke: {
+    id: 'secureBeforeAdmission',
+    src: 'takeSnapshot',
+    input: ({ context }) => snapshotBeforeChange(context),
+    onDone: {
+      target: 'requesting',
+      actions: withOutput('send snapshot.taken'),
+    },
+    onError: {
+      target: 'requesting',
+      actions: withError('send snapshot.failed'),
+      meta: { rule: 'S19' },
+    },
+  },
+  after: { securingDeadline: { target: 'requesting', meta: { rule: 'S19' } } },
+});
+
+/** The ways in which a request to add a learner can end. `rule` allows the addition. */
+export function afterRequest<const Rule extends RuleId>(rule: Rule) {
+  const actions = withOutput('recordOutcome');
+  return {
+    onDone: [
+      {
+        guard: withOutput('changeIsDone'),
+        target: 'admitted',
+        actions: withOutput('recordAdmission'),
+        meta: { rule },
+      },
+      { guard: withOutput('changeIsCapped'), target: 'capped', actions, meta: { rule: 'S14' } },
+      { guard: withOutput('changeIsRefused'), target: 'refused', actions },
+      { target: 'retrying', actions },
+    ],
+    onError: { target: 'retrying', actions: withError('send error.reported') },
+  } as const;
+}

@@ -1,0 +1,124 @@
+import type { PlanStep } from '../../lifecycle/plan.ts';
+import { decidedTo } from '../../node/decision.ts';
+import type { ContextOf } from '../../runtime/chart-context.ts';
+import { defineContext } from '../../runtime/chart-context.ts';
+import type { Chart } from '../../runtime/chart-setup.ts';
+import { chartSetup, supervised } from '../../runtime/chart-setup.ts';
+import { withError, withOutput } from '../../runtime/params.ts';
+import {
+  launchFromPlan,
+  nextPlanStep,
+  planIsLaunched,
+  planPinRequest,
+  planRetryMs,
+  planSaysTo,
+  planView,
+} from '../plan-steps.ts';
+
+const bootstrapContext = defineContext({
+  publishes: {},
+  keeps: { planStep: null as PlanStep | null },
+  reads: [...planView, 'vouchedPlan'],
+});
+
+type BootstrapContext = ContextOf<typeof bootstrapContext>;
+
+function planIsOver(context: BootstrapContext): boolean {
+  return context.identity.plan === null && !decidedTo(context, 'bootstrap-new');
+}
+
+function stepPlan(context: BootstrapContext) {
+  return nextPlanStep(context, null);
+}
+
+const chart = chartSetup({
+  context: bootstrapContext,
+  invokes: ['writeIdentity'],
+  guards: { planIsOver, planSaysTo, planIsLaunched },
+  actions: { launchFromPlan, stepPlan },
+  delays: { planRetry: planRetryMs },
+});
+
+/** bootstrap-new: a two-phase commit over gossip; each step is pinned on disk before it shows. */
+const active = chart.createStateConfig({
+  description: 'Agrees with all required nodes on one plan for a new cluster (S7).',
+  initial: 'agreeing',
+  on: { 'restoreRequest.accepted': { target: '.agreeing', meta: { rule: 'S7' } } },
+  states: {
+    agreeing: {
+      description: 'Looks at what the other nodes say of the plan, and takes the next step.',
+      entry: ['send decision.outdated', 'stepPlan'],
+      on: {
+        'gossip.changed': {
+          actions: ['send decision.outdated', 'stepPlan'],
+        },
+      },
+      always: [
+        {
+          guard: 'planIsOver',
+          target: '#bootstrap-new.inactive',
+          actions: 'send path.ended',
+          meta: { rule: 'S2' },
+        },
+        {
+          guard: { type: 'planSaysTo', params: 'acknowledge' },
+          target: 'pinning',
+          meta: { rule: 'S7' },
+        },
+        {
+          guard: { type: 'planSaysTo', params: 'commit' },
+          target: 'pinning',
+          meta: { rule: 'S7' },
+        },
+        {
+          guard: { type: 'planSaysTo', params: 'launch' },
+          target: 'pinning',
+          meta: { rule: 'S7' },
+        },
+        {
+          guard: { type: 'planSaysTo', params: 'release' },
+          target: 'pinning',
+          meta: { rule: 'S7' },
+        },
+      ],
+      after: { planRetry: { target: 'agreeing', reenter: true } },
+    },
+    pinning: {
+      description: 'Writes the step durably: a promise that a crash could forget is none.',
+      invoke: {
+        id: 'writeIdentity',
+        src: 'writeIdentity',
+        input: ({ context }) => planPinRequest(context),
+        onDone: {
+          target: 'pinned',
+          actions: withOutput('send identity.written'),
+        },
+        onError: {
+          target: 'agreeing',
+          actions: withError('send error.reported'),
+        },
+      },
+    },
+    pinned: {
+      description: 'The step counts: etcd is launched, or the next step is looked for.',
+      always: [
+        {
+          guard: 'planIsLaunched',
+          target: '#bootstrap-new.inactive',
+          actions: 'launchFromPlan',
+          meta: { rule: 'S7' },
+        },
+        { target: 'agreeing' },
+      ],
+    },
+  },
+});
+
+export const bootstrapNew: Chart = {
+  context: bootstrapContext,
+  machine: chart.createMachine({
+    id: 'bootstrap-new',
+    description: 'Creates a new, empty cluster.',
+    ...supervised(active),
+  }),
+};

@@ -1,0 +1,54 @@
+import type { Chart } from '../../runtime/chart-setup.ts';
+import { supervised } from '../../runtime/chart-setup.ts';
+import { admissionContext, learnerRequest } from '../admission/decisions.ts';
+import {
+  admissionSetup,
+  admitted,
+  afterRequest,
+  beginning,
+  capped,
+  ended,
+  refused,
+  retrying,
+  securing,
+} from '../admission/steps.ts';
+
+/** join: a learner is added, then etcd starts beside the cluster. */
+const active = admissionSetup.createStateConfig({
+  description: 'Asks the cluster to add this node as a learner.',
+  tags: ['seeksAdmission'],
+  initial: 'deferring',
+  states: {
+    deferring: {
+      description: 'A spare in a zone without a member goes first, unless it is slow.',
+      always: { guard: 'noSpareIsBetterPlaced', target: 'beginning', meta: { rule: 'S13' } },
+      after: { deference: { target: 'beginning', meta: { rule: 'S13' } } },
+    },
+    beginning,
+    securing,
+    requesting: {
+      description: 'The change is made under the cluster-wide lock, or refused by a rule.',
+      invoke: {
+        id: 'addLearner',
+        src: 'addLearner',
+        input: ({ context }) => learnerRequest(context),
+        ...afterRequest('S13'),
+      },
+    },
+    capped,
+    refused,
+    retrying,
+    admitted,
+    ended,
+  },
+});
+
+export const join: Chart = {
+  context: admissionContext,
+  machine: admissionSetup.createMachine({
+    id: 'join',
+    description: 'Joins a running cluster as a learner.',
+    ...supervised(active),
+    on: { 'member.admitted': { actions: 'forgetFailures' } },
+  }),
+};

@@ -1,0 +1,127 @@
+import type { NodeContext } from '../context.ts';
+import type { BootstrapPlan, EtcdLaunch, Identity } from '../facts.ts';
+import { ancestorsOf } from '../lifecycle/ancestry.ts';
+import { believed } from '../lifecycle/going-back.ts';
+import type { PlanStep } from '../lifecycle/plan.ts';
+import { initialClusterOf, planStep } from '../lifecycle/plan.ts';
+import { message } from '../messages.ts';
+import { formerMembersIn, ofLineage } from '../node/identities.ts';
+import { settingsAnew } from '../rolling-restart/next-settings.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+
+/** What the two paths share that agree on a plan with the other nodes. */
+export const planView = [
+  'settings',
+  'identity',
+  'peers',
+  'decision',
+  'order',
+  'proposals',
+  'storeContent',
+  'storeOrigin',
+] as const;
+
+export interface PlanContext extends Pick<NodeContext, (typeof planView)[number]> {
+  readonly planStep: PlanStep | null;
+}
+
+/** The time after which a node checks the plan again, even if gossip has not changed. */
+export const planRetryMs = 1_000;
+
+/** Returns this node's next step. `restore` is null for a new, empty cluster. */
+export function nextPlanStep(
+  context: PlanContext & Pick<NodeContext, 'vouchedPlan'>,
+  restore: Parameters<typeof planStep>[0]['restore'],
+) {
+  const { identity, settings, proposals, order, storeContent, storeOrigin: origin } = context;
+  const step = planStep({
+    identity,
+    peers: believed(context),
+    storeContent,
+    origin,
+    nonce: `${settings.nonce}.${proposals}`,
+    restore,
+    isCalledOff: order?.kind === 'callOff',
+  });
+  return { planStep: step, send: [message('plan.stepped', step)] };
+}
+
+export function planSaysTo({ planStep }: PlanContext, kind: PlanStep['kind']): boolean {
+  return planStep?.kind === kind;
+}
+
+export function planIsLaunched({ identity }: PlanContext): boolean {
+  return identity.plan?.stage === 'launched';
+}
+
+export function planPinRequest(context: PlanContext): EffectInput<'writeIdentity'> {
+  const step = context.planStep;
+  const plan = step && 'plan' in step ? step.plan : context.identity.plan?.plan;
+  const [rule, kind] = plan?.snapshot
+    ? (['S4', 'restore'] as const)
+    : (['S7', 'bootstrap'] as const);
+  return {
+    identity: identityAfterStep(context),
+    ...because(rule, `to ${step?.kind} ${kind} plan ${plan?.id} it is pinned on disk first`),
+  };
+}
+
+/** The identity as it must be on disk before the plan's step may show (S7). */
+function identityAfterStep(context: PlanContext): Identity {
+  const { identity, planStep: step, order } = context;
+  switch (step?.kind) {
+    case 'acknowledge': {
+      const { snapshot } = step.plan;
+      const former = snapshot && !snapshot.isOrdered ? formerMembersIn(context) : {};
+      const { takesOver: _, ...known } = identity;
+      const plan = { stage: 'acknowledged', plan: step.plan } as const;
+      return { ...known, ...former, ...shutdownToClaim(context), plan };
+    }
+    case 'commit':
+      return { ...identity, plan: { stage: 'committed', plan: step.plan } };
+    case 'launch':
+      return { ...asNew(context, step.plan), plan: { stage: 'launched', plan: step.plan } };
+    case 'release':
+      return order?.kind === 'callOff' && identity.plan?.plan.snapshot?.replaces !== undefined
+        ? { ...identity, plan: null, calledOff: identity.plan.plan.id }
+        : { ...identity, plan: null };
+    default:
+      return identity;
+  }
+}
+
+/** S29: pinned with the plan, so that a coordinator that restarts still claims the record. */
+function shutdownToClaim({ decision, storeOrigin }: PlanContext): Pick<Identity, 'takesOver'> {
+  const shutdown = storeOrigin?.shutdown;
+  if (decision?.rule !== 'S29' || shutdown === undefined) return {};
+  return { takesOver: { lineage: shutdown.lineage, number: shutdown.number } };
+}
+
+/** S5: a restored cluster is another one: nothing of the old member is this node's any more. */
+function asNew(context: PlanContext, { snapshot }: BootstrapPlan): Identity {
+  const { identity, storeOrigin } = context;
+  if (snapshot === undefined) return identity;
+  // The record of the new one is to name those before it.
+  const ancestors = ancestorsOf(identity);
+  return {
+    ...ofLineage(identity, null),
+    memberId: null,
+    clusterId: null,
+    ...settingsAnew(identity.settings ?? storeOrigin?.settings, snapshot.copy),
+    ...(ancestors.length === 0 ? {} : { ancestors }),
+    ...formerMembersIn(context),
+  };
+}
+
+export function launchFromPlan({ identity }: PlanContext) {
+  const plan = identity.plan?.plan;
+  const launch: EtcdLaunch | undefined = plan && {
+    // With its data in place etcd ignores this. Without, it must not start an empty cluster (S4).
+    clusterState: plan.snapshot === undefined ? 'new' : 'existing',
+    initialCluster: initialClusterOf(plan),
+    clusterToken: plan.id,
+    ...(plan.snapshot === undefined ? {} : { isRestored: true }),
+  };
+  return { send: [message('path.completed', launch)] };
+}

@@ -1,0 +1,50 @@
+import type { Chart } from '../../runtime/chart-setup.ts';
+import { supervised } from '../../runtime/chart-setup.ts';
+import { admissionContext, replacementRequest } from '../admission/decisions.ts';
+import {
+  admissionSetup,
+  admitted,
+  afterRequest,
+  beginning,
+  capped,
+  ended,
+  refused,
+  retrying,
+  securing,
+} from '../admission/steps.ts';
+
+/** remove-dead-then-rejoin: our own dead member makes way for us. */
+const active = admissionSetup.createStateConfig({
+  description:
+    'Has this node’s dead member removed, and this node added as a learner in its place.',
+  tags: ['seeksAdmission'],
+  initial: 'beginning',
+  states: {
+    beginning,
+    securing,
+    requesting: {
+      description: 'Both changes are made under one lock, each checked by S11 to S14.',
+      invoke: {
+        id: 'replaceMember',
+        src: 'replaceMember',
+        input: ({ context }) => replacementRequest(context),
+        ...afterRequest('S12'),
+      },
+    },
+    capped,
+    refused,
+    retrying,
+    admitted,
+    ended,
+  },
+});
+
+export const removeDeadThenRejoin: Chart = {
+  context: admissionContext,
+  machine: admissionSetup.createMachine({
+    id: 'remove-dead-then-rejoin',
+    description: 'Replaces this node’s own member after it has lost its data.',
+    ...supervised(active),
+    on: { 'member.admitted': { actions: 'forgetFailures' } },
+  }),
+};

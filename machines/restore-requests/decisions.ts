@@ -1,0 +1,95 @@
+import { clusterView } from '../context.ts';
+import type { Fault, Peer } from '../facts.ts';
+import { proposesToReplace } from '../lifecycle/going-back.ts';
+import { quorumIsHeld } from '../member/status.ts';
+import { backoffMs } from '../runtime/backoff.ts';
+import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
+import { defineContext } from '../runtime/chart-context.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import { claimantOf } from './claims.ts';
+
+export const requestsContext = defineContext({
+  publishes: { refusedClaims: [] },
+  keeps: {},
+  reads: [...clusterView, 'order', 'vouchedPlan', 'failedRestores'],
+});
+
+type RequestsContext = ContextOf<typeof requestsContext>;
+type RequestsUpdate = UpdateOf<typeof requestsContext>;
+
+function uncheckedClaims({ peers, identity, vouchedPlan }: RequestsContext): readonly Peer[] {
+  if (identity.plan !== null) return [];
+  return peers.filter((peer) => proposesToReplace(peer, identity) && peer.plan?.id !== vouchedPlan);
+}
+
+/**
+ * Finds the peer whose claim in gossip, that our cluster is to go back, is to be checked next.
+ * Claims that were never checked come first: nobody can hide an order behind a false claim.
+ */
+function claimToCheck(context: RequestsContext): Peer | undefined {
+  const claims = uncheckedClaims(context);
+  const isRefused = ({ plan }: Peer) =>
+    context.refusedClaims.some(({ planId }) => planId === plan?.id);
+  return claims.find((claim) => !isRefused(claim)) ?? claims[0];
+}
+
+export function restoreHasFailed({ failedRestores }: RequestsContext): boolean {
+  return failedRestores > 0;
+}
+
+/** There is a claim to check that our cluster is to go back. Only one with quorum can tell. */
+export function claimIsUnchecked(context: RequestsContext): boolean {
+  return quorumIsHeld(context) && claimToCheck(context) !== undefined;
+}
+
+/** The nodes whose claims were refused, or could not be followed, no longer make them. */
+export function claimsAreOver(context: RequestsContext): boolean {
+  const { refusedClaims, failedRestores } = context;
+  return refusedClaims.length + failedRestores > 0 && claimToCheck(context) === undefined;
+}
+
+/** This node has begun to go back with its cluster, and nobody wants that any more. */
+export function rollbackIsCancelled(context: RequestsContext): boolean {
+  const { identity, vouchedPlan, failedRestores } = context;
+  const hasBegun = vouchedPlan !== null || failedRestores > 0;
+  return hasBegun && identity.plan === null && claimantOf(context) === undefined;
+}
+
+/** Asks the cluster whether it has the order that is claimed in gossip. */
+export function claimRequest(context: RequestsContext): EffectInput<'vouchForOrder'> {
+  const claim = claimToCheck(context);
+  const { id = '', proposal } = claim?.plan ?? {};
+  const snapshot = proposal?.snapshot;
+  return {
+    plan: {
+      id,
+      coordinator: claim?.nodeId ?? '',
+      members: [],
+      ...(snapshot === undefined ? {} : { snapshot }),
+    },
+    isOwn: false,
+    ...because('S2', `${claim?.name} says that this cluster is to go back: is there an order?`),
+  };
+}
+
+export function discardRequest({ identity }: RequestsContext): EffectInput<'discardStaged'> {
+  return because('S4', `the cluster of lineage ${identity.lineage} does not go back any more`);
+}
+
+const mostRefused = 8;
+
+export function refuseClaim(context: RequestsContext, { message }: Fault): RequestsUpdate {
+  const claim = claimToCheck(context);
+  if (claim === undefined) return {};
+  const refused = { planId: claim.plan?.id ?? '', name: claim.name, problem: message };
+  return { refusedClaims: [...context.refusedClaims, refused].slice(-mostRefused) };
+}
+
+export function forgetClaims(_: RequestsContext): RequestsUpdate {
+  return { refusedClaims: [] };
+}
+
+export function claimRetryMs(context: RequestsContext): number {
+  return backoffMs(context.failedRestores + context.refusedClaims.length, [500, 60_000], context);
+}

@@ -1,0 +1,35 @@
+import type { NodeContext } from '../context.ts';
+import { clusterView } from '../context.ts';
+import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
+import { defineContext } from '../runtime/chart-context.ts';
+import type { RestartFacts } from './facts.ts';
+import { noRestart } from './facts.ts';
+
+/** The facts that say which settings this node's etcd runs with, and which it gets next. */
+export const settingsView = [
+  ...clusterView,
+  'data',
+  'order',
+  'etcdVersion',
+  'hasServed',
+  'startedWith',
+  'refusedSettings',
+  'settingsBlocker',
+  'fallback',
+] as const;
+
+export type SettingsView = Pick<NodeContext, (typeof settingsView)[number]> & RestartFacts;
+
+export const restartContext = defineContext({
+  publishes: { restart: noRestart, fetchedEtcd: null, loweredSettings: undefined },
+  keeps: {
+    /** The mark of the requested settings before which a snapshot was taken. */
+    securedSettings: null as string | null,
+    /** The number of attempts in a row to take that snapshot that failed. */
+    failedSnapshots: 0,
+  },
+  reads: [...settingsView, 'certificates', 'pid'],
+});
+
+export type RestartContext = ContextOf<typeof restartContext>;
+export type RestartUpdate = UpdateOf<typeof restartContext>;

@@ -1,0 +1,101 @@
+import { etcdHasOutdatedCas } from '../certificates/decisions.ts';
+import type { NodeContext } from '../context.ts';
+import { changeRequest } from '../membership/change-inputs.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import { minorOf } from '../versions/fit.ts';
+import type { RestartContext } from './context.ts';
+import { nextSettings } from './next-settings.ts';
+import {
+  requestedMark,
+  requestedMinor,
+  requestedVersion,
+  settingsAreDue,
+  versionToFetch,
+} from './progress.ts';
+
+export function binaryRequest(context: RestartContext): EffectInput<'fetchEtcd'> {
+  const version = versionToFetch(context) ?? '';
+  const { flags } = nextSettings(context.identity);
+  return version === requestedVersion(context)
+    ? {
+        version,
+        flags,
+        ...because('S23', `by an operator’s order every member gets etcd ${version}`),
+      }
+    : fetchForCopy(context, { version, isOwn: false });
+}
+
+/**
+ * Asks for the etcd that all keys are to be copied for. The cluster holds the order for it as one
+ * to go back: gossip alone makes no node work.
+ */
+export function fetchForCopy(
+  { identity }: Pick<NodeContext, 'identity'>,
+  { version, isOwn }: { readonly version: string; readonly isOwn: boolean },
+): EffectInput<'fetchEtcd'> {
+  const snapshot = { id: version, sha256: '', revision: 0, replaces: identity.lineage ?? '' };
+  const plan = { id: `etcd-${version}`, coordinator: '', members: [], snapshot };
+  return {
+    version,
+    order: { plan, isOwn },
+    ...because('S2', `clients are shut out only once every node has etcd ${version}`),
+  };
+}
+
+export function storageRequest(context: RestartContext): EffectInput<'lowerStorage'> {
+  const minor = requestedMinor(context);
+  const statuses = Object.values(context.observation?.statuses ?? {});
+  return {
+    minor,
+    isBegun: statuses.some(({ version }) => minorOf(version) === minor),
+    ...because('S23', `by an operator’s order etcd ${minor} is to go on with this data`),
+  };
+}
+
+/** Asks for a turn through our own etcd: a node that cannot reach that one gets no turn. */
+export function lockRequest(context: RestartContext): EffectInput<'takeTurn'> {
+  const { flags, version } = nextSettings(context.identity);
+  const settings = {
+    flags,
+    ...(version !== undefined && { version }),
+    mark: requestedMark(context),
+  };
+  return {
+    ...changeRequest(context),
+    ...(settingsAreDue(context) && { settings }),
+    endpoints: [context.settings.clientUrl],
+    ...because(
+      'S14',
+      etcdHasOutdatedCas(context)
+        ? 'etcd trusts other authorities than its files name, until it starts anew'
+        : 'by an operator’s order etcd is to start anew, as on every member',
+    ),
+  };
+}
+
+export function releaseRequest({ restart }: RestartContext): EffectInput<'yieldTurn'> {
+  return {
+    leaseId: restart.turn?.leaseId ?? '',
+    ...because('S14', 'etcd serves again, so that the next member may have its turn'),
+  };
+}
+
+export function restartStopRequest(
+  context: Pick<NodeContext, 'restart' | 'certificates' | 'settings'>,
+): EffectInput<'stopEtcd'> {
+  const { restart, settings } = context;
+  const { turn } = restart;
+  const untilMs = turn === null ? 0 : turn.untilMs;
+  const isAlone = turn !== null && turn.leaseId === null;
+  return {
+    graceMs: settings.stopGraceMs,
+    ...(untilMs === null ? {} : { untilMs }),
+    ...because(
+      'S14',
+      isAlone
+        ? 'etcd has no quorum, and trusts other authorities than its files name: nobody can grant a turn, and writes pause until most members have restarted'
+        : `it is the turn of this node to restart etcd ${etcdHasOutdatedCas(context) ? 'with other authorities' : 'by an operator’s order'}`,
+    ),
+  };
+}

@@ -1,0 +1,40 @@
+import type { Fault } from '../facts.ts';
+import type { TurnOutcome } from '../node/effects.ts';
+
+export interface RestartFacts {
+  readonly restart: RestartState;
+  /** The requested etcd version whose binary is on this node, or null. */
+  readonly fetchedEtcd: string | null;
+  /** The mark of the settings for which etcd has downgraded its data. */
+  readonly loweredSettings: string | undefined;
+}
+
+export interface RestartState {
+  /** The restart lock, while this node holds it. */
+  readonly turn: {
+    /** Null if etcd restarts without a lock, because it has no quorum. */
+    readonly leaseId: string | null;
+    readonly untilMs: number | null;
+    /** True once etcd has been stopped. */
+    readonly isUsed: boolean;
+  } | null;
+  /** The answer to the last request for the lock. */
+  readonly lastTurn: TurnOutcome | null;
+  /** The number of attempts in a row that were denied or failed. */
+  readonly deniedRestarts: number;
+  readonly fault: RestartFault | null;
+  readonly isUnderWay: boolean;
+}
+
+export interface RestartFault extends Fault {
+  /** Set if the node could not prepare the requested etcd version. */
+  readonly work?: 'order';
+}
+
+export const noRestart: RestartState = {
+  turn: null,
+  lastTurn: null,
+  deniedRestarts: 0,
+  fault: null,
+  isUnderWay: false,
+};

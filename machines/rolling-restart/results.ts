@@ -1,0 +1,89 @@
+import type { Fault } from '../facts.ts';
+import { message } from '../messages.ts';
+import type { TurnOutcome } from '../node/effects.ts';
+import type { RestartContext, RestartUpdate } from './context.ts';
+import { restartIsDue } from './decisions.ts';
+import type { RestartFault, RestartState } from './facts.ts';
+import { requestedMark } from './progress.ts';
+
+function withRestart({ restart }: RestartContext, changes: Partial<RestartState>): RestartUpdate {
+  return { restart: { ...restart, ...changes } };
+}
+
+/** A failed restart is reported for as long as the restart is still due. */
+export function becomeIdle(context: RestartContext): RestartUpdate {
+  const { fault } = context.restart;
+  const isCurrent = fault !== null && (fault.work === 'order' || restartIsDue(context));
+  return withRestart(context, { turn: null, isUnderWay: false, fault: isCurrent ? fault : null });
+}
+
+export function becomeBusy(context: RestartContext): RestartUpdate {
+  return withRestart(context, { isUnderWay: true });
+}
+
+export function takeTurn(context: RestartContext, outcome: TurnOutcome): RestartUpdate {
+  if (outcome.kind !== 'granted') {
+    const deniedRestarts = context.restart.deniedRestarts + 1;
+    return {
+      ...withRestart(context, { turn: null, lastTurn: outcome, deniedRestarts }),
+      send: outcome.kind === 'blocked' ? [message('settings.blocked', outcome)] : [],
+    };
+  }
+  const { leaseId, untilMs } = outcome;
+  const turn = { leaseId, untilMs, isUsed: false };
+  return withRestart(context, { turn, lastTurn: outcome, deniedRestarts: 0 });
+}
+
+/** A member without quorum restarts without the lock, because the cluster cannot miss it. */
+export function restartWithoutLock(context: RestartContext): RestartUpdate {
+  return withRestart(context, { turn: { leaseId: null, untilMs: null, isUsed: false } });
+}
+
+export function recordEtcdStopped(context: RestartContext): RestartUpdate {
+  const { turn } = context.restart;
+  return withRestart(context, { turn: turn && { ...turn, isUsed: true } });
+}
+
+/** What blocked an earlier request says nothing about the next one. */
+export function forgetRequestError(context: RestartContext): RestartUpdate {
+  const { fault } = context.restart;
+  return {
+    ...withRestart(context, { fault: fault?.work === 'order' ? null : fault, deniedRestarts: 0 }),
+    // A repeated upgrade needs a new snapshot, because the last one lacks the writes since.
+    securedSettings: null,
+    failedSnapshots: 0,
+  };
+}
+
+/** The binary may have caused a fallback, so it is checked again before the next attempt. */
+export function forgetBinary(): RestartUpdate {
+  return { fetchedEtcd: null };
+}
+
+export function recordBinary(context: RestartContext, version: string): RestartUpdate {
+  return { ...withRestart(context, { fault: null }), fetchedEtcd: version };
+}
+
+export function recordUpgradeSnapshot(context: RestartContext): RestartUpdate {
+  return { securedSettings: requestedMark(context), failedSnapshots: 0 };
+}
+
+export function countFailedSnapshot({ failedSnapshots }: RestartContext): RestartUpdate {
+  return { failedSnapshots: failedSnapshots + 1 };
+}
+
+export function recordDowngrade(context: RestartContext): RestartUpdate {
+  return { loweredSettings: requestedMark(context) };
+}
+
+export function recordRestartError(context: RestartContext, fault: RestartFault): RestartUpdate {
+  return withRestart(context, {
+    fault,
+    turn: null,
+    deniedRestarts: context.restart.deniedRestarts + 1,
+  });
+}
+
+export function recordVersionError(context: RestartContext, fault: Fault): RestartUpdate {
+  return recordRestartError(context, { ...fault, work: 'order' });
+}

@@ -1,0 +1,85 @@
+import type { AnyMachineSnapshot, StateValue } from 'xstate';
+import type { NodeContext } from '../context.ts';
+import type { ChartName } from '../index.ts';
+import {
+  chartContext,
+  chartNames,
+  charts,
+  contexts,
+  initialContext,
+  isChartName,
+} from '../index.ts';
+import { noRestart } from '../rolling-restart/facts.ts';
+import { chartState } from '../state-names.ts';
+import { mapValues } from './chart-setup.ts';
+import type { NodeSnapshot } from './snapshot.ts';
+import { nodeSnapshot } from './snapshot.ts';
+
+/** The charts at rest, as plain data: enough to continue a replay from there. */
+export interface Checkpoint {
+  readonly value: StateValue;
+  readonly context: NodeContext;
+  /** The ids of the effects and observers that run. */
+  readonly children: readonly string[];
+  /** The state and the private fields of each chart. Event logs of format 1 lack them. */
+  readonly actors?: Readonly<Record<string, ChartCheckpoint>>;
+}
+
+interface ChartCheckpoint {
+  readonly value: StateValue;
+  readonly context: object;
+}
+
+export function checkpointOf(snapshot: NodeSnapshot): Checkpoint {
+  const ids = chartNames.flatMap((name) => Object.keys(snapshot.charts[name].children));
+  return {
+    value: snapshot.value,
+    context: snapshot.context,
+    children: ids.filter((id) => !isChartName(id)),
+    actors: mapValues(snapshot.charts, ({ value, context }, name) => ({
+      value,
+      context: pick(context, [...Object.keys(contexts[name as ChartName].keeps), 'error']),
+    })),
+  };
+}
+
+/**
+ * Returns the snapshot that a checkpoint was taken of. A field that the checkpoint lacks gets its
+ * initial value.
+ * @throws Error if the charts have no such state.
+ */
+export function snapshotOf(checkpoint: Checkpoint, machines = charts): NodeSnapshot {
+  const recorded = checkpoint.actors ? checkpoint.context : ofFormat1(checkpoint.context);
+  const initial = initialContext(recorded.settings);
+  const context: NodeContext = { ...initial, ...pick(recorded, Object.keys(initial)) };
+  const unclaimed = new Set(checkpoint.children);
+  const restore = (name: ChartName): AnyMachineSnapshot => {
+    const own = checkpoint.actors?.[name];
+    const kept = own?.context ?? pick(recorded, Object.keys(contexts[name].keeps));
+    const snapshot: AnyMachineSnapshot = machines[name].resolveState({
+      value: own?.value ?? chartState(name, checkpoint.value),
+      context: { ...chartContext(name, context), ...kept },
+    });
+    const invoked = snapshot._nodes.flatMap(({ invoke }) => invoke.map(({ id }) => id));
+    for (const id of invoked) unclaimed.delete(id);
+    // Only the supervisor spawns actors outside of a state.
+    const ids = name === 'node' ? [...invoked, ...unclaimed] : invoked;
+    return { ...snapshot, children: Object.fromEntries(ids.map((id) => [id, { id }])) };
+  };
+  const restored = chartNames.toReversed().map((name) => [name, restore(name)]);
+  return nodeSnapshot(Object.fromEntries(restored), context);
+}
+
+/** Format 1 kept the restart lock among the certificate facts. */
+function ofFormat1(context: NodeContext): NodeContext {
+  const { reading, fault, activity: _, ...lock } = context.certificates;
+  return {
+    ...context,
+    certificates: { reading, fault, activity: 'idle' },
+    restart: { ...noRestart, ...lock, isUnderWay: true },
+  };
+}
+
+function pick(record: object, keys: readonly string[]): object {
+  return Object.fromEntries(Object.entries(record).filter(([key]) => keys.includes(key)));
+}

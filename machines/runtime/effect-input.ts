@@ -1,0 +1,15 @@
+import type { NodeContext } from '../context.ts';
+import type { NodeEffects, Reason } from '../node/effects.ts';
+import type { RuleId } from '../rules.ts';
+
+export type EffectInput<Name extends keyof NodeEffects> = NodeEffects[Name]['input'];
+
+export function because(rule: RuleId, sentence: string): { readonly reason: Reason } {
+  return { reason: { rule, sentence } };
+}
+
+export function ofDecision({ decision }: Pick<NodeContext, 'decision'>): {
+  readonly reason: Reason;
+} {
+  return because(decision?.rule ?? 'S1', decision?.reason ?? 'nothing was decided');
+}

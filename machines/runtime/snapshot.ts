@@ -1,0 +1,59 @@
+import { type AnyMachineSnapshot, matchesState, type StateValue } from 'xstate';
+import type { NodeContext } from '../context.ts';
+import type { ChartName } from '../index.ts';
+import { chartNames } from '../index.ts';
+import { publicState } from '../state-names.ts';
+import type { ChartTag } from './chart-setup.ts';
+
+export type ChartSnapshots = Readonly<Record<ChartName, AnyMachineSnapshot>>;
+
+/** The state of all charts of a node after a step. It never changes. */
+export interface NodeSnapshot {
+  readonly status: AnyMachineSnapshot['status'];
+  readonly charts: ChartSnapshots;
+  readonly context: NodeContext;
+  /** The state under the names that status, metrics and event logs use. */
+  readonly value: StateValue;
+  matches(state: StateValue): boolean;
+  hasTag(tag: ChartTag): boolean;
+}
+
+/** Reuses the value of the previous snapshot if no chart has changed its state. */
+export function nodeSnapshot(
+  snapshots: ChartSnapshots,
+  context: NodeContext,
+  previous?: NodeSnapshot,
+): NodeSnapshot {
+  const isUnchanged = chartNames.every(
+    (name) => previous?.charts[name]._nodes === snapshots[name]._nodes,
+  );
+  const value =
+    previous && isUnchanged ? previous.value : publicState((name) => snapshots[name].value);
+  return {
+    status: snapshots.node.status,
+    charts: snapshots,
+    context,
+    value,
+    matches: (state) => matchesState(state, value),
+    hasTag: (tag) => chartNames.some((name) => snapshots[name].hasTag(tag)),
+  };
+}
+
+/** The supervisor counts as active until it has ended. */
+export function isActive({ value, status }: AnyMachineSnapshot): boolean {
+  return status === 'active' && value !== 'inactive';
+}
+
+/**
+ * Returns the id of the active state that has this delay, or null. States that can be active
+ * together never share the name of a delay.
+ */
+export function timerState(snapshot: Pick<NodeSnapshot, 'charts'>, name: string): string | null {
+  const states = chartNames.flatMap((chart) => snapshot.charts[chart]._nodes);
+  return states.find(({ config }) => config.after?.[name] !== undefined)?.id ?? null;
+}
+
+/** Returns the chart that started the effect or observer with this id, while it waits for it. */
+export function ownerOf(snapshot: Pick<NodeSnapshot, 'charts'>, id: string): ChartName | null {
+  return chartNames.find((name) => snapshot.charts[name].children[id] !== undefined) ?? null;
+}

@@ -1,0 +1,119 @@
+import type { StateValue } from 'xstate';
+import type { ChartName } from './index.ts';
+import { charts } from './index.ts';
+
+/**
+ * Programs read the state in `status --json`, in the `e2d_state` metric and in event logs, so its
+ * names never change. This table maps each public name to the state of a child chart, together
+ * with everything inside it. The supervisor's states have their own names.
+ */
+const stateNames: readonly (readonly [publicName: string, state: string])[] = [
+  ['active.registeringAddress', 'register-address.active'],
+  ['active.joining', 'join.active'],
+  ['active.replacingSelf', 'remove-dead-then-rejoin.active'],
+  ['active.bootstrappingNew', 'bootstrap-new.active'],
+  ['active.restoringFromSnapshot', 'restore-from-snapshot.active'],
+  ['active.restartingExisting', 'restart-existing.active'],
+  ['active.makingRoom', 'clear-data.active'],
+  ['active.takingBack', 'undo-restore.active'],
+  ['active.running.etcd', 'member.active.etcd'],
+  ['active.running.quorum', 'member.active.quorum'],
+  ['active.running.standing', 'member.active.standing'],
+  ['active.running.membership', 'membership.active'],
+  ['active.running.backup', 'backup.active.snapshots'],
+  ['active.running.proof', 'backup.active.restoreTests'],
+  // Two charts share this name. The second one is shown unless it is in the state below.
+  ['active.running.certificates', 'certificates.active'],
+  ['active.running.certificates', 'rolling-restart.active'],
+  ['active.running.orders', 'restore-requests.active'],
+  ['active.running.pulse', 'member.active.pulse'],
+  ['active.running.space', 'defrag.active'],
+  ['active.running.succession', 'member.active.succession'],
+  ['active.running.tlsMigration', 'tls-migration.active'],
+  ['active.running.endpoints', 'k8s-endpoints.active'],
+  ['active.running.changes', 'backup.active.changeLog'],
+  ['active.running.controlStore', 'control-store.active'],
+  ['stopping', 'shutdown.active'],
+];
+
+const sharedIdleState = 'watching';
+
+const rows = stateNames.map(([publicName, state]) => {
+  const [chart, ...inChart] = state.split('.') as [ChartName, ...string[]];
+  return { publicName, state, chart, inChart, inPublic: publicName.split('.') };
+});
+
+/** Combines the states of all charts into the public state. */
+export function publicState(stateOf: (chart: ChartName) => StateValue): StateValue {
+  return rows.reduce((whole, { chart, inChart, inPublic }) => {
+    const part = valueAt(stateOf(chart), inChart);
+    const isShadowed = part === sharedIdleState && valueAt(whole, inPublic) !== undefined;
+    return part === undefined || isShadowed ? whole : withValueAt(whole, inPublic, part);
+  }, stateOf('node'));
+}
+
+/** Returns the state that one chart is in when the node has this public state. */
+export function chartState(chart: ChartName, value: StateValue): StateValue {
+  if (chart === 'node') return supervisorState(value, charts.node.root);
+  return rows
+    .filter((row) => row.chart === chart)
+    .reduce<StateValue>((whole, { state, inChart, inPublic }) => {
+      const part = valueAt(value, inPublic);
+      if (part === undefined) return whole;
+      const isShared = rows.filter((row) => row.inPublic.join() === inPublic.join()).length > 1;
+      const isOfOther = isShared && !exists(`${state}.${part}`);
+      return withValueAt(whole, inChart, isOfOther ? sharedIdleState : part);
+    }, 'inactive');
+}
+
+/** Returns the public name of a state, such as `active.joining.refused`, or null for none. */
+export function publicNameOf(stateId: string): string | null {
+  if (stateId.startsWith('node.')) return stateId.slice('node.'.length);
+  const row = rows.find(({ state }) => isWithin(stateId, state));
+  return row === undefined ? null : row.publicName + stateId.slice(row.state.length);
+}
+
+/** Returns the ids of the states that have this public name, the supervisor's first. */
+export function statesNamed(name: string): readonly string[] {
+  const ofChildren = rows
+    .filter(({ publicName }) => isWithin(name, publicName))
+    .map(({ publicName, state }) => state + name.slice(publicName.length));
+  return [`node.${name}`, ...ofChildren].filter(exists);
+}
+
+function isWithin(path: string, parent: string): boolean {
+  return path === parent || path.startsWith(`${parent}.`);
+}
+
+function exists(stateId: string): boolean {
+  const [chart, ...keys] = stateId.split('.') as [ChartName, ...string[]];
+  let state: State | undefined = charts[chart].root;
+  for (const key of keys) state = state?.states[key];
+  return state !== undefined;
+}
+
+interface State {
+  readonly states: Readonly<Record<string, State>>;
+}
+
+/** Cuts a public state off where a child chart takes over. */
+function supervisorState(value: StateValue, state: State): StateValue {
+  if (typeof value === 'string') return value;
+  const [key = '', inner = ''] = Object.entries(value)[0] ?? [];
+  const child = state.states[key];
+  const isLeaf = child === undefined || Object.keys(child.states).length === 0;
+  return isLeaf ? key : { [key]: supervisorState(inner, child) };
+}
+
+function valueAt(value: StateValue, path: readonly string[]): StateValue | undefined {
+  let inner: StateValue | undefined = value;
+  for (const key of path) inner = typeof inner === 'object' ? inner[key] : undefined;
+  return inner;
+}
+
+function withValueAt(value: StateValue, path: readonly string[], part: StateValue): StateValue {
+  const [key, ...rest] = path;
+  if (key === undefined) return part;
+  const siblings = typeof value === 'string' ? {} : value;
+  return { ...siblings, [key]: withValueAt(siblings[key] ?? {}, rest, part) };
+}

@@ -1,0 +1,74 @@
+import type { ClusterView } from '../context.ts';
+import { clusterView } from '../context.ts';
+import { ownMember, ownStatus, quorumIsHeld } from '../member/status.ts';
+import { changeRequest } from '../membership/change-inputs.ts';
+import { noFailedChanges } from '../membership/change-results.ts';
+import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
+import { defineContext } from '../runtime/chart-context.ts';
+import type { EffectInput } from '../runtime/effect-input.ts';
+import { because } from '../runtime/effect-input.ts';
+import type { TlsListing } from './listing.ts';
+import { isListedOtherwise, listingOf } from './listing.ts';
+
+export const migrationContext = defineContext({
+  publishes: { tlsListing: null },
+  keeps: noFailedChanges,
+  reads: [...clusterView, 'outdatedFlags'],
+});
+
+type MigrationContext = ContextOf<typeof migrationContext>;
+type MigrationUpdate = UpdateOf<typeof migrationContext>;
+
+/** Returns the peer URLs to list our member at, at this step of the migration to TLS. */
+export function ownPeerUrls({ settings }: ClusterView): readonly string[] {
+  return settings.peerUrls ?? [settings.peerUrl];
+}
+
+/**
+ * Returns the state of that migration for the next start. The remembered one stays while our member
+ * is a learner, or not listed.
+ */
+export function ownListing(context: ClusterView<'tlsListing'>): TlsListing | null {
+  const own = ownMember(context);
+  if (own === undefined || own.learner) return context.tlsListing;
+  return listingOf(own, context.observation?.members ?? [], ownPeerUrls(context));
+}
+
+export function listingIsNew(context: MigrationContext): boolean {
+  return JSON.stringify(ownListing(context)) !== JSON.stringify(context.tlsListing);
+}
+
+/**
+ * The member list has other schemes for our member than it is configured for. Never true for an
+ * adopted etcd that still listens by the flags of an earlier start.
+ */
+export function schemesAreOutdated(context: MigrationContext): boolean {
+  const own = ownMember(context);
+  if (own === undefined || own.learner || context.outdatedFlags !== null) return false;
+  return quorumIsHeld(context) && isListedOtherwise(own, ownPeerUrls(context));
+}
+
+export function listingRequest(context: MigrationContext): EffectInput<'rememberListing'> {
+  return {
+    tlsListing: ownListing(context),
+    ...because('S1', 'the next start must know by which schemes the others look for this node'),
+  };
+}
+
+export function relistRequest(context: MigrationContext): EffectInput<'changeMembership'> {
+  const { clientUrl } = context.settings;
+  const peerUrls = ownPeerUrls(context);
+  return {
+    ...changeRequest(context),
+    endpoints: [clientUrl],
+    change: { kind: 'relist', memberId: ownStatus(context)?.memberId ?? '', peerUrls },
+    ...because('S10', `the others are to look for this member at ${peerUrls.join(' and ')}`),
+  };
+}
+
+export function recordListing(
+  _: MigrationContext,
+  { tlsListing = null }: { readonly tlsListing?: TlsListing | null },
+): MigrationUpdate {
+  return { tlsListing };
+}
