@@ -41,7 +41,7 @@ export function decodeHeader(bytes: Uint8Array): Header | HeaderProblem {
     return new HeaderProblem('foreign', `its first line does not say "format":"${formatName}"`);
   }
   const { version } = value;
-  if (version !== formatVersion) {
+  if (version !== 1 && version !== formatVersion) {
     const said = version === undefined ? 'none' : scalarText(version);
     return new HeaderProblem('version', `its format version is ${said}`);
   }

@@ -1,8 +1,8 @@
 import type { AnyEventObject } from 'xstate';
 import type { Step } from '../../machines/runtime/step.ts';
 import { statePath } from '../../machines/state-path.ts';
-import { contextHash } from './context-hash.ts';
 import type { Entry, Repeat } from './entry.ts';
+import { HashChain } from './hash-chain.ts';
 
 /** One step of the chart, as the driver hands it over. `atMs` is monotonic. */
 export interface RecordedStep extends Step {
@@ -17,55 +17,47 @@ interface Latest {
   /** The event's JSON, its time left out. */
   readonly text: string;
   readonly state: string;
-  readonly contextHash: string;
+  readonly actor: string;
 }
 
-/**
- * Turns the steps of one segment into its lines. A step that repeats an earlier one becomes a short
- * line.
- */
+/** Turns the steps of one segment into lines. A step that repeats an earlier one is shortened. */
 export class EntryEncoder {
   readonly #latest = new Map<string, Latest>();
-  #hashed: { readonly context: object; readonly hash: string } | null = null;
+  readonly #chain: HashChain;
 
-  /** The step's line, without the line break. @throws TypeError when the event is no plain data. */
-  encode({ seq, atMs, event, snapshot, effects }: RecordedStep): string {
+  /** @param headerText the first line of the segment, without the line break */
+  constructor(headerText: string) {
+    this.#chain = new HashChain(headerText);
+  }
+
+  /** Returns a line without its line break. @throws TypeError if the event is not plain data. */
+  encode(step: RecordedStep): string {
+    return this.#chain.seal(this.#lineOf(step));
+  }
+
+  #lineOf(step: RecordedStep): Entry | Repeat {
+    const { seq, atMs, event, snapshot, effects } = step;
+    const actor = 'actor' in step ? String(step.actor) : 'node';
     const state = statePath(snapshot.value);
-    const hash = this.#hashOf(snapshot.context);
     const text = textWithoutTime(event);
     const latest = this.#latest.get(event.type);
     const isRepeat =
       effects.length === 0 &&
-      text !== null &&
       latest?.text === text &&
       latest.state === state &&
-      latest.contextHash === hash;
-    if (isRepeat) return JSON.stringify(repeatOf(event, { seq, atMs, again: latest.seq }));
+      latest.actor === actor;
+    if (isRepeat) return repeatOf(event, { seq, atMs, again: latest.seq });
     if (text === null) this.#latest.delete(event.type);
-    else this.#latest.set(event.type, { seq, text, state, contextHash: hash });
-    const entry: Entry = {
-      seq,
-      atMs,
-      actor: 'node',
-      event,
-      state,
-      contextHash: hash,
-      effects: [...effects],
-    };
-    return JSON.stringify(entry);
-  }
-
-  #hashOf(context: object): string {
-    if (this.#hashed?.context !== context) this.#hashed = { context, hash: contextHash(context) };
-    return this.#hashed.hash;
+    else this.#latest.set(event.type, { seq, text, state, actor });
+    return { seq, atMs, actor, event, state, effects: [...effects] };
   }
 }
 
 /** The entry that a short line stands for. */
-export function expandRepeat(entry: Entry, { seq, atMs, eventAtMs }: Repeat): Entry {
-  const { event } = entry;
+export function expandRepeat({ actor, event, state }: Entry, repeat: Repeat): Entry {
+  const { seq, atMs, eventAtMs, tampered } = repeat;
   const again = 'atMs' in event ? { ...event, atMs: eventAtMs ?? atMs } : event;
-  return { ...entry, seq, atMs, event: again, effects: [] };
+  return { seq, atMs, actor, event: again, state, effects: [], ...(tampered && { tampered }) };
 }
 
 function repeatOf(event: AnyEventObject, repeat: Repeat): Repeat {

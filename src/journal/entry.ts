@@ -2,14 +2,18 @@ import type { StateValue } from 'xstate';
 import { z } from 'zod';
 
 /**
- * The event log's lines. A log is a run of e2d, cut into segments; each segment is a file of JSON
- * lines that begins with a header and can be replayed by itself. What is described here is also
- * the text of `docs/event-log.schema.json`.
+ * The lines of the event log. A log covers one run of e2d and is split into segments. Each segment
+ * is a file of JSON lines that starts with a header and can be replayed on its own. These schemas
+ * also generate `docs/event-log.schema.json`.
  */
 
-/** The format, with its version, that the first line of every segment must name. */
 export const formatName = 'e2d-events';
-export const formatVersion = 1;
+
+/** The version that e2d writes. Version 1 is translated when it is read (`format-1.ts`). */
+export const formatVersion = 2;
+
+/** Increases with each release that adds to `replay/intended-changes.ts`. */
+export const decisionRevision = 1;
 
 const stateValue: z.ZodType<StateValue> = z.lazy(() =>
   z.union([z.string(), z.record(z.string(), stateValue)]),
@@ -23,19 +27,25 @@ const monotonicMs = z
   .nonnegative()
   .describe('Whole milliseconds on the recording process’s monotonic clock.');
 
+const chainHash = z
+  .string()
+  .describe('Hash of this line and of all lines before it in the segment. Absent in format 1.')
+  .optional();
+
 const checkpointSchema = z
   .object({
     seq: sequenceNumber.describe('Of the last entry before this segment.'),
     value: stateValue,
     context: plainObject,
     children: z.array(z.string()).describe('Ids of the actors that run.'),
+    actors: z.unknown().describe('The state of the child charts.').optional(),
   })
   .describe('The chart at rest before the segment’s first entry: replay goes on from it.');
 
 export const headerSchema = z
   .object({
     format: z.literal(formatName),
-    version: z.literal(formatVersion),
+    version: z.literal([1, formatVersion]),
     run: z
       .string()
       .min(1)
@@ -55,6 +65,10 @@ export const headerSchema = z
       .describe(
         'Version of etcd; null while it is not found yet: the result of `prepare` says it.',
       ),
+    decisionRevision: z
+      .int()
+      .describe('Tells replay which intended changes came after this log. Absent in format 1.')
+      .optional(),
     charts: z.record(z.string(), z.string()).describe('Definition hash of each chart by its name.'),
     settings: plainObject.describe('The chart’s input.'),
     config: plainObject.describe('The configuration with every secret taken out.'),
@@ -86,19 +100,17 @@ export const entrySchema = z
       'Counts from 1 in each run, without a gap but where recording was not possible.',
     ),
     atMs: monotonicMs,
-    actor: z.literal('node'),
+    actor: z.string().describe('The chart that the event was for.'),
     event: anyEvent,
     state: z.string().describe('The state after the event, parallel regions in parentheses.'),
-    contextHash: z
-      .string()
-      .describe('First 16 hexadecimal digits of the SHA-256 of the JSON of the context after it.'),
     effects: z.array(effectSchema),
+    hash: chainHash,
   })
   .describe('One step of the chart: what came in, and what followed from it.');
 
 /**
  * A repeat of the latest entry with the same type of event in this segment, at another time and
- * without effects. Event, state and context are those of that entry, except for the time.
+ * without effects. Event and state are those of that entry, except for the time.
  */
 export const repeatSchema = z
   .object({
@@ -110,12 +122,16 @@ export const repeatSchema = z
     eventAtMs: monotonicMs
       .describe('The event’s own `atMs`, where it has one that is another than the line’s.')
       .optional(),
+    hash: chainHash,
   })
-  .describe(
-    'An event that came before, with the same state and context after it, and without effects.',
-  );
+  .describe('A repeated event that led to the same state and had no effects.');
+
+interface Checked {
+  /** Set by the reader: the evidence that the log was changed after it was written. */
+  readonly tampered?: string;
+}
 
 export type Header = Readonly<z.infer<typeof headerSchema>>;
-export type Entry = Readonly<z.infer<typeof entrySchema>>;
-export type Repeat = Readonly<z.infer<typeof repeatSchema>>;
+export type Entry = Readonly<z.infer<typeof entrySchema>> & Checked;
+export type Repeat = Readonly<z.infer<typeof repeatSchema>> & Checked;
 export type LogLine = Header | Entry | Repeat;

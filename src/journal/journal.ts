@@ -4,7 +4,7 @@ import type { NodeSettings } from '../../machines/node/settings.ts';
 import { checkpointOf } from '../../machines/runtime/checkpoint.ts';
 import type { Clock } from '../clock/clock.ts';
 import { Archive } from './archive.ts';
-import { formatName, formatVersion, type Header } from './entry.ts';
+import { decisionRevision, formatName, formatVersion, type Header } from './entry.ts';
 import { EntryEncoder, type RecordedStep } from './entry-encoder.ts';
 import { type FileCalls, SegmentFile } from './segment-file.ts';
 import { segmentName } from './segment-name.ts';
@@ -174,10 +174,11 @@ class EventJournal implements Journal {
     const { folder, settings, calls } = this.#options;
     const segment = this.#segments + 1;
     const path = join(folder, segmentName(this.#startedAt, settings.nonce, segment));
-    const file = SegmentFile.create(path, JSON.stringify(this.#header(segment, atMs)), calls);
-    const { bytes } = file;
+    const header = JSON.stringify(this.#header(segment, atMs));
+    const file = SegmentFile.create(path, header, calls);
+    const encoder = new EntryEncoder(header);
     this.#segments = segment;
-    this.#segment = { file, encoder: new EntryEncoder(), begunAtMs: atMs, headerBytes: bytes };
+    this.#segment = { file, encoder, begunAtMs: atMs, headerBytes: file.bytes };
     this.#archive.tidy();
     return this.#segment;
   }
@@ -197,6 +198,7 @@ class EventJournal implements Journal {
       e2d: settings.e2dVersion,
       commit,
       etcd: context?.etcdVersion || null,
+      decisionRevision,
       charts,
       settings: { ...settings },
       config,
@@ -220,6 +222,6 @@ class EventJournal implements Journal {
 }
 
 function checkpointAfter({ seq, snapshot }: RecordedStep): NonNullable<Header['checkpoint']> {
-  const { value, context, children } = checkpointOf(snapshot);
-  return { seq, value, context: { ...context }, children: [...children] };
+  const { context, children, ...rest } = checkpointOf(snapshot);
+  return { seq, ...rest, context: { ...context }, children: [...children] };
 }

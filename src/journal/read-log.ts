@@ -1,8 +1,10 @@
 import { E2dError } from '../errors/e2d-error.ts';
 import { LineTooLong, type RawLine, splitLines } from '../files/split-lines.ts';
 import { decodeHeader, decodeLine, HeaderProblem, LineProblem } from './decode-line.ts';
-import type { Entry, Header, LogLine } from './entry.ts';
+import type { Entry, Header, LogLine, Repeat } from './entry.ts';
 import { expandRepeat } from './entry-encoder.ts';
+import { Format1Translator } from './format-1.ts';
+import { HashChain } from './hash-chain.ts';
 import { bytesOf, type LogSource, sourceName } from './log-bytes.ts';
 
 /** A flaw of a log that is reported, and does not stop the reader. */
@@ -25,11 +27,12 @@ export interface ReadOptions {
 /** The cause of the error for a file that ends before its first line is complete. */
 export class UnfinishedSegment extends Error {}
 
+const textDecoder = new TextDecoder();
 const defaultMaxLineBytes = 16 * 1024 * 1024;
 
 /**
- * One segment, line by line in constant memory: its header, then its entries, repeats as the
- * entries they stand for. @throws E2dError `E2D_LOG_UNREADABLE`, `E2D_LOG_FOREIGN`,
+ * Reads one segment in constant memory: its header, then its entries. Repeats are expanded, and
+ * format 1 is translated. @throws E2dError `E2D_LOG_UNREADABLE`, `E2D_LOG_FOREIGN`,
  * `E2D_LOG_VERSION` or `E2D_LOG_DAMAGED`, all with exit code 2.
  */
 export async function* readLog(
@@ -37,12 +40,18 @@ export async function* readLog(
   options: ReadOptions = {},
 ): AsyncGenerator<Header | Entry> {
   const latest = new LatestEntries();
+  let format1: Format1Translator | null = null;
   let number = 0;
   for await (const line of readLines(source, options)) {
     number += 1;
-    if (!('again' in line)) {
-      if ('event' in line) latest.take(line);
+    if ('format' in line) {
+      if (line.version === 1) format1 = new Format1Translator(line);
       yield line;
+      continue;
+    }
+    if ('event' in line) {
+      latest.take(line);
+      yield format1?.translate(line) ?? line;
       continue;
     }
     const entry = latest.bySeq(line.again);
@@ -52,27 +61,31 @@ export async function* readLog(
         `line ${number} repeats entry ${line.again}, which is gone`,
       );
     }
-    yield expandRepeat(entry, line);
+    const repeated = expandRepeat(entry, line);
+    yield format1?.translate(repeated) ?? repeated;
   }
 }
 
-/** One segment, line by line as it was written. @throws E2dError as `readLog` does. */
+/** Reads the lines of a segment and checks their hashes. @throws E2dError as `readLog` does. */
 export async function* readLines(
   source: LogSource,
   { onNote = () => {}, maxLineBytes = defaultMaxLineBytes }: ReadOptions = {},
 ): AsyncGenerator<LogLine> {
   const name = sourceName(source);
   let hasHeader = false;
+  let chain: HashChain | null = null;
   try {
     for await (const lines of splitLines(bytesOf(source), maxLineBytes)) {
       for (const line of lines) {
         if (!hasHeader) {
-          yield headerOf(name, line);
+          const header = headerOf(name, line);
+          if (header.version > 1) chain = new HashChain(textDecoder.decode(line.bytes));
+          yield header;
           hasHeader = true;
           continue;
         }
         const decoded = decodeLine(line.bytes);
-        if (!(decoded instanceof LineProblem)) yield decoded;
+        if (!(decoded instanceof LineProblem)) yield verified(decoded, line, chain);
         else if (!line.isTerminated) onNote(tornNote(name, line.number));
         else throw damaged(name, `line ${line.number} ${decoded.problem}`);
       }
@@ -83,6 +96,17 @@ export async function* readLines(
     throw damaged(name, `line ${error.line} ${error.message}`);
   }
   if (!hasHeader) throw foreign(name, 'it is empty', new UnfinishedSegment());
+}
+
+function verified(
+  line: Entry | Repeat,
+  { bytes }: RawLine,
+  chain: HashChain | null,
+): Entry | Repeat {
+  if (chain === null) return line;
+  const { hash: _, ...content } = line;
+  if (chain.verify(line, textDecoder.decode(bytes))) return content;
+  return { ...content, tampered: 'its hash does not match this line and the lines before it' };
 }
 
 /** The latest entry of each type of event: the only ones that can be repeated. */
@@ -107,10 +131,13 @@ function headerOf(name: string, { bytes, isTerminated }: RawLine): Header {
   if (!(header instanceof HeaderProblem)) return header;
   const { kind, problem } = header;
   if (kind === 'version') {
-    throw new E2dError(`${name} is an event log, but ${problem}, and this e2d reads version 1.`, {
-      code: 'E2D_LOG_VERSION',
-      remedy: 'Use the version of e2d that recorded it.',
-    });
+    throw new E2dError(
+      `${name} is an event log, but ${problem}, and this e2d reads versions 1 and 2.`,
+      {
+        code: 'E2D_LOG_VERSION',
+        remedy: 'Use the version of e2d that recorded it.',
+      },
+    );
   }
   if (kind === 'damaged') throw damaged(name, problem);
   throw isTerminated ? foreign(name, problem) : foreign(name, problem, new UnfinishedSegment());

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Entry, Header } from '../../src/journal/entry.ts';
@@ -8,6 +9,7 @@ import { RunReplay } from '../../src/journal/replay/run-replay.ts';
 import type { StoryName } from './stories.ts';
 
 export const recordingsFolder = join(import.meta.dirname, 'recordings');
+export const setsFolder = join(import.meta.dirname, 'sets');
 
 /** One run of one node's e2d, read and replayed. */
 export interface RecordedRun {
@@ -20,25 +22,28 @@ export interface RecordedRun {
   readonly divergence: Divergence | null;
 }
 
-export function storyFolder(name: StoryName): string {
-  return join(recordingsFolder, name);
+/** The directories of all sets of recordings. */
+export function recordingSets(): readonly string[] {
+  return [recordingsFolder, ...readdirSync(setsFolder).map((name) => join(setsFolder, name))];
 }
 
-export function storyFiles(name: StoryName): readonly string[] {
-  const folder = storyFolder(name);
-  return readdirSync(folder)
+export function filesOf(set: string): readonly string[] {
+  return readdirSync(set, { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.jsonl.gz'))
     .sort()
-    .map((file) => join(folder, file));
+    .map((file) => join(set, file));
 }
 
-/** What a story's files take up, as they are. */
-export function storyBytes(name: StoryName): number {
-  return storyFiles(name).reduce((sum, file) => sum + readFileSync(file).byteLength, 0);
+export function checksumOf(set: string): string {
+  return hash('sha256', Buffer.concat(filesOf(set).map((file) => readFileSync(file))), 'hex');
 }
 
-/** All runs of a story, in the order in which they began. */
-export async function readStory(name: StoryName): Promise<readonly RecordedRun[]> {
-  const runs = await openLogs([storyFolder(name)]);
+/** Returns all runs of a story, in the order in which they began. */
+export async function readStory(
+  name: StoryName,
+  set = recordingsFolder,
+): Promise<readonly RecordedRun[]> {
+  const runs = await openLogs([join(set, name)]);
   return Promise.all(
     runs.map(async ({ header, segments, lines }) => {
       const [segment, ...more] = segments;

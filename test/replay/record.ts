@@ -1,15 +1,14 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { textOf } from '../../src/errors/e2d-error.ts';
 import prepareRealTools from '../support/prepare-real-tools.ts';
 import { type KeptSegment, playStory } from '../support/record-stage.ts';
 import { scripts } from '../support/record-stories.ts';
-import { recordingsFolder, storyFolder } from './read-story.ts';
-import { readmeText } from './readme.ts';
+import { checksumOf, setsFolder } from './read-story.ts';
 import { type StoryName, storyNames } from './stories.ts';
 
-/** Plays stories, three at a time, and replaces their recordings. */
-async function record(names: readonly StoryName[]): Promise<void> {
+/** Plays stories, three at a time, and records them into a new set. */
+async function record(set: string, names: readonly StoryName[]): Promise<void> {
   process.env['TMPDIR'] = '/tmp';
   const folder = mkdtempSync('/tmp/e2d-record-');
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
@@ -19,18 +18,17 @@ async function record(names: readonly StoryName[]): Promise<void> {
   const waiting = [...names];
   const worker = async () => {
     for (let name = waiting.shift(); name !== undefined; name = waiting.shift()) {
-      await recordStory(name);
+      await recordStory(set, name);
     }
   };
   await Promise.all([worker(), worker(), worker()]);
 }
 
-/** A story that cannot be played to its end keeps its old recordings. */
-async function recordStory(name: StoryName): Promise<void> {
+async function recordStory(set: string, name: StoryName): Promise<void> {
   const startedAt = performance.now();
   const seconds = () => `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
   try {
-    write(name, await playStory(scripts[name]));
+    write(join(set, name), await playStory(scripts[name]));
     process.stderr.write(`${name}: recorded in ${seconds()}\n`);
   } catch (error) {
     process.exitCode = 1;
@@ -46,20 +44,14 @@ function hidePaths(folder: string): void {
   process.env['XDG_CACHE_HOME'] = join(folder, 'cache');
 }
 
-/** The old recordings give way only to whole new ones. */
-function write(name: StoryName, segments: readonly KeptSegment[]): void {
-  const folder = storyFolder(name);
-  const fresh = `${folder}.new`;
-  rmSync(fresh, { recursive: true, force: true });
-  mkdirSync(fresh, { recursive: true });
+function write(folder: string, segments: readonly KeptSegment[]): void {
+  mkdirSync(folder);
   const runs = new Map<string, number>();
   for (const { node, bytes } of segments) {
     const number = (runs.get(node) ?? 0) + 1;
     runs.set(node, number);
-    writeFileSync(join(fresh, `${node}${number === 1 ? '' : `-${number}`}.jsonl.gz`), bytes);
+    writeFileSync(join(folder, `${node}${number === 1 ? '' : `-${number}`}.jsonl.gz`), bytes);
   }
-  rmSync(folder, { recursive: true, force: true });
-  renameSync(fresh, folder);
 }
 
 function storiesAsked(args: readonly string[]): readonly StoryName[] {
@@ -70,7 +62,16 @@ function storiesAsked(args: readonly string[]): readonly StoryName[] {
   return args.length === 0 ? storyNames : storyNames.filter((name) => args.includes(name));
 }
 
-// `--index` alone writes README.md anew; otherwise stories are named, or all are played.
-const args = process.argv.slice(2);
-if (args[0] !== '--index') await record(storiesAsked(args));
-writeFileSync(join(recordingsFolder, 'README.md'), await readmeText());
+const [setName = '', ...asked] = process.argv.slice(2);
+const set = join(setsFolder, setName);
+if (!/^\w[\w.-]*$/.test(setName) || existsSync(set)) {
+  process.stderr.write(
+    'Recordings are frozen. Name a new set: npm run record -- NAME [STORY...]\n',
+  );
+  process.exit(2);
+}
+const names = storiesAsked(asked);
+mkdirSync(set);
+await record(set, names);
+const frozen = { sha256: checksumOf(set), intendedChanges: [] };
+writeFileSync(join(set, 'frozen.json'), `${JSON.stringify(frozen, null, 2)}\n`);

@@ -1,129 +1,71 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { gunzipSync, gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runCli } from '../../src/cli/run-cli.ts';
-import type { Entry } from '../../src/journal/entry.ts';
-import { effectWords } from '../../src/journal/replay/divergence.ts';
-import { replayRun } from '../support/replay-run.ts';
-import {
-  type RecordedRun,
-  readStory,
-  recordingsFolder,
-  storyBytes,
-  storyFiles,
-  storyFolder,
-} from './read-story.ts';
-import { readmeText } from './readme.ts';
+import { basename, dirname, join, relative } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { callE2d } from '../support/call-e2d.ts';
+import { checksumOf, filesOf, recordingSets, recordingsFolder, setsFolder } from './read-story.ts';
 import { storyNames } from './stories.ts';
 
-const howToRenew =
-  'a recording does not replay the same: if e2d is meant to behave otherwise now, ' +
-  'run `npm run record` and commit what it writes; if not, this change breaks what it did';
+const advice = 'A decision has changed. See test/replay/recordings/README.md if that is intended.';
 
-let folder = '';
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-recordings-'));
-});
-afterAll(() => rm(folder, { recursive: true, force: true }));
-
-async function replayByCommand(...args: readonly string[]) {
-  let said = '';
-  const write = (text: string) => {
-    said += text;
-  };
-  const exit = await runCli(['replay', ...args], { out: write, err: write, errIsTerminal: false });
-  return { exit, said };
+function linesOf(file: string): string[] {
+  return gunzipSync(readFileSync(file)).toString().trimEnd().split('\n');
 }
 
-describe.each(storyNames)('%s', (name) => {
-  let runs: readonly RecordedRun[] = [];
-  beforeAll(async () => {
-    runs = await readStory(name);
+describe.each(recordingSets().map((set) => [basename(set), set]))('the set %s', (_, set) => {
+  const frozen = JSON.parse(readFileSync(join(set, 'frozen.json'), 'utf8'));
+
+  test('is frozen', () => {
+    expect(checksumOf(set)).toBe(frozen.sha256);
   });
 
-  test('replays the same: every state, hash and effect of every run', async () => {
-    for (const { file, divergence, steps, entries } of runs) {
-      expect(divergence, `${file}: ${howToRenew}`).toBeNull();
-      expect(steps.length).toBe(entries.length);
-      expect(entries.length, `${file} tells a story`).toBeGreaterThan(5);
-    }
-    const { exit, said } = await replayByCommand(storyFolder(name));
-    expect(exit, `${said}\n${howToRenew}`).toBe(0);
-    expect(said.match(/entries replay the same/g)).toHaveLength(runs.length);
-  });
-
-  test.each([
-    ['state', (entry: Entry) => ({ ...entry, state: 'active.running' })],
-    ['context', (entry: Entry) => ({ ...entry, contextHash: '0123456789abcdef' })],
-    ['effects', (entry: Entry) => ({ ...entry, effects: [{ kind: 'stop', id: 'x' } as const] })],
-  ] as const)('every run with a doctored %s diverges there', (what, doctor) => {
-    for (const { file, header, entries } of runs) {
-      const middle = Math.ceil(entries.length / 2);
-      const doctored = entries.map((entry) => (entry.seq === middle ? doctor(entry) : entry));
-      const { divergence, entries: same } = replayRun(header, doctored);
-      expect([divergence?.seq, divergence?.differs, same], file).toEqual([
-        middle,
-        [what],
-        middle - 1,
-      ]);
-    }
-  });
-
-  test('every run behind a dropped entry diverges', () => {
-    for (const { file, header, entries } of runs) {
-      const middle = Math.ceil(entries.length / 2);
-      const { divergence } = replayRun(
-        header,
-        entries.filter(({ seq }) => seq !== middle),
+  test.each(filesOf(set).map((file) => relative(set, file)))(
+    '%s is compared to its last entry',
+    async (file) => {
+      const entries = linesOf(join(set, file)).length - 1;
+      const { exit, out } = await callE2d('replay', '--format=json', join(set, file));
+      const [run] = JSON.parse(out).runs;
+      expect(run.divergence, advice).toBeNull();
+      expect([exit, run.entries, run.notCompared]).toEqual([0, entries, null]);
+      expect(run.intendedChanges.map((change: object) => ({ file, ...change }))).toEqual(
+        frozen.intendedChanges.filter((change: { file: string }) => change.file === file),
       );
-      expect(divergence?.seq, file).toBe(middle + 1);
-    }
-  });
+    },
+  );
 
-  test('a doctored file is named by the command, with the entry', async () => {
-    const [run] = runs;
-    const reasoned = run?.entries.findLast(({ effects }) =>
-      effects.some((effect) => effectWords(effect).includes('(S')),
-    );
-    const lines = gunzipSync(readFileSync(run?.file ?? ''))
-      .toString()
-      .split('\n')
-      .map((line) =>
-        line.startsWith(`{"seq":${reasoned?.seq},`)
-          ? line.replaceAll('"rule":"S', '"rule":"S9')
-          : line,
-      );
-    const file = join(folder, `${name}.jsonl.gz`);
-    await writeFile(file, gzipSync(lines.join('\n')));
-    const { exit, said } = await replayByCommand(file);
-    expect(exit).toBe(1);
-    expect(said).toContain(`${run?.node}: the replay diverges at entry ${reasoned?.seq}, `);
-  });
-
-  test('is small, and names no folder but those that it was made in', () => {
-    expect(storyBytes(name)).toBeLessThan(100 * 1024);
-    for (const file of storyFiles(name)) {
-      const text = gunzipSync(readFileSync(file)).toString();
-      const paths = text.match(/(?<![\w/.])\/[a-z][\w.-]*\/[^"\s]*/g) ?? [];
-      const own = /^\/tmp\/e2d-(cluster|record)-\w+\//;
-      expect(paths.filter((path) => !own.test(path))).toEqual([]);
+  test('is small, and names only the temporary directories that it was recorded in', () => {
+    for (const file of filesOf(set)) {
+      expect(readFileSync(file).byteLength).toBeLessThan(16 * 1024);
+      const paths =
+        linesOf(file)
+          .join('\n')
+          .match(/(?<![\w/.])\/[a-z][\w.-]*\/[^"\s]*/g) ?? [];
+      expect(paths.filter((path) => !/^\/tmp\/e2d-(cluster|record)-\w+\//.test(path))).toEqual([]);
       expect(paths.length).toBeGreaterThan(0);
     }
   });
 });
 
-describe('the folder', () => {
-  test('holds the stories and nothing else', () => {
-    expect(readdirSync(recordingsFolder).sort()).toEqual([...storyNames, 'README.md'].sort());
-  });
+test.each([recordingsFolder, join(setsFolder, '3c31f5e0')])('%s has every story', (set) => {
+  const stories = new Set(filesOf(set).map((file) => basename(dirname(file))));
+  expect(stories).toEqual(new Set(storyNames));
+});
 
-  test('says what is in it', async () => {
-    const readme = readFileSync(join(recordingsFolder, 'README.md'), 'utf8');
-    expect(readme, 'its README.md is stale: run `npm run record -- --index`').toBe(
-      await readmeText(),
-    );
-  });
+test.each([
+  ['a rule', '"rule":"S', '"rule":"S9', 'First decision that differs'],
+  ['a state', /"state":"[^"]+"/, '"state":"stopped"', 'but that state is not active'],
+  ['an event', /"type":"[^"]+"/, '"type":"xstate.done.actor.x"', 'no earlier entry requested x'],
+  ['a time', /"atMs":\d+/, '"atMs":0', 'its time is before that of the previous entry'],
+  ['a number', /"seq":\d+/, '"seq":999', 'are missing'],
+])('a format 1 log in which %s was edited fails', async (_, pattern, replacement, message) => {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-recordings-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const lines = linesOf(join(setsFolder, '3c31f5e0/bootstrap/n1.jsonl.gz'));
+  const index = lines.findIndex((line) => line.includes('"src":"recordCluster"'));
+  lines[index] = lines[index]?.replace(pattern, replacement) ?? '';
+  await writeFile(join(directory, 'n1.jsonl'), `${lines.slice(0, index + 1).join('\n')}\n`);
+  const { exit, out } = await callE2d('replay', directory);
+  expect([exit, out]).toEqual([1, expect.stringContaining(message)]);
 });

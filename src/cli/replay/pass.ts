@@ -1,7 +1,7 @@
 import { statePath } from '../../../machines/state-path.ts';
 import type { Divergence } from '../../journal/replay/divergence.ts';
 import type { Folded } from '../../journal/replay/run-fold.ts';
-import { RunReplay } from '../../journal/replay/run-replay.ts';
+import { type AppliedChange, RunReplay } from '../../journal/replay/run-replay.ts';
 import type { Instant, NamedRun, Timeline } from '../../journal/replay/timeline.ts';
 import { isBehind, isReached, noSuchEntry, type Place } from './moment.ts';
 
@@ -9,8 +9,8 @@ export interface PassOptions {
   readonly from: Place | undefined;
   readonly until: Place | undefined;
   /**
-   * Called for each entry from `from` on. `folded` is the replayed entry, null once its run has
-   * diverged. `before` is the recorded state before the entry, null where the run begins.
+   * Called for each entry from `from` on. `folded` is the replayed entry, or null if it could not
+   * be replayed. `before` is the recorded state before the entry, null where the run begins.
    */
   readonly visit?: (instant: Instant, folded: Folded | null, before: string | null) => void;
   /** Called after each entry; returns true when enough was seen. */
@@ -27,6 +27,11 @@ export interface RunVerdict {
   readonly last: Instant;
   /** The number of entries that were compared and found the same. */
   readonly same: number;
+  /** The number of entries between `--from` and `--until`. */
+  readonly total: number;
+  /** Why some or all entries could not be compared, or null. */
+  readonly notCompared: string | null;
+  readonly intendedChanges: readonly AppliedChange[];
   readonly divergence: Divergence | null;
 }
 
@@ -34,6 +39,7 @@ interface OpenRun {
   readonly first: Instant;
   readonly replay: RunReplay;
   last: Instant;
+  total: number;
 }
 
 /**
@@ -56,8 +62,9 @@ export async function passOver(
     isShown ||= from !== undefined && isReached(from, instant);
     const known = open.get(instant.run);
     const before = known?.last.entry.state ?? checkpointState(instant);
-    const run = known ?? { first: instant, replay: new RunReplay(), last: instant };
+    const run = known ?? { first: instant, replay: new RunReplay(), last: instant, total: 0 };
     run.last = instant;
+    if (isShown) run.total += 1;
     open.set(instant.run, run);
     const folded = run.replay.take(instant.header, instant.entry, { compare: isShown });
     if (isShown) visit?.(instant, folded, before);
@@ -70,11 +77,14 @@ export async function passOver(
 }
 
 function verdictsOf(open: ReadonlyMap<NamedRun, OpenRun>): readonly RunVerdict[] {
-  return [...open].map(([run, { first, last, replay }]) => ({
+  return [...open].map(([run, { first, last, replay, total }]) => ({
     run,
     first,
     last,
     same: replay.same,
+    total,
+    notCompared: replay.notCompared,
+    intendedChanges: replay.intendedChanges,
     divergence: replay.divergence,
   }));
 }

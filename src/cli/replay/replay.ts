@@ -12,10 +12,10 @@ import { placeOf } from './moment.ts';
 import type { RunVerdict } from './pass.ts';
 import { replayProgress } from './progress.ts';
 import { type ReplayRequest, readRequest } from './request.ts';
-import { isOtherChart, verdictLines } from './verdict.ts';
+import { verdictLines } from './verdict.ts';
 import { type Answering, answer } from './views.ts';
 
-/** Exits with 0 where all that was compared is the same, and with 1 where a replay diverged. */
+/** Exits with 1 if a decision differs or a log was tampered with, and otherwise with 0. */
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   const request = readRequest(invocation);
@@ -36,7 +36,7 @@ export async function run(invocation: Invocation): Promise<number> {
     progress,
   });
   progress.end();
-  if (request.view.kind !== 'check') report(verdicts, definitionHash(chart), terminal.err);
+  if (request.view.kind !== 'check') report(verdicts, terminal.err);
   return verdicts.some(({ divergence }) => divergence !== null) ? 1 : 0;
 }
 
@@ -57,16 +57,10 @@ function placesOf(
   };
 }
 
-/** Reports where a replay diverged, for views that do not show it themselves. */
-function report(
-  verdicts: readonly RunVerdict[],
-  chartHash: string,
-  err: (text: string) => void,
-): void {
-  for (const verdict of verdicts.filter(({ divergence }) => divergence !== null)) {
-    err(`${verdictLines(verdict, chartHash).join('\n')}\n`);
+/** Reports runs that diverged or were not compared, for views that do not show it themselves. */
+function report(verdicts: readonly RunVerdict[], err: (text: string) => void): void {
+  for (const verdict of verdicts) {
+    if (verdict.divergence === null && verdict.notCompared === null) continue;
+    err(`${verdictLines(verdict).join('\n')}\n`);
   }
-  const others = verdicts.filter((verdict) => isOtherChart(verdict, chartHash));
-  const labels = others.map(({ run: { label } }) => label).join(', ');
-  if (labels !== '') err(`e2d: Another version's chart was recorded of ${labels}.\n`);
 }

@@ -1,27 +1,55 @@
 import { formatDuration } from '../../config/durations.ts';
 import { e2dCommit } from '../../config/e2d-version.ts';
-import { type Divergence, effectWords } from '../../journal/replay/divergence.ts';
+import {
+  type Divergence,
+  type EffectDifference,
+  effectWords,
+} from '../../journal/replay/divergence.ts';
 import type { RunVerdict } from './pass.ts';
 
 /** Describes the result of a replayed run for a person. */
-export function verdictLines(verdict: RunVerdict, ownHash: string): readonly string[] {
-  const { run, first, last, same, divergence } = verdict;
+export function verdictLines(verdict: RunVerdict): readonly string[] {
+  const { run, first, last, same, total, divergence, notCompared } = verdict;
   const { e2d, commit } = first.header;
   const version = `recorded by e2d ${e2d}${commit ? `, commit ${commit}` : ''}`;
-  if (divergence === null) {
-    const lasting = formatDuration(last.wallMs - first.wallMs);
-    const counted = same === 1 ? '1 entry replays' : `${same} entries replay`;
-    return [`${run.label}: ${counted} the same, over ${lasting} (${version}).`];
+  const changes = intendedChangeLines(verdict);
+  if (divergence !== null) {
+    return [
+      `${run.label}: the replay diverges at entry ${divergence.seq}, ${timeOf(verdict, divergence)} (${version}).`,
+      ...divergenceLines(divergence),
+      `  Compared ${entries(same)} before it, with the same decisions.`,
+      ...changes,
+      ...(commit && commit !== e2dCommit && divergence.problem === null
+        ? [`  To see the original decisions, replay it with a build of commit ${commit}.`]
+        : []),
+    ];
   }
+  const compared = `Compared ${same} of ${entries(total)}.`;
+  if (notCompared !== null) {
+    return [
+      `${run.label}: ${notCompared} (${version}). ${compared}`,
+      '  --states, --why and the web page still show everything that was recorded.',
+      ...changes,
+    ];
+  }
+  const lasting = formatDuration(last.wallMs - first.wallMs);
+  const counted = `${entries(same)} ${same === 1 ? 'replays' : 'replay'}`;
   return [
-    `${run.label}: the replay diverges at entry ${divergence.seq}, ${timeOf(verdict, divergence)} (${version}).`,
-    ...divergenceLines(divergence),
-    `  ${same} ${same === 1 ? 'entry before it was' : 'entries before it were'} compared and found the same.`,
-    ...(isOtherChart(verdict, ownHash) ? [otherChartLine] : []),
-    ...(commit && commit !== e2dCommit
-      ? [`  Another build of e2d recorded it: one of commit ${commit} replays it the same.`]
-      : []),
+    `${run.label}: ${counted} the same, over ${lasting} (${version}). ${compared}`,
+    ...changes,
   ];
+}
+
+function intendedChangeLines({ intendedChanges }: RunVerdict): readonly string[] {
+  return [...new Set(intendedChanges.map(({ reason }) => reason))].map((reason) => {
+    const applied = intendedChanges.filter((one) => one.reason === reason);
+    const more = applied.length > 1 ? ` and ${applied.length - 1} more` : '';
+    return `  Intended change at entry ${applied[0]?.seq}${more}: ${reason}`;
+  });
+}
+
+function entries(count: number): string {
+  return count === 1 ? '1 entry' : `${count} entries`;
 }
 
 /** The same, for a program. */
@@ -36,48 +64,39 @@ export function verdictRecord(verdict: RunVerdict, ownHash: string): object {
     commit: first.header.commit ?? null,
     sameChart: !isOtherChart(verdict, ownHash),
     entries: same,
+    totalEntries: verdict.total,
+    notCompared: verdict.notCompared,
+    intendedChanges: verdict.intendedChanges,
     ok: divergence === null,
     divergence: divergence === null ? null : { time: timeOf(verdict, divergence), ...divergence },
   };
 }
 
-export function isOtherChart({ first, last }: RunVerdict, ownHash: string): boolean {
+function isOtherChart({ first, last }: RunVerdict, ownHash: string): boolean {
   return [first, last].some(({ header }) => header.charts['node'] !== ownHash);
 }
 
-const otherChartLine =
-  "  The log is of another version's chart, so a divergence is to be expected; --states goes by " +
-  'what was recorded.';
-
 function divergenceLines(divergence: Divergence): readonly string[] {
-  const { problem, expectedState, actualState, differs, effect } = divergence;
-  const states = [
-    `  expected state: ${expectedState}`,
-    `  actual state:   ${actualState ?? 'none'}`,
-  ];
-  if (problem !== null) return [`  It cannot be taken in: ${problem}.`, ...states];
-  const onlyContext = differs.length === 1 && differs[0] === 'context';
+  const { problem, expectedState, actualState, effect } = divergence;
   return [
-    ...states,
-    onlyContext
-      ? '  Only the context differs: the chart remembers something else than it did then.'
-      : `  What differs: ${differs.join(', ')}.`,
-    ...(effect === null
-      ? []
-      : [
-          `  Effect ${effect.index + 1} is the first that differs:`,
-          `    expected: ${effectText(effect.expected, effect.actual)}`,
-          `    actual:   ${effectText(effect.actual, effect.expected)}`,
-        ]),
+    ...(problem === null ? [] : [`  Problem: ${problem}.`]),
+    ...(effect === null ? [] : effectLines(effect)),
+    `  expected state: ${expectedState}`,
+    ...(actualState === null ? [] : [`  actual state:   ${actualState}`]),
   ];
 }
 
-type Effect = NonNullable<Divergence['effect']>['expected' | 'actual'];
-
-/** Describes an effect in a few words, or as JSON when both effects have the same words. */
-function effectText(effect: Effect, other: Effect): string {
-  const words = effectWords(effect);
-  return words === effectWords(other) ? JSON.stringify(effect) : words;
+function effectLines({ expected, actual, field }: EffectDifference): readonly string[] {
+  const describe = (effect: EffectDifference['expected']) => {
+    if (field === null) return effectWords(effect);
+    const value = field.split('.').reduce<unknown>((outer, key) => Object(outer)[key], effect);
+    return `${effectWords(effect)}, with ${field} = ${JSON.stringify(value) ?? 'none'}`;
+  };
+  return [
+    '  First decision that differs:',
+    `    expected: ${describe(expected)}`,
+    `    actual:   ${describe(actual)}`,
+  ];
 }
 
 function timeOf({ last }: RunVerdict, { atMs }: Divergence): string {

@@ -67,7 +67,7 @@ async function check(with_: Answering): Promise<readonly RunVerdict[]> {
     out(json({ ok, runs: verdicts.map((verdict) => verdictRecord(verdict, chartHash)) }));
   } else {
     const nothing = verdicts.length === 0 ? ['The logs hold no entry.'] : [];
-    out(text([...nothing, ...verdicts.flatMap((verdict) => verdictLines(verdict, chartHash))]));
+    out(text([...nothing, ...verdicts.flatMap((verdict) => verdictLines(verdict))]));
   }
   return verdicts;
 }
@@ -107,11 +107,13 @@ async function disagreements(with_: Answering): Promise<readonly RunVerdict[]> {
 async function why(with_: Answering): Promise<readonly RunVerdict[]> {
   const { asJson, chart, out, progress } = with_;
   const explainers = new Map<NamedRun, Explainer>();
+  const stateSince = new Map<NamedRun, number>();
   const latest: { at: Visited | null } = { at: null };
   const visit = (instant: Instant, folded: Folded | null, before: string | null) => {
     const explainer = explainers.get(instant.run) ?? new Explainer();
     explainers.set(instant.run, explainer);
     if (folded !== null) explainer.note(folded);
+    if (before !== instant.entry.state) stateSince.set(instant.run, instant.entry.seq);
     latest.at = { instant, folded, before };
   };
   const verdicts = await passOf(with_, { visit });
@@ -120,8 +122,11 @@ async function why(with_: Answering): Promise<readonly RunVerdict[]> {
   const { instant, folded, before } = latest.at;
   const explainer = explainers.get(instant.run) ?? new Explainer();
   const explanation: Explanation =
-    folded === null ? explainRecorded(instant.entry, before) : explainer.explain(folded);
-  out(asJson ? json(whyRecord(instant, explanation)) : text(whyLines(instant, explanation, chart)));
+    folded === null
+      ? explainRecorded(instant.entry, before, stateSince.get(instant.run))
+      : explainer.explain(folded);
+  if (asJson) out(json(whyRecord(instant, explanation)));
+  else out(text(whyLines(instant, explanation, { chart, isReplayed: folded !== null })));
   return verdicts;
 }
 

@@ -18,8 +18,10 @@ import { transitionText } from '../../visualize/labels.ts';
 export function whyLines(
   { run, wallMs }: Instant,
   explanation: Explanation,
-  chart: Chart,
+  { chart, isReplayed }: { readonly chart: Chart; readonly isReplayed: boolean },
 ): readonly string[] {
+  const unknown = ['unknown, because this entry could not be replayed'];
+  const changes = explanation.changed.map((one) => `${one.name}: ${one.before} → ${one.after}`);
   const { seq, event, stateSinceSeq } = explanation;
   const taken = transitionsTaken(explanation, chart);
   return [
@@ -38,13 +40,10 @@ export function whyLines(
       ...taken.map((one) => `${shortId(chart, one.source)}: ${transitionText(one)}`),
       ...meaningLines(explanation, chart),
     ]),
-    ...decisionLines(explanation),
+    ...(isReplayed ? decisionLines(explanation) : block('Decision', unknown)),
     ...block('Effects', nonEmpty(explanation.effects.map(effectWords))),
     ...block('Rules', nonEmpty(ruleLines(explanation, taken))),
-    ...block(
-      'Changed',
-      nonEmpty(explanation.changed.map((one) => `${one.name}: ${one.before} → ${one.after}`)),
-    ),
+    ...block('Changed', isReplayed ? nonEmpty(changes) : unknown),
   ];
 }
 

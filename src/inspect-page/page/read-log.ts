@@ -70,7 +70,7 @@ interface ScheduleEffect {
 type JsonObject = Readonly<Record<string, unknown>>;
 
 const formatName = 'e2d-events';
-const knownVersion = 1;
+const knownVersions: readonly unknown[] = [1, 2];
 const maxLogBytes = 400 * 1024 * 1024;
 
 /** Returns the text of a file, decompressed if necessary. */
@@ -122,10 +122,10 @@ function readHeader(name: string, line: string): LogHeader {
       `${name} is not an event log of e2d: its first line is no header with "format": "${formatName}".`,
     );
   }
-  if (header['version'] !== knownVersion) {
+  if (!knownVersions.includes(header['version'])) {
     throw new BadLog(
-      `${name} has format version ${JSON.stringify(header['version'])}, and this page knows version ` +
-        `${knownVersion}: use the e2d that recorded it, or a newer one.`,
+      `${name} has format version ${JSON.stringify(header['version'])}, and this page knows versions ` +
+        `${knownVersions.join(' and ')}: use the e2d that recorded it, or a newer one.`,
     );
   }
   if (!hasStartTime(header)) {

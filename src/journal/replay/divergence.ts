@@ -1,5 +1,4 @@
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import type { StepEffect } from '../../../machines/runtime/run-chart.ts';
 import type { Entry } from '../entry.ts';
 
 type RecordedEffect = Entry['effects'][number];
@@ -10,25 +9,27 @@ export interface Divergence {
   /** On the recording process's monotonic clock. */
   readonly atMs: number;
   readonly expectedState: string;
-  /** The state that this version's chart reaches; null when it could not even take the entry in. */
+  /** The state that the current charts reach. It is null if the entry could not be replayed. */
   readonly actualState: string | null;
-  /** Empty where the entry could not be taken in. */
-  readonly differs: readonly ('state' | 'context' | 'effects')[];
-  /** The first effect that differs; null on the side that has none. */
+  /** A different state is listed only together with different effects. Empty with a `problem`. */
+  readonly differs: readonly ('state' | 'effects')[];
   readonly effect: EffectDifference | null;
-  /** The reason why the entry could not be taken in; null when it was. */
+  /** Why the entry could not be replayed, or null if it was. */
   readonly problem: string | null;
 }
 
+/** An effect that differs. It is null on the side that does not request it. */
 export interface EffectDifference {
-  /** The position among the effects of the entry, from 0. */
+  /** The position among the recorded effects, from 0. An additional effect comes after them. */
   readonly index: number;
   readonly expected: RecordedEffect | null;
-  readonly actual: StepEffect | null;
+  readonly actual: RecordedEffect | null;
+  /** The path of the field that differs, such as `input.change.memberId`. */
+  readonly field: string | null;
 }
 
 /** Describes an effect in a few words, with its reason where it has one. */
-export function effectWords(effect: RecordedEffect | StepEffect | null): string {
+export function effectWords(effect: RecordedEffect | null): string {
   if (effect === null) return 'none';
   const reason = reasonOf(effect);
   const because = reason === null ? '' : ` (${reason.rule}: ${reason.sentence})`;

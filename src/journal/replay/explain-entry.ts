@@ -60,10 +60,14 @@ export class Explainer {
   }
 }
 
-/** Explains an entry by the log alone, when the chart can no longer be rebuilt. */
-export function explainRecorded(entry: Entry, before: string | null): Explanation {
+/** Explains an entry from the log alone, when it could not be replayed. */
+export function explainRecorded(
+  entry: Entry,
+  before: string | null,
+  stateSinceSeq = entry.seq,
+): Explanation {
   const { seq, atMs, event, state, effects } = entry;
-  const unknown = { decision: null, decidedAtSeq: seq, stateSinceSeq: seq, changed: [] };
+  const unknown = { decision: null, decidedAtSeq: seq, stateSinceSeq, changed: [] };
   return { seq, atMs, event, before, after: state, effects, ...unknown };
 }
 

@@ -40,10 +40,6 @@ const contextSchema = z.looseObject({
   failedStarts: z.number(),
 });
 
-/**
- * Tells whether a value has the settings of the chart. The value itself is used, not a copy: the
- * order of its keys counts, as its hash is compared.
- */
 export function isSettings(value: unknown): value is NodeSettings {
   return settingsSchema.safeParse(value).success;
 }

@@ -1,13 +1,16 @@
-import type { NodeSettings } from '../../../machines/node/settings.ts';
-import { snapshotOf } from '../../../machines/runtime/checkpoint.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
-import { firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
+import type { NodeSettings } from '../../../machines/node/settings.ts';
+import {
+  firstStep,
+  nextStep,
+  type Step,
+} from '../../../machines/runtime/step.ts';
 import { timerNameOf } from '../../../machines/runtime/timers.ts';
 import type { Entry, Header } from '../entry.ts';
 import { areAlike, type Outcome, outcomeOf } from './outcome.ts';
 import { RemovalCap } from './removal-cap.ts';
-import type { Folded } from './run-fold.ts';
-import { isContext, isSettings } from './settings-shape.ts';
+import { type Folded, restoreCheckpoint } from './run-fold.ts';
+import { isSettings } from './settings-shape.ts';
 
 /** The first moment at which a node would have done something else. */
 export interface OutcomeDifference {
@@ -69,9 +72,9 @@ export class WhatIf {
     this.#settings = settings;
     this.#changed = this.#change(settings);
     this.#timers.clear();
-    if (checkpoint === null || !isContext(checkpoint.context)) return;
+    if (checkpoint === null) return;
     const context = { ...this.#resize(checkpoint.context), settings: this.#changed };
-    this.#snapshot = snapshotOf({ ...checkpoint, context });
+    this.#snapshot = restoreCheckpoint({ ...this.#resize(checkpoint), context });
   }
 
   #fireTimers({ entry, before }: Folded): OutcomeDifference | null {

@@ -8,7 +8,13 @@ import { runCli } from '../../../src/cli/run-cli.ts';
 import type { Entry } from '../../../src/journal/entry.ts';
 import { definitionHash } from '../../../src/visualize/definition-hash.ts';
 import { readChart } from '../../../src/visualize/read-chart.ts';
-import { probe, type RecordedRun, removalRun, settledRun } from '../journal/replay/recorded-run.ts';
+import {
+  probe,
+  type RecordedRun,
+  removalRun,
+  segmentText,
+  settledRun,
+} from '../journal/replay/recorded-run.ts';
 
 let folder = '';
 beforeAll(async () => {
@@ -26,8 +32,7 @@ function textOf(
   const [first] = segments;
   if (first === undefined) throw new Error('no segment');
   const header = { ...first.header, charts: ownCharts };
-  const lines = [header, ...first.entries.map(doctor)];
-  return `${lines.map((line) => JSON.stringify(line)).join('\n')}\n`;
+  return segmentText({ header, entries: first.entries.map(doctor) });
 }
 
 async function write(name: string, run: RecordedRun, doctor?: (entry: Entry) => Entry) {
@@ -77,7 +82,6 @@ describe('the check', () => {
     expect(out).toMatch(/actual state: {3}active.running.\(.*membership.removing\b/);
     expect(out).toContain('expected: none');
     expect(out).toContain('actual:   start remove (S11: member c has been missing');
-    expect(out).not.toContain("another version's chart");
     const json = await replay('--format', 'json', 'doctored.jsonl');
     expect(json.exit).toBe(1);
     expect(JSON.parse(json.out)).toMatchObject({
@@ -86,32 +90,36 @@ describe('the check', () => {
     });
   });
 
-  test('says so where only the context differs', async () => {
-    await write('hash.jsonl', removalRun(), (entry) =>
-      entry.seq === 4 ? { ...entry, contextHash: 'f'.repeat(16) } : entry,
+  test('looks for a divergence only between --from and --until', async () => {
+    await write('third.jsonl', removalRun(), (entry) =>
+      entry.seq === 3 ? { ...entry, effects: [] } : entry,
     );
-    const { exit, out } = await replay('hash.jsonl');
-    expect([exit, out]).toEqual([1, expect.stringContaining('Only the context differs')]);
-    expect((await replay('--until', '3', 'hash.jsonl')).exit).toBe(0);
-    expect((await replay('--from', '5', 'hash.jsonl')).exit).toBe(0);
+    expect((await replay('third.jsonl')).exit).toBe(1);
+    expect((await replay('--until', '2', 'third.jsonl')).exit).toBe(0);
+    const { exit, out } = await replay('--from', '4', 'third.jsonl');
+    expect([exit, out]).toEqual([0, expect.stringContaining('Compared 64 of 64 entries.')]);
   });
 
-  test('of another version’s log says that a divergence is to be expected', async () => {
-    const text = textOf(removalRun(), (entry) => ({ ...entry, contextHash: 'f'.repeat(16) }));
-    await writeFile(join(folder, 'other.jsonl'), text.replace(ownCharts.node, 'another'));
-    const { exit, out } = await replay('other.jsonl');
-    expect([exit, out]).toEqual([1, expect.stringContaining("another version's chart")]);
-    const states = await replay('--states', 'other.jsonl');
-    expect(states.lines).toEqual((await replay('--states', 'removal.jsonl')).lines);
+  test.each([
+    ['a state', '"state":"preparing"', '"state":"stopped"', 1],
+    ['the header', '"e2d":"0.1.0"', '"e2d":"0.1.1"', 1],
+    ['a message', 'has been missing', 'has been absent', 66],
+    ['a hash', /,"hash":"\w+"/, '', 1],
+  ])('fails if %s was edited in the file', async (_, before, after, seq) => {
+    await writeFile(join(folder, 'edited.jsonl'), textOf(removalRun()).replace(before, after));
+    const { exit, out } = await replay('edited.jsonl');
+    expect([exit, out]).toEqual([1, expect.stringContaining(`diverges at entry ${seq},`)]);
+    expect(out).toContain('the log was changed after it was recorded');
   });
 
-  test('of another build’s log names the commit that replays it', async () => {
-    const text = textOf(removalRun(), (entry) => ({ ...entry, contextHash: 'f'.repeat(16) }));
-    const built = text.replace('"etcd":', '"commit":"f079c4e5","etcd":');
-    await writeFile(join(folder, 'build.jsonl'), built);
+  test('names the field that differs, and the commit that recorded the log', async () => {
+    const { header, entries } = removalRun();
+    const other = JSON.parse(JSON.stringify(entries).replaceAll('"rule":"S11"', '"rule":"S12"'));
+    const text = segmentText({ header: { ...header, commit: 'f079c4e5' }, entries: other });
+    await writeFile(join(folder, 'build.jsonl'), text);
     const { out } = await replay('build.jsonl');
-    expect(out).toContain('commit f079c4e5)');
-    expect(out).toContain('one of commit f079c4e5 replays it the same');
+    expect(out).toMatch(/expected: .*input.reason.rule = "S12"\n.*input.reason.rule = "S11"/);
+    expect(out).toContain('replay it with a build of commit f079c4e5');
   });
 
   test('reads compressed logs, puts up with a torn end, and says so', async () => {
@@ -183,7 +191,7 @@ describe('--why', () => {
 
   test('behind a divergence tells what was recorded', async () => {
     await write('early.jsonl', removalRun(), (entry) =>
-      entry.seq === 3 ? { ...entry, state: 'elsewhere' } : entry,
+      entry.seq === 3 ? { ...entry, effects: [] } : entry,
     );
     const { exit, out, err } = await replay('--why', '66', 'early.jsonl');
     expect([exit, out]).toEqual([1, expect.stringContaining('start remove (S11')]);

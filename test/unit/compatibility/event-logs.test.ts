@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { readLog, readText } from '../../../src/inspect-page/page/read-log.ts';
 import { openLogs } from '../../../src/journal/open-logs.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, releases, unpack } from './releases.ts';
@@ -20,13 +21,44 @@ test.each(releases)('every entry of the event logs of %s can be read', async (re
     for await (const line of run.lines()) if ('event' in line) events.push(line.event.type);
     read.push({ run: run.run, events });
   }
-  expect(read).toEqual(readFixture(release, 'contents.json').eventLogs);
+  const written = JSON.stringify(readFixture(release, 'contents.json').eventLogs);
+  expect(read).toEqual(JSON.parse(written.replace(/xstate\.after\.(\w+)[\w.]+/g, 'timer.$1')));
   expect(notes).toEqual([]);
 });
 
-// Exit code 1 means that today's statechart decides differently. Exit code 2 means unreadable.
-test.each(releases)('e2d replay opens the event logs of %s', async (release) => {
-  const { exit, out, err } = await callE2d('replay', unpackLogs(release), '--format', 'json');
-  expect([0, 1], err).toContain(exit);
-  expect(JSON.parse(out).runs).toHaveLength(readFixture(release, 'contents.json').eventLogs.length);
+test('the event logs of 3c31f5e0 are compared to the end, past an intended change', async () => {
+  const { exit, out } = await callE2d('replay', unpackLogs('3c31f5e0'), '--format', 'json');
+  expect(exit).toBe(0);
+  expect(JSON.parse(out).runs).toMatchObject(
+    readFixture('3c31f5e0', 'contents.json').eventLogs.map(({ events }: { events: string[] }) => ({
+      entries: events.length,
+      intendedChanges: [{ id: 'stop-report' }],
+    })),
+  );
+});
+
+test('the event logs of e8a18a6 are too old to compare, and open in every view', async () => {
+  const logs = unpackLogs('e8a18a6');
+  const { length } = readFixture('e8a18a6', 'contents.json').eventLogs[1].events;
+  for (const [args, text] of [
+    [[], `Compared 0 of ${length} entries.`],
+    [['--states'], '→ stopped'],
+    [['--why', `n1#2:${length}`], 'after:  stopped'],
+  ] as const) {
+    const { exit, out, err } = await callE2d('replay', logs, ...args);
+    expect([exit, out]).toEqual([0, expect.stringContaining(text)]);
+    expect(out + err).toContain('too old to compare');
+  }
+});
+
+test.each(releases)('the web page reads every entry of the event logs of %s', async (release) => {
+  const counts = [];
+  for (const { segments } of await openLogs([unpackLogs(release)])) {
+    const file = new File([readFileSync(segments[0]?.file ?? '')], 'log');
+    const { steps, note } = readLog(file.name, await readText(file));
+    expect(note).toBeNull();
+    counts.push(steps.reduce((sum, { times }) => sum + times, 0));
+  }
+  const { eventLogs } = readFixture(release, 'contents.json');
+  expect(counts).toEqual(eventLogs.map(({ events }: { events: string[] }) => events.length));
 });

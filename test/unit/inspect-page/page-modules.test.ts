@@ -116,17 +116,20 @@ describe('a recorded log', () => {
 
   test('is read as e2d writes it', () => {
     const { snapshot } = settledVoter();
-    const encoder = new EntryEncoder();
+    const encoder = new EntryEncoder(JSON.stringify(header));
     const step = { seq: 1, atMs: 1000, event: { type: 'etcd.probed' }, snapshot, effects: [] };
     const lines = [step, { ...step, seq: 2 }].map((one) => encoder.encode(one));
-    const { steps } = readLog('x', `${JSON.stringify(header)}\n${lines.join('\n')}\n`);
+    const { steps } = readLog(
+      'x',
+      `${JSON.stringify({ ...header, version: 2 })}\n${lines.join('\n')}\n`,
+    );
     expect(steps).toHaveLength(1);
     expect(steps[0]).toMatchObject({ to: statePath(snapshot.value), times: 2 });
   });
 
   test('is refused, or shown in part, in a sentence', () => {
     expect(() => readLog('x', '{"a":1}')).toThrow('x is not an event log of e2d');
-    expect(() => readLog('x', JSON.stringify({ ...header, version: 2 }))).toThrow('version 2');
+    expect(() => readLog('x', JSON.stringify({ ...header, version: 3 }))).toThrow('version 3');
     expect(() => readLog('x', `${log(entry(1, {}))}{}\n${JSON.stringify(entry(2, {}))}`)).toThrow(
       'line 3',
     );

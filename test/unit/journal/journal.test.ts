@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest';
 import { type Checkpoint, snapshotOf } from '../../../machines/runtime/checkpoint.ts';
 import { nextStep } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
-import { contextHash } from '../../../src/journal/context-hash.ts';
 import { openLogs } from '../../../src/journal/open-logs.ts';
 import { type LogNote, readLines, readLog } from '../../../src/journal/read-log.ts';
 import { identity, settings } from '../../support/builders.ts';
@@ -19,7 +18,8 @@ describe('a segment', () => {
     expect(await recording.files()).toEqual(['20260102T030405Z-nonce-a-0001.jsonl']);
     expect(JSON.parse((await recording.lines())[0] ?? '')).toEqual({
       format: 'e2d-events',
-      version: 1,
+      version: 2,
+      decisionRevision: 1,
       run: 'nonce-a',
       segment: 1,
       node: 'asked',
@@ -58,7 +58,7 @@ describe('a segment', () => {
       { seq: 2, atMs: 1_000, actor: 'node', event: { output }, state: 'active.deciding.surveying' },
       { seq: 3, event: { type: 'host.surveyed' } },
     ]);
-    expect(entries[2].contextHash).toBe(contextHash(recording.last.snapshot.context));
+    expect(entries[2].hash).toMatch(/^[0-9a-f]{16}$/);
   });
 
   test('is followed by the next one once it is big, which replays by itself', async () => {
@@ -77,7 +77,7 @@ describe('a segment', () => {
         if (isHeader(entry)) throw new Error('a second header');
         const step = nextStep(snapshot, entry.event);
         snapshot = step.snapshot;
-        expect(entry.contextHash).toBe(contextHash(snapshot.context));
+        expect(entry.effects).toEqual(step.effects);
         expect(entry.state).toBe(statePath(snapshot.value));
       }
     }
@@ -145,7 +145,6 @@ describe('an event that comes again', () => {
       actor: 'node',
       event: recording.last.event,
       state: statePath(recording.last.snapshot.value),
-      contextHash: contextHash(recording.last.snapshot.context),
       effects: [],
     });
   });

@@ -9,7 +9,7 @@ const file = '../../../docs/event-log.schema.json';
 /** The JSON Schema of a line of the event log, as text. */
 function eventLogJsonSchema(): string {
   const line = z.union([headerSchema, entrySchema, repeatSchema]).meta({
-    title: 'A line of e2d’s event log, format version 1',
+    title: 'A line of e2d’s event log, format version 2',
     description: 'The first line of a file is a header; every other line is an entry or a repeat.',
   });
   return `${JSON.stringify(z.toJSONSchema(line, { io: 'input' }), null, 2)}\n`;

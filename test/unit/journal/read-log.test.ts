@@ -102,7 +102,7 @@ describe('what an event log must not hold is named by its line:', () => {
     lines[line - 1] = text;
     return lines.join('\n');
   };
-  const event = '"event":{"type":"x"},"state":"s","contextHash":"h"';
+  const event = '"event":{"type":"x"},"state":"s"';
   test.each([
     ['other text', replaced(3, 'oops'), 'line 3 is no JSON'],
     ['an empty line', replaced(3, ''), 'line 3 is no JSON'],
@@ -137,9 +137,9 @@ describe('what an event log must not hold is named by its line:', () => {
 });
 
 test('a format that is not known is named, with what to do', async () => {
-  const said = await problemOf(read('{"format":"e2d-events","version":2,"new":true}\n'));
+  const said = await problemOf(read('{"format":"e2d-events","version":3,"new":true}\n'));
   expect(said).toBe(
-    'E2D_LOG_VERSION: x.jsonl is an event log, but its format version is 2, and this e2d reads version 1.',
+    'E2D_LOG_VERSION: x.jsonl is an event log, but its format version is 3, and this e2d reads versions 1 and 2.',
   );
 });
 

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { statePath } from '../../../machines/state-path.ts';
-import { contextHash } from '../../../src/journal/context-hash.ts';
 import { EntryEncoder, type RecordedStep } from '../../../src/journal/entry-encoder.ts';
 import { readLog } from '../../../src/journal/read-log.ts';
 import { settledVoter } from '../../support/chart-run.ts';
@@ -37,7 +36,6 @@ function inFull({ seq, atMs, event: what, snapshot, effects }: RecordedStep): un
     actor: 'node',
     event: what,
     state: statePath(snapshot.value),
-    contextHash: contextHash(snapshot.context),
     effects,
   };
 }
@@ -47,7 +45,7 @@ test('whatever comes in whatever order is read as it was', async () => {
   let short = 0;
   const property = fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (drawn) => {
     const steps = drawn.map((one, index) => ({ ...one, seq: index + 1 }));
-    const encoder = new EntryEncoder();
+    const encoder = new EntryEncoder(header);
     const lines = steps.map((one) => encoder.encode(one));
     short += lines.filter((line) => line.includes('"again"')).length;
     const bytes = (async function* () {
@@ -58,4 +56,15 @@ test('whatever comes in whatever order is read as it was', async () => {
   });
   await fc.assert(property, { numRuns: 500 });
   expect(short).toBeGreaterThan(200);
+});
+
+test('an edited repeat is detected by the next line that has a hash', async () => {
+  const recording = new Recording(await temporaryFolder()).begin();
+  while (recording.last.seq < 70) recording.probe(900);
+  const text = `${(await recording.lines()).join('\n')}\n`;
+  const bytes = (async function* () {
+    yield Buffer.from(text.replace('{"seq":10,"atMs":', '{"seq":10,"atMs":1'));
+  })();
+  const lines = await collect(readLog({ name: 'x', bytes }));
+  expect(lines.filter((line) => 'tampered' in line)).toMatchObject([{ seq: 64 }]);
 });

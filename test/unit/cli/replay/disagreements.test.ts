@@ -40,7 +40,7 @@ function foundIn(entries: readonly Told[]) {
   const disagreements = new Disagreements();
   for (const { at, node = 'a', run = node, ...one } of entries) {
     const { state = up, event = { type: 'loop.delayed' }, effects = [], decision = null } = one;
-    const entry = { seq: 1, atMs: 0, actor: 'node', contextHash: '', state, event, effects };
+    const entry = { seq: 1, atMs: 0, actor: 'node', state, event, effects };
     const wallMs = firstMs + at * 1_000;
     const instant = { run: { label: run, node }, header, entry, wallMs } as Instant;
     disagreements.take(instant, decision);

@@ -4,8 +4,8 @@ import { checkpointOf } from '../../../../machines/runtime/checkpoint.ts';
 import type { NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
 import { firstEvent, firstStep, nextStep, type Step } from '../../../../machines/runtime/step.ts';
 import { statePath } from '../../../../machines/state-path.ts';
-import { contextHash } from '../../../../src/journal/context-hash.ts';
 import {
+  decisionRevision,
   type Entry,
   entrySchema,
   formatName,
@@ -13,12 +13,20 @@ import {
   type Header,
   headerSchema,
 } from '../../../../src/journal/entry.ts';
+import { HashChain } from '../../../../src/journal/hash-chain.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { looked, observed, prepared, probed } from '../../../support/chart-run.ts';
 
 export interface Segment {
   readonly header: Header;
   readonly entries: Entry[];
+}
+
+/** Returns the text of a segment's file, with valid hashes. */
+export function segmentText({ header, entries }: Segment): string {
+  const headerText = JSON.stringify(header);
+  const chain = new HashChain(headerText);
+  return `${[headerText, ...entries.map((entry) => chain.seal(entry))].join('\n')}\n`;
 }
 
 /** A node's chart driven by hand, and recorded as e2d records it: through JSON. */
@@ -88,9 +96,8 @@ export class RecordedRun {
 
   /** The log goes on in another segment. */
   cut(): this {
-    const { value, context, children } = checkpointOf(this.#snapshot);
     this.segments.push({
-      header: this.#header({ seq: this.#seq, value, context, children }),
+      header: this.#header({ seq: this.#seq, ...checkpointOf(this.#snapshot) }),
       entries: [],
     });
     return this;
@@ -110,6 +117,7 @@ export class RecordedRun {
           begunAtMs: this.atMs,
           e2d: '0.1.0',
           etcd: null,
+          decisionRevision,
           charts: { node: 'hash' },
           settings: this.#settings,
           config: {},
@@ -127,7 +135,6 @@ export class RecordedRun {
       actor: 'node',
       event,
       state: statePath(snapshot.value),
-      contextHash: contextHash(snapshot.context),
       effects,
     };
     this.segments.at(-1)?.entries.push(entrySchema.parse(JSON.parse(JSON.stringify(entry))));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Entry } from '../../../../src/journal/entry.ts';
+import type { Entry, Header } from '../../../../src/journal/entry.ts';
 import { RunReplay } from '../../../../src/journal/replay/run-replay.ts';
 import { prepared } from '../../../support/chart-run.ts';
 import { type ReplayResult, replayRun } from '../../../support/replay-run.ts';
@@ -70,7 +70,7 @@ describe('a log of this version', () => {
 
   test('is compared between two entries only, where that is asked for', () => {
     const run = wholeLife();
-    const entries = run.entries.map((one) => (one.seq === 3 ? { ...one, state: 'else' } : one));
+    const entries = run.entries.map((one) => (one.seq === 3 ? { ...one, effects: [] } : one));
     const limits = { fromSeq: 4, untilSeq: 8 };
     expect(replayRun(run.header, entries, limits)).toEqual({ entries: 5, divergence: null });
     expect(replayRun(run.header, entries, { untilSeq: 2 }).divergence).toBeNull();
@@ -79,49 +79,14 @@ describe('a log of this version', () => {
 });
 
 describe('a replay diverges', () => {
-  test('at a doctored state', () => {
+  test('at an effect that was not recorded', () => {
     const run = wholeLife();
-    const { entries, divergence } = doctored(run, 4, { state: 'active.deciding.surveying' });
-    expect(entries).toBe(3);
-    expect(divergence).toEqual({
-      seq: 4,
-      atMs: run.entries[3]?.atMs,
-      expectedState: 'active.deciding.surveying',
-      actualState: run.entries[3]?.state,
-      differs: ['state'],
-      effect: null,
-      problem: null,
-    });
-  });
-
-  test('at a doctored hash, where the context alone differs', () => {
-    const { divergence } = doctored(wholeLife(), 5, { contextHash: '0123456789abcdef' });
-    expect(divergence).toMatchObject({ seq: 5, differs: ['context'], effect: null });
-  });
-
-  test('at a hash that stays though the context changed', () => {
-    const run = wholeLife();
-    const stale = run.entries[2]?.contextHash ?? '';
-    expect(doctored(run, 4, { contextHash: stale }).divergence).toMatchObject({ seq: 4 });
-  });
-
-  test('at a doctored effect, and names the first that differs', () => {
-    const run = wholeLife();
-    const effects = run.entries[2]?.effects.slice(0, 2) ?? [];
-    const { divergence } = doctored(run, 3, { effects });
-    expect(divergence).toMatchObject({
+    const effects = run.entries[2]?.effects.filter(({ id }) => id !== 'observeEtcd') ?? [];
+    expect(doctored(run, 3, { effects }).divergence).toMatchObject({
       seq: 3,
       differs: ['effects'],
-      effect: { index: 2, expected: null, actual: { kind: 'start', id: 'observeEtcd' } },
+      effect: { index: effects.length, expected: null, actual: { id: 'observeEtcd' } },
     });
-  });
-
-  test('at an effect with another reason', () => {
-    const run = removalRun();
-    const at = run.entries.find(({ effects }) => effects.some(({ id }) => id === 'remove'));
-    const text = JSON.stringify(at?.effects).replace('for 1 m', 'for 6 m');
-    const { divergence } = doctored(run, at?.seq ?? 0, { effects: JSON.parse(text) });
-    expect(divergence).toMatchObject({ seq: at?.seq, differs: ['effects'], effect: { index: 0 } });
   });
 
   test('where another event came in', () => {
@@ -133,7 +98,7 @@ describe('a replay diverges', () => {
       seq: 2,
       expectedState: run.entries[1]?.state,
       actualState: 'active.deciding.surveying',
-      differs: ['state', 'context', 'effects'],
+      differs: ['state', 'effects'],
     });
   });
 
@@ -156,23 +121,7 @@ describe('a replay diverges', () => {
       { ...four, seq: 3 },
       { ...three, seq: 4 },
     ];
-    expect(replayRun(run.header, [one, two, ...renumbered, ...rest]).divergence?.seq).toBe(3);
-  });
-
-  test('at a checkpoint that is not what its log led up to', () => {
-    const run = removalRun().cut();
-    run.send(probe());
-    const [, second] = run.segments;
-    const checkpoint = second?.header.checkpoint;
-    if (!second || !checkpoint) throw new Error('no checkpoint');
-    const context = { ...checkpoint.context, failedStarts: 3 };
-    const replay = new RunReplay();
-    for (const entry of run.segments[0]?.entries ?? []) {
-      replay.take(run.header, entry, { compare: true });
-    }
-    const header = { ...second.header, checkpoint: { ...checkpoint, context } };
-    for (const entry of second.entries) replay.take(header, entry, { compare: true });
-    expect(replay.divergence).toMatchObject({ seq: checkpoint.seq, differs: ['context'] });
+    expect(replayRun(run.header, [one, two, ...renumbered, ...rest]).divergence).not.toBeNull();
   });
 
   test('where this chart cannot begin with what the header says', () => {
@@ -184,16 +133,37 @@ describe('a replay diverges', () => {
     expect(without?.problem).toContain('begins with entry 2');
   });
 
-  test('where the chart has no such state, or cannot take the event', () => {
+  test('where the chart cannot process the event', () => {
+    const event = { type: 'etcd.exited', atMs: 1 };
+    expect(doctored(removalRun(), 5, { event }).divergence?.problem).toContain('cannot process');
+  });
+});
+
+test('a renamed state is not a divergence', () => {
+  expect(doctored(wholeLife(), 4, { state: 'active.renamed' }).divergence).toBeNull();
+});
+
+describe('a segment on its own', () => {
+  function replayWith(change: (checkpoint: NonNullable<Header['checkpoint']>) => object) {
     const run = removalRun().cut();
-    run.send(probe());
-    const [, second] = run.segments;
+    const [, second] = run.send(allAnswer(run.atMs)).segments;
     const checkpoint = second?.header.checkpoint;
     if (!second || !checkpoint) throw new Error('no checkpoint');
-    const header = { ...second.header, checkpoint: { ...checkpoint, value: 'nowhere' } };
-    expect(replayRun(header, second.entries).divergence?.problem).toContain('no such state');
-    const event = { type: 'etcd.exited', atMs: 1 };
-    expect(doctored(run, 5, { event }).divergence?.problem).toContain('cannot take the event');
+    const header = { ...second.header, checkpoint: { ...checkpoint, ...change(checkpoint) } };
+    const replay = new RunReplay();
+    for (const entry of second.entries) replay.take(header, entry, { compare: true });
+    return replay;
+  }
+
+  test('is compared although its checkpoint lacks a newer context field', () => {
+    const replay = replayWith(({ context: { backup: _, ...context } }) => ({ context }));
+    expect([replay.same, replay.divergence]).toEqual([1, null]);
+  });
+
+  test('is reported as not compared if its checkpoint cannot be loaded', () => {
+    const replay = replayWith(() => ({ value: 'nowhere', actors: undefined }));
+    expect([replay.same, replay.divergence]).toEqual([0, null]);
+    expect(replay.notCompared).toContain('segment 2 starts from a checkpoint');
   });
 });
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
-import { isDivergence, RunFold } from '../../../../src/journal/replay/run-fold.ts';
+import { RunReplay } from '../../../../src/journal/replay/run-replay.ts';
 import { type OutcomeDifference, WhatIf } from '../../../../src/journal/replay/what-if.ts';
 import { identity, member } from '../../../support/builders.ts';
 import { prepared } from '../../../support/chart-run.ts';
@@ -11,12 +11,11 @@ function whatIf(
   change: (settings: NodeSettings) => NodeSettings,
 ): OutcomeDifference | null {
   const other = new WhatIf(change);
-  const fold = new RunFold();
+  const replay = new RunReplay();
   for (const { header, entries } of run.segments) {
-    fold.begin(header);
     for (const entry of entries) {
-      const folded = fold.take(entry);
-      if (isDivergence(folded)) throw new Error(folded.problem ?? 'diverged');
+      const folded = replay.take(header, entry, { compare: true });
+      if (folded === null) throw new Error(replay.divergence?.problem ?? 'diverged');
       const difference = other.take(header, folded);
       if (difference !== null) return difference;
     }

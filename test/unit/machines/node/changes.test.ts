@@ -7,6 +7,7 @@ import { changesWarning } from '../../../../src/backup/reports/snapshot-status.t
 import { newsTeller } from '../../../../src/node/reports/cluster-news.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
+import { expectIntendedChange, replacing, without } from '../../../support/intended-change.ts';
 
 const hourMs = 3_600_000;
 const snapshots = {
@@ -128,6 +129,8 @@ describe('changes', () => {
       areLast: true,
       lineage: 'l1',
     });
+    run.done('storeChanges', null, 'storeLastChanges').fails('handOverLeadership');
+    expectIntendedChange('last-changes-on-every-node', run, without('storeLastChanges'));
   });
 
   test('that fail bring a snapshot out of its schedule, but not at every look', () => {
@@ -161,6 +164,11 @@ describe('changes', () => {
     expect(run.input('takeSnapshot')).toMatchObject({ replaces: 's1', startsLog: true });
     run.done('takeSnapshot', { ...taken, id: 's2', revision: 950 });
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
+    expectIntendedChange(
+      'replacement-snapshot',
+      run,
+      replacing('replacementPause', 'snapshotPause'),
+    );
   });
 
   test('R6: continue while the snapshot for changed users is taken, which backs off', () => {
@@ -196,6 +204,7 @@ describe('changes', () => {
     expect(run.elapse('replacementPause').input('takeSnapshot').replaces).toBe('s1');
     run.done('takeSnapshot', { ...taken, id: 's2' });
     run.elapse('proofPause').done('readProofs', { latest, ageMs: 0, newestId: 's2' });
+    expectIntendedChange('immediate-retest', run, without('proveSnapshot'));
     run.done('proveSnapshot', { ...latest, snapshotId: 's2' });
     expect(replacementPauseMs({ ...run.snapshot.context, observedAtMs: 0 })).toBe(60_000);
   });

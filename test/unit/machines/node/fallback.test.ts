@@ -7,6 +7,7 @@ import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
 import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
+import { expectIntendedChange } from '../../../support/intended-change.ts';
 
 const previous: EtcdSettings = { flags: {}, version: '3.6.14' };
 const newVersion: EtcdSettings = { flags: {}, version: '3.6.15' };
@@ -85,6 +86,11 @@ describe.each([
 
   test('if it never serves', () => {
     const run = stoppedFor(wanted).done('launchEtcd', { pid: 8 }).elapse('trialDeadline');
+    expectIntendedChange('fallback-for-settings', run, (entries) =>
+      entries.map((one) =>
+        one.event.type === 'timer.trialDeadline' ? { ...one, effects: [] } : one,
+      ),
+    );
     expect(launched(run.done('stopEtcd', null, 'rouseEtcd'))).toBe(before);
   });
 

@@ -8,6 +8,7 @@ import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.
 import { forgetRequestError, takeTurn } from '../../../../machines/rolling-restart/results.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
+import { expectIntendedChange, replacing } from '../../../support/intended-change.ts';
 
 const names = ['a', 'b', 'c'];
 const wantedSettings: EtcdSettings = { flags: { 'max-txn-ops': '9' } };
@@ -136,6 +137,7 @@ describe('S25: settings for every member', () => {
     run.done('stopEtcd', null, 'endBeforeRestart').done('launchEtcd', { pid: 7 });
     run.elapse('trialDeadline');
     expect(run.input('stopEtcd', 'rouseEtcd').reason.rule).toBe('S27');
+    expectIntendedChange('fallback-rule', run, replacing('"S27"', '"S23"'));
     run.done('stopEtcd', null, 'rouseEtcd');
     expect(run.input('launchEtcd').launch.settings).toMatchObject({ version: '3.6.14' });
   });
