@@ -118,10 +118,11 @@ describe('a replay diverges', () => {
     if (!one || !two || !three || !four) throw new Error('too short');
     expect(replayRun(run.header, [one, two, four, three, ...rest]).divergence?.seq).toBe(4);
     const renumbered = [
-      { ...four, seq: 3 },
-      { ...three, seq: 4 },
+      { ...four, seq: 2 },
+      three,
+      { ...two, seq: 4 },
     ];
-    expect(replayRun(run.header, [one, two, ...renumbered, ...rest]).divergence).not.toBeNull();
+    expect(replayRun(run.header, [one, ...renumbered, ...rest]).divergence?.seq).toBe(2);
   });
 
   test('where this chart cannot begin with what the header says', () => {
