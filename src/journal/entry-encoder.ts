@@ -35,9 +35,7 @@ export class EntryEncoder {
     return this.#chain.seal(this.#lineOf(step));
   }
 
-  #lineOf(step: RecordedStep): Entry | Repeat {
-    const { seq, atMs, event, snapshot, effects } = step;
-    const actor = 'actor' in step ? String(step.actor) : 'node';
+  #lineOf({ seq, atMs, actor, event, snapshot, effects }: RecordedStep): Entry | Repeat {
     const state = statePath(snapshot.value);
     const text = textWithoutTime(event);
     const latest = this.#latest.get(event.type);

@@ -1,10 +1,5 @@
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
-import {
-  firstEvent,
-  firstStep,
-  nextStep,
-  type Step,
-} from '../../../machines/runtime/step.ts';
+import { firstEvent, firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { Entry, Header } from '../entry.ts';

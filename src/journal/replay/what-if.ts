@@ -1,10 +1,6 @@
-import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { NodeSettings } from '../../../machines/node/settings.ts';
-import {
-  firstStep,
-  nextStep,
-  type Step,
-} from '../../../machines/runtime/step.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
+import { firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { timerNameOf } from '../../../machines/runtime/timers.ts';
 import type { Entry, Header } from '../entry.ts';
 import { areAlike, type Outcome, outcomeOf } from './outcome.ts';

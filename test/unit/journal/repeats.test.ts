@@ -44,7 +44,7 @@ test('whatever comes in whatever order is read as it was', async () => {
   const [header = ''] = await new Recording(await temporaryFolder()).lines();
   let short = 0;
   const property = fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (drawn) => {
-    const steps = drawn.map((one, index) => ({ ...one, seq: index + 1 }));
+    const steps = drawn.map((one, index) => ({ ...one, actor: 'node' as const, seq: index + 1 }));
     const encoder = new EntryEncoder(header);
     const lines = steps.map((one) => encoder.encode(one));
     short += lines.filter((line) => line.includes('"again"')).length;

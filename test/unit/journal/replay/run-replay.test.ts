@@ -117,11 +117,7 @@ describe('a replay diverges', () => {
     const [one, two, three, four, ...rest] = run.entries;
     if (!one || !two || !three || !four) throw new Error('too short');
     expect(replayRun(run.header, [one, two, four, three, ...rest]).divergence?.seq).toBe(4);
-    const renumbered = [
-      { ...four, seq: 2 },
-      three,
-      { ...two, seq: 4 },
-    ];
+    const renumbered = [{ ...four, seq: 2 }, three, { ...two, seq: 4 }];
     expect(replayRun(run.header, [one, ...renumbered, ...rest]).divergence?.seq).toBe(2);
   });
 
