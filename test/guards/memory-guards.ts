@@ -81,7 +81,7 @@ export const memoryGuards: readonly Guard[] = [
     find: "        { guard: 'lossIsUnconfirmed', target: 'confirming', meta: { rule: 'S2' } },\n",
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/node/restoring.test.ts',
+      file: 'test/unit/machines/paths/restore-from-snapshot.test.ts',
       test: 'S2: looks for the members of the lost cluster once more before it commits',
     },
   },

@@ -332,7 +332,7 @@ export const nodeGuards: readonly Guard[] = [
     find: 'missedMs(one) >= rebuildMs',
     without: 'true',
     caughtBy: {
-      file: 'test/unit/machines/node/succession.test.ts',
+      file: 'test/unit/machines/member/succession.test.ts',
       test: 'S17: is, by a machine that was suspended, and has missed its source for a moment',
     },
   },

@@ -52,7 +52,10 @@ export const operationGuards: readonly Guard[] = [
     file: 'machines/member/fallback.ts',
     find: 'return othersServe && isChange(context) && runsRequested(context);',
     without: 'return false;',
-    caughtBy: { file: 'test/unit/machines/node/fallback.test.ts', test: 'if it never serves' },
+    caughtBy: {
+      file: 'test/unit/machines/rolling-restart/fallback.test.ts',
+      test: 'if it never serves',
+    },
   },
   {
     id: 'S28-recover-on-holder',

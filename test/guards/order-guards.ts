@@ -6,7 +6,7 @@ const inRestores = (test: string) => ({
 });
 
 const inOrders = (test: string) => ({
-  file: 'test/unit/machines/node/orders-in-a-plan.test.ts',
+  file: 'test/unit/machines/restore-requests/during-a-plan.test.ts',
   test,
 });
 
@@ -44,7 +44,7 @@ export const orderGuards: readonly Guard[] = [
     find: 'proposalStands(context) && unableToGoBack(context).length > 0',
     without: 'false',
     caughtBy: {
-      file: 'test/unit/machines/node/vain-orders.test.ts',
+      file: 'test/unit/machines/restore-requests/failed-requests.test.ts',
       test: 'S2: ends, with the name of the node',
     },
   },
@@ -90,7 +90,7 @@ export const orderGuards: readonly Guard[] = [
     find: '1 + followers.length < needed && ',
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/node/taking-back.test.ts',
+      file: 'test/unit/machines/paths/undo-restore.test.ts',
       test: 'it does not where another one follows it',
     },
   },
@@ -103,7 +103,7 @@ export const orderGuards: readonly Guard[] = [
     find: "step.kind === 'wait' ?",
     without: 'false ?',
     caughtBy: {
-      file: 'test/unit/machines/node/restoring.test.ts',
+      file: 'test/unit/machines/paths/restore-from-snapshot.test.ts',
       test: 'is secured anew where a node was waited for since',
     },
   },

@@ -13,11 +13,11 @@ const inRecord = (test: string) => ({
 });
 const inChart = (test: string) => ({ file: 'test/unit/machines/node/machine.test.ts', test });
 const inNewAddress = (test: string) => ({
-  file: 'test/unit/machines/node/new-address.test.ts',
+  file: 'test/unit/machines/paths/register-address.test.ts',
   test,
 });
 const besideSecondDisk = (test: string) => ({
-  file: 'test/unit/machines/node/second-disk.test.ts',
+  file: 'test/unit/machines/member/second-disk.test.ts',
   test,
 });
 const inSurvey = (test: string) => ({ file: 'test/unit/etcd/probes/survey-cluster.test.ts', test });

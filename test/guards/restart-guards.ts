@@ -6,7 +6,7 @@ const inRules = (test: string) => ({
   test,
 });
 const inChart = (test: string) => ({
-  file: 'test/unit/machines/node/certificates.test.ts',
+  file: 'test/unit/machines/certificates/machine.test.ts',
   test,
 });
 
@@ -77,7 +77,7 @@ export const restartGuards: readonly Guard[] = [
     find: 'if (members.some((member) => isRefusedBy(member, context))) return false;',
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/node/settings.test.ts',
+      file: 'test/unit/machines/rolling-restart/settings.test.ts',
       test: 'go no further once etcd has refused them somewhere',
     },
   },
@@ -90,7 +90,7 @@ export const restartGuards: readonly Guard[] = [
     find: 'if (withoutBinary(members, context).length > 0) return false;',
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/node/settings.test.ts',
+      file: 'test/unit/machines/rolling-restart/settings.test.ts',
       test: 'another version waits until every member has it',
     },
   },
@@ -106,7 +106,7 @@ export const restartGuards: readonly Guard[] = [
     without:
       "        { guard: 'upgradeNeedsSnapshot', target: 'securing', meta: { rule: 'S6' } },\n",
     caughtBy: {
-      file: 'test/unit/machines/node/downgrade.test.ts',
+      file: 'test/unit/machines/rolling-restart/downgrade.test.ts',
       test: 'S23: an earlier minor version starts only after etcd has taken its data there',
     },
   },
@@ -142,7 +142,7 @@ export const restartGuards: readonly Guard[] = [
     find: "          reenter: true,\n          actions: 'distrustObservations',",
     without: "          actions: 'distrustObservations',",
     caughtBy: {
-      file: 'test/unit/machines/node/pulse.test.ts',
+      file: 'test/unit/machines/member/pulse.test.ts',
       test: 'is given its time anew when we stood still ourselves',
     },
   },

@@ -14,8 +14,11 @@ const inPlan = (test: string) => ({
   file: 'test/unit/machines/lifecycle/plan-restore.test.ts',
   test,
 });
-const inChart = (test: string) => ({ file: 'test/unit/machines/node/restoring.test.ts', test });
-const inBackup = (test: string) => ({ file: 'test/unit/machines/node/backup.test.ts', test });
+const inChart = (test: string) => ({
+  file: 'test/unit/machines/paths/restore-from-snapshot.test.ts',
+  test,
+});
+const inBackup = (test: string) => ({ file: 'test/unit/machines/backup/machine.test.ts', test });
 
 const inDoubt = (test: string) => ({ file: 'test/unit/backup/snapshots/doubt.test.ts', test });
 const inCatalogue = (name: string, test: string) => ({
@@ -44,7 +47,7 @@ export const restoreGuards: readonly Guard[] = [
     find: "return !isGone && !isStranger && (isBound || peer.status === 'restoring');",
     without: 'return false;',
     caughtBy: {
-      file: 'test/unit/machines/node/space.test.ts',
+      file: 'test/unit/machines/defrag/space.test.ts',
       test: 'stay out while another node',
     },
   },
@@ -410,7 +413,7 @@ export const restoreGuards: readonly Guard[] = [
     find: ' && one.isGivenUp',
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/node/succession.test.ts',
+      file: 'test/unit/machines/member/succession.test.ts',
       test: 'that may be a copy leaves an etcd without quorum alone, and a person chooses',
     },
   },

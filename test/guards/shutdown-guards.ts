@@ -4,7 +4,7 @@ const decisions = 'machines/lifecycle/clean-shutdown.ts';
 const recording = 'src/shutdown/record-shutdown.ts';
 const takingOver = 'src/shutdown/take-over.ts';
 const simulated = (test: string) => ({ file: 'test/unit/simulation/shutdown.test.ts', test });
-const inChart = (test: string) => ({ file: 'test/unit/machines/node/shutdown.test.ts', test });
+const inChart = (test: string) => ({ file: 'test/unit/machines/shutdown/machine.test.ts', test });
 
 /** The guards of a clean shutdown and of the takeover by new machines. */
 export const shutdownGuards: readonly Guard[] = [

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { AnyStateNode } from 'xstate';
-import { charts } from '../../../machines/index.ts';
-import { nextStep } from '../../../machines/runtime/step.ts';
-import { settledVoter } from '../../support/chart-run.ts';
+import { charts } from '../../../../machines/index.ts';
+import { nextStep } from '../../../../machines/runtime/step.ts';
+import { settledVoter } from '../../../support/chart-run.ts';
 
 /** Returns the delays in a state and below it, and collects those that can run twice at once. */
 function delaysIn(state: AnyStateNode, clashes: string[]): readonly string[] {
