@@ -105,7 +105,7 @@ async function disagreements(with_: Answering): Promise<readonly RunVerdict[]> {
 }
 
 async function why(with_: Answering): Promise<readonly RunVerdict[]> {
-  const { asJson, chart, out, progress } = with_;
+  const { asJson, out, progress } = with_;
   const explainers = new Map<NamedRun, Explainer>();
   const stateSince = new Map<NamedRun, number>();
   const latest: { at: Visited | null } = { at: null };
@@ -126,7 +126,7 @@ async function why(with_: Answering): Promise<readonly RunVerdict[]> {
       ? explainRecorded(instant.entry, before, stateSince.get(instant.run))
       : explainer.explain(folded);
   if (asJson) out(json(whyRecord(instant, explanation)));
-  else out(text(whyLines(instant, explanation, { chart, isReplayed: folded !== null })));
+  else out(text(whyLines(instant, explanation, { isReplayed: folded !== null })));
   return verdicts;
 }
 

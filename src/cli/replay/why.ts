@@ -1,29 +1,30 @@
+import { chartNames, charts } from '../../../machines/index.ts';
 import { rules } from '../../../machines/rules.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
+import { publicNameOf, statesNamed } from '../../../machines/state-names.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
 import { effectWords } from '../../journal/replay/divergence.ts';
 import { eventSentence } from '../../journal/replay/event-words.ts';
 import type { Explanation } from '../../journal/replay/explain-entry.ts';
 import { activeStates } from '../../journal/replay/state-paths.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
-import {
-  type Chart,
-  type ChartTransition,
-  shortId,
-  withDescendants,
-} from '../../visualize/chart.ts';
+import { type ChartState, type ChartTransition, withDescendants } from '../../visualize/chart.ts';
 import { transitionText } from '../../visualize/labels.ts';
+import { readChart } from '../../visualize/read-chart.ts';
+
+type States = ReadonlyMap<string, ChartState>;
 
 /** Explains the state at one entry for a person. */
 export function whyLines(
   { run, wallMs }: Instant,
   explanation: Explanation,
-  { chart, isReplayed }: { readonly chart: Chart; readonly isReplayed: boolean },
+  { isReplayed }: { readonly isReplayed: boolean },
 ): readonly string[] {
   const unknown = ['unknown, because this entry could not be replayed'];
   const changes = explanation.changed.map((one) => `${one.name}: ${one.before} → ${one.after}`);
   const { seq, event, stateSinceSeq } = explanation;
-  const taken = transitionsTaken(explanation, chart);
+  const states = allStates();
+  const taken = transitionsTaken(explanation, states);
   return [
     `Entry ${seq} of ${run.label}, ${new Date(wallMs).toISOString()}`,
     '',
@@ -37,8 +38,8 @@ export function whyLines(
         : `after:  ${explanation.after}`,
     ]),
     ...block('Chart', [
-      ...taken.map((one) => `${shortId(chart, one.source)}: ${transitionText(one)}`),
-      ...meaningLines(explanation, chart),
+      ...taken.map((one) => `${publicNameOf(one.source) ?? one.source}: ${transitionText(one)}`),
+      ...meaningLines(explanation, states),
     ]),
     ...(isReplayed ? decisionLines(explanation) : block('Decision', unknown)),
     ...block('Effects', nonEmpty(explanation.effects.map(effectWords))),
@@ -47,14 +48,26 @@ export function whyLines(
   ];
 }
 
+/** Returns the states of all charts, by id. */
+function allStates(): States {
+  const states = chartNames.flatMap((name) => withDescendants(readChart(name, charts[name]).root));
+  return new Map(states.map((state) => [state.id, state]));
+}
+
+/** Returns the ids of the active states in all charts for a recorded state. */
+function activeIds(path: string | null): ReadonlySet<string> {
+  const names = path === null ? [] : [...activeStates('node', path)];
+  return new Set(names.flatMap((id) => statesNamed(id.slice('node.'.length))));
+}
+
 /** Returns the transitions that lead from one state to the other, with their guards and rules. */
 function transitionsTaken(
   { before, after }: Explanation,
-  chart: Chart,
+  states: States,
 ): readonly ChartTransition[] {
-  const old = before === null ? new Set<string>() : activeStates(chart.name, before);
-  const now = activeStates(chart.name, after);
-  return withDescendants(chart.root)
+  const old = activeIds(before);
+  const now = activeIds(after);
+  return [...states.values()]
     .flatMap(({ transitions }) => transitions)
     .filter(({ source, targets }) => {
       const isEntered = targets.some((target) => !old.has(target));
@@ -79,15 +92,12 @@ function ruleLines(
 /**
  * Returns the descriptions of the states that were entered, or of all active ones when none was.
  */
-function meaningLines({ before, after }: Explanation, chart: Chart): readonly string[] {
+function meaningLines({ before, after }: Explanation, states: States): readonly string[] {
   const old = before === null ? [] : leavesOf(before);
   const all = leavesOf(after);
   const entered = all.filter((leaf) => !old.includes(leaf));
-  const described = new Map(
-    withDescendants(chart.root).map((state) => [shortId(chart, state.id), state.description]),
-  );
   return (entered.length === 0 ? all : entered).flatMap((leaf) => {
-    const description = described.get(leaf) ?? null;
+    const description = states.get(statesNamed(leaf).at(-1) ?? '')?.description ?? null;
     return description === null ? [] : [`${leaf}: ${description}`];
   });
 }
