@@ -28,8 +28,10 @@ export function isChartName(name: string): name is ChartName {
   return Object.hasOwn(all, name);
 }
 
+const published = mapValues(contexts, ({ publishes }) => Object.keys(publishes));
+
 export function publishedBy(name: ChartName): readonly (keyof NodeContext)[] {
-  return Object.keys(contexts[name].publishes) as (keyof NodeContext)[];
+  return published[name] as (keyof NodeContext)[];
 }
 
 /** The published facts before the first input. */

@@ -117,7 +117,7 @@ export function chartSetup<
     actions: mapValues(parts.actions, (update) =>
       enqueueActions(({ context, enqueue }, given) => {
         const { send = [], ...changes } = update(context as Given['context'], given as never);
-        enqueue.assign(() => changes);
+        if (differs(context, changes)) enqueue.assign(() => changes);
         for (const event of send) enqueue.emit(event);
       }),
     ),
@@ -125,6 +125,11 @@ export function chartSetup<
       typeof delay === 'number' ? delay : ({ context }: Given) => delay(context),
     ),
   } as never) as never;
+}
+
+/** Most inputs change nothing, and a new context would make every reader check it again. */
+function differs(context: Readonly<Record<string, unknown>>, changes: object): boolean {
+  return Object.entries(changes).some(([key, value]) => context[key] !== value);
 }
 
 export function mapValues<From, To>(

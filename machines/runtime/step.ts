@@ -85,10 +85,17 @@ function route(snapshot: NodeSnapshot, event: AnyEventObject): readonly Delivery
   return to === null ? [] : [{ to, event }];
 }
 
-const handlers = new Map<string, ChartName[]>();
-for (const name of chartNames) {
-  for (const type of charts[name].events) handlers.set(type, [...(handlers.get(type) ?? []), name]);
+/** Returns the charts that list a key, for every key. */
+function chartsBy(keysOf: (name: ChartName) => readonly string[]): Map<string, ChartName[]> {
+  const index = new Map<string, ChartName[]>();
+  for (const name of chartNames) {
+    for (const key of keysOf(name)) index.set(key, [...(index.get(key) ?? []), name]);
+  }
+  return index;
 }
+
+const handlers = chartsBy((name) => charts[name].events);
+const readers = chartsBy((name) => contexts[name].reads);
 
 function broadcast(event: AnyEventObject): readonly Delivery[] {
   return (handlers.get(event.type) ?? []).map((to) => ({ to, event }));
@@ -130,39 +137,47 @@ class StepInProgress {
     while (this.#toRecheck.size > 0) {
       const to = chartNames.find((name) => this.#toRecheck.has(name)) ?? 'node';
       this.#toRecheck.delete(to);
-      if (isActive(this.charts[to])) this.deliver({ to, event: recheck });
+      const canMove = this.charts[to]._nodes.some(({ always }) => always !== undefined);
+      if (canMove) this.deliver({ to, event: recheck });
     }
   }
 
   #run({ to, event }: Delivery): void {
     if (this.charts[to].status !== 'active') return;
-    const before = { ...this.charts[to], context: this.#freshContext(to, event) };
+    const before = this.#refreshed(to, event);
     const [after, actions] = runChart(before, event, sendsMessage);
     this.charts[to] = after;
     this.#toRecheck.delete(to);
-    if (after.context !== before.context) this.#publish(to);
+    if (after.context !== before.context) this.#publish(to, before.context, after.context);
     for (const action of actions) this.#take(action);
     if (this.#mailbox.length > 0) this.#toRecheck.add(to);
   }
 
-  #freshContext(name: ChartName, event: AnyEventObject): object {
-    const context = { ...this.charts[name].context };
-    for (const key of contexts[name].reads) context[key] = this.context[key];
-    if (event.type.startsWith('xstate.error.')) context.error = faultOf(event['error']);
-    return context;
+  /** Returns a chart with the current facts of the others, and with the error that it is to get. */
+  #refreshed(name: ChartName, event: AnyEventObject): AnyMachineSnapshot {
+    const snapshot = this.charts[name];
+    let context = snapshot.context;
+    for (const key of contexts[name].reads) {
+      if (context[key] === this.context[key]) continue;
+      if (context === snapshot.context) context = { ...context };
+      context[key] = this.context[key];
+    }
+    const isError = event.type.startsWith('xstate.error.');
+    if (isError) context = { ...context, error: faultOf(event['error']) };
+    return context === snapshot.context ? snapshot : { ...snapshot, context };
   }
 
-  #publish(name: ChartName): void {
-    const own: NodeContext = this.charts[name].context;
-    const changed = publishedBy(name).filter((key) => own[key] !== this.context[key]);
+  #publish(name: ChartName, before: NodeContext, after: NodeContext): void {
+    const changed = publishedBy(name).filter((key) => after[key] !== before[key]);
     if (changed.length === 0) return;
-    this.context = {
-      ...this.context,
-      ...Object.fromEntries(changed.map((key) => [key, own[key]])),
-    };
-    for (const reader of chartNames) {
-      if (changed.some((key) => contexts[reader].reads.includes(key))) this.#toRecheck.add(reader);
+    const context: Record<string, unknown> = { ...this.context };
+    for (const key of changed) {
+      context[key] = after[key];
+      for (const reader of readers.get(key) ?? []) {
+        if (isActive(this.charts[reader])) this.#toRecheck.add(reader);
+      }
     }
+    this.context = context as unknown as NodeContext;
   }
 
   #take(action: Action): void {
