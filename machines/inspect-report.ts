@@ -1,7 +1,7 @@
 import type { StateValue } from 'xstate';
 import type { CitedFacts, Decision } from './lifecycle/decision.ts';
-import type { Reason } from './node/effects.ts';
 import type { RuleId } from './rules.ts';
+import type { Reason } from './runtime/reason.ts';
 import type { PauseReport, StatusReport } from './status-report.ts';
 
 /**

@@ -8,7 +8,7 @@ import type {
   RestoreOrder,
 } from './facts.ts';
 import type { PlanStep } from './lifecycle/plan.ts';
-import type { ChangeOutcome } from './node/effects.ts';
+import type { ChangeOutcome } from './membership/effects.ts';
 import type { Prepared } from './node/prepared.ts';
 
 /**

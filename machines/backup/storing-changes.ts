@@ -1,7 +1,6 @@
 import type { NodeContext } from '../context.ts';
+import type { NodeEffects, NodeObservers } from '../effects.ts';
 import type { Fault } from '../facts.ts';
-import type { NodeEffects } from '../node/effects.ts';
-import type { NodeObservers } from '../node/observers.ts';
 import { because } from '../runtime/effect-input.ts';
 import { changesAreWanted, whyChangeLogEnded } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';

@@ -1,5 +1,4 @@
 import type { Fault, RestoreOrder } from '../facts.ts';
-import type { RuleId } from '../rules.ts';
 import type {
   AgreedSpec,
   ClusterSpec,
@@ -38,19 +37,6 @@ export type ControlStep =
       readonly command: ControlCommand;
       readonly order: RestoreOrder;
     };
-
-/** The effect by which such a step is done. */
-export interface ControlEffects {
-  /** Writes the control files, or gives the order that they hold; commands are removed first. */
-  followControl: {
-    input: {
-      readonly step: ControlStep;
-      readonly lineage: string;
-      readonly reason: { readonly rule: RuleId; readonly sentence: string };
-    };
-    output: null;
-  };
-}
 
 /** What is to be done about the control files, and what keeps something there from being done. */
 export interface ControlVerdict {

@@ -1,9 +1,9 @@
 import type { NodeContext } from '../context.ts';
 import type { Member, MembersObservation } from '../facts.ts';
 import { isForsaken } from '../lifecycle/going-back.ts';
+import type { ChangeOutcome } from '../membership/effects.ts';
 import { updateSuspicions } from '../membership/suspicions.ts';
 import { message } from '../messages.ts';
-import type { ChangeOutcome } from '../node/effects.ts';
 import type { OwnProbe } from '../probe-facts.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import {

@@ -1,7 +1,7 @@
 import type { NodeContext } from '../context.ts';
 import { message } from '../messages.ts';
-import type { ChangeOutcome } from '../node/effects.ts';
 import { backoffMs } from '../runtime/backoff.ts';
+import type { ChangeOutcome } from './effects.ts';
 
 interface ChangeCounter {
   /** The number of this chart's membership changes in a row that were refused or failed. */

@@ -12,8 +12,8 @@ import type {
 } from '../facts.ts';
 import type { Decision, LifecyclePath } from '../lifecycle/decision.ts';
 import type { PlanStep } from '../lifecycle/plan.ts';
+import type { ChangeOutcome } from '../membership/effects.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
-import type { ChangeOutcome } from './effects.ts';
 import type { NodeSettings } from './settings.ts';
 
 /** What the supervisor knows: who this node is, what it has seen, and what it has decided. */

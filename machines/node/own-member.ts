@@ -1,10 +1,9 @@
 import type { ClusterRecord, EtcdLaunch, Identity } from '../facts.ts';
 import { isMisplaced } from '../member/status.ts';
-import type { Messages } from '../messages.ts';
-import { message } from '../messages.ts';
+import type { ChangeOutcome } from '../membership/effects.ts';
+import { type Messages, message } from '../messages.ts';
 import { memberAt } from '../quorum.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
-import type { ChangeOutcome } from './effects.ts';
 import { anyData } from './facts.ts';
 import { ofLineage } from './identities.ts';
 import { knowing } from './peers.ts';

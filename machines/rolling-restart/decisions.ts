@@ -1,8 +1,8 @@
 import { etcdHasOutdatedCas, renewalIsDue, rotationHasWork } from '../certificates/decisions.ts';
 import { isSettled, quorumIsHeld } from '../member/status.ts';
-import type { TurnOutcome } from '../node/effects.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import type { RestartContext } from './context.ts';
+import type { TurnOutcome } from './effects.ts';
 import { settingsOrdered } from './next-settings.ts';
 import {
   allRunAsRequested,

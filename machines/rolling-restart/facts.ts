@@ -1,5 +1,5 @@
 import type { Fault } from '../facts.ts';
-import type { TurnOutcome } from '../node/effects.ts';
+import type { TurnOutcome } from './effects.ts';
 
 export interface RestartFacts {
   readonly restart: RestartState;

@@ -1,8 +1,8 @@
 import type { Fault } from '../facts.ts';
 import { message } from '../messages.ts';
-import type { TurnOutcome } from '../node/effects.ts';
 import type { RestartContext, RestartUpdate } from './context.ts';
 import { restartIsDue } from './decisions.ts';
+import type { TurnOutcome } from './effects.ts';
 import type { RestartFault, RestartState } from './facts.ts';
 import { requestedMark } from './progress.ts';
 

@@ -10,11 +10,9 @@ import {
   type SetupReturn,
   setup,
 } from 'xstate';
+import { type NodeEffects, type NodeObservers, observerSentences } from '../effects.ts';
 import type { Message, Messages } from '../messages.ts';
-import { observerSentences } from '../node/actor-sentences.ts';
-import type { NodeEffects } from '../node/effects.ts';
 import type { NodeEvent } from '../node/events.ts';
-import type { NodeObservers } from '../node/observers.ts';
 import type { RuleId } from '../rules.ts';
 import type { AnyContextDefinition, ContextOf, UpdateOf } from './chart-context.ts';
 

@@ -1,6 +1,7 @@
 import type { NodeContext } from '../context.ts';
-import type { NodeEffects, Reason } from '../node/effects.ts';
+import type { NodeEffects } from '../effects.ts';
 import type { RuleId } from '../rules.ts';
+import type { Reason } from './reason.ts';
 
 export type EffectInput<Name extends keyof NodeEffects> = NodeEffects[Name]['input'];
 

@@ -1,5 +1,10 @@
-import type { Reason } from '../node/effects.ts';
-import { rules } from '../rules.ts';
+import { type RuleId, rules } from '../rules.ts';
+
+/** Why an effect was requested. It is recorded in the event log as part of the input. */
+export interface Reason {
+  readonly rule: RuleId;
+  readonly sentence: string;
+}
 
 /** An effect of a step, new or recorded. Only an effect that starts something has an input. */
 interface Asked {

@@ -1,17 +1,13 @@
 import { changesAreWanted } from '../backup/change-log.ts';
 import { storeChangesRequest } from '../backup/storing-changes.ts';
-import type { ClusterView } from '../context.ts';
-import { clusterView } from '../context.ts';
+import { type ClusterView, clusterView } from '../context.ts';
 import type { HostSurvey } from '../disk-facts.ts';
+import type { NodeEffects, NodeObservers } from '../effects.ts';
 import type { Peer } from '../facts.ts';
 import { etcdIsNotRunning, firstLaunchNeverServed, isSettled } from '../member/status.ts';
-import type { NodeEffects } from '../node/effects.ts';
-import type { NodeObservers } from '../node/observers.ts';
 import { healthyVoters, isBeside, quorumOf, votersOf } from '../quorum.ts';
-import type { ContextOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { type ContextOf, defineContext } from '../runtime/chart-context.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 export const shutdownContext = defineContext({
   publishes: {},

@@ -1,4 +1,4 @@
-import type { ClusterId, FormerMember, MemberId, PlannedMember } from '../facts.ts';
+import type { MemberId, PlannedMember } from '../facts.ts';
 
 /** Identifies one shutdown of a lineage. They are numbered from 1 (S29). */
 export interface ShutdownId {
@@ -49,31 +49,4 @@ export interface TakeoverRequest {
   readonly nodes: Takeover['nodes'];
   /** The revision that these nodes are about to restore. */
   readonly revision: number;
-}
-
-/** The effects of a clean shutdown; see `NodeEffects`. */
-export interface ShutdownEffects<Reason> {
-  reportStop: {
-    input: {
-      readonly lineage: string;
-      readonly clusterId: ClusterId | null;
-      /** The client URLs of the other members. */
-      readonly endpoints: readonly string[];
-      readonly reason: Reason;
-    };
-    output: { readonly isDown: boolean };
-  };
-  recordShutdown: {
-    input: { readonly lineage: string; readonly reason: Reason };
-    /** The revision in the record; null if this member could not write one. */
-    output: { readonly revision: number | null };
-  };
-  awaitSilence: {
-    input: {
-      readonly members: readonly FormerMember[];
-      readonly forMs: number;
-      readonly reason: Reason;
-    };
-    output: null;
-  };
 }

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../machines/context.ts';
 import type { ControlStep } from '../../machines/control-store/next-step.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { News } from '../runtime/news.ts';
 

@@ -1,5 +1,5 @@
 import type { ClusterSpec, ControlCommand } from '../../machines/control-store/control-files.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
 import { settingsOrdered } from '../../machines/rolling-restart/next-settings.ts';
 import { storeOf } from '../backup/snapshots/store-of.ts';
 import { writeAgreed } from '../etcd/membership/agreed-spec.ts';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { catchError, distinctUntilChanged, map, type Observable, of } from 'rxjs';
 import type { ControlReading } from '../../machines/control-store/control-files.ts';
+import type { NodeObservers } from '../../machines/effects.ts';
 import { seatsOf } from '../../machines/membership/size.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import type { NodeObservers } from '../../machines/node/observers.ts';
 import { settingsOrdered } from '../../machines/rolling-restart/next-settings.ts';
 import { storeOf } from '../backup/snapshots/store-of.ts';
 import { readAgreed } from '../etcd/membership/agreed-spec.ts';

@@ -1,6 +1,6 @@
 import type { DataOwner } from '../../machines/disk-facts.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
 import { nextLook, type ReachLook, runningAmong } from '../../machines/lifecycle/absentees.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
 import { pause } from '../clock/pause.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';

@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
 import type { Clock } from '../clock/clock.ts';
 import { keepLooking } from '../clock/keep-looking.ts';
 import { isDnsLabel } from '../config/discovery.ts';

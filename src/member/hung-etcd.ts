@@ -1,5 +1,5 @@
+import type { NodeEffects } from '../../machines/effects.ts';
 import { refusePaused } from '../../machines/membership/refuse-paused.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
 import { pause } from '../clock/pause.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { requireQuorumOf } from '../etcd/client/quorum-of.ts';

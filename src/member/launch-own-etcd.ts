@@ -1,5 +1,5 @@
 import type { HostSurvey } from '../../machines/disk-facts.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
 import { refuseNeedlessRebuild, refuseSecondCluster } from '../backup/restore/second-cluster.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { firstWithQuorum } from '../etcd/client/quorum-of.ts';

@@ -1,4 +1,4 @@
-import type { ChangeOutcome } from '../../machines/node/effects.ts';
+import type { ChangeOutcome } from '../../machines/membership/effects.ts';
 import { versionsOrdered } from '../../machines/rolling-restart/next-settings.ts';
 import type { Refusal } from '../../machines/rules.ts';
 import { requireQuorumOf } from '../etcd/client/quorum-of.ts';

@@ -1,4 +1,4 @@
-import type { NodeEffects } from '../../machines/node/effects.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
 

@@ -1,4 +1,5 @@
-import type { NodeEffects, TurnOutcome } from '../../machines/node/effects.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
+import type { TurnOutcome } from '../../machines/rolling-restart/effects.ts';
 import { confirmRestoreRequest } from '../backup/restore/effects.ts';
 import { concludeSettings } from '../etcd/membership/conclude.ts';
 import { lockDeps, lockHolderName } from '../membership/lock-deps.ts';

@@ -1,6 +1,6 @@
 import type { Member } from '../../machines/facts.ts';
 import { refuseRestart, type TrustReport } from '../../machines/membership/refuse-restart.ts';
-import type { TurnOutcome } from '../../machines/node/effects.ts';
+import type { TurnOutcome } from '../../machines/rolling-restart/effects.ts';
 import type { Refusal } from '../../machines/rules.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { EtcdFault, faultOf } from '../etcd/client/etcd-fault.ts';

@@ -1,10 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import type { Observable, Subscription } from 'rxjs';
 import type { AnyEventObject } from 'xstate';
+import type { NodeEffects, NodeObservers } from '../../machines/effects.ts';
 import type { Fault } from '../../machines/facts.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import type { NodeObservers } from '../../machines/node/observers.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import type { StepEffect } from '../../machines/runtime/run-chart.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';

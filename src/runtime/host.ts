@@ -11,6 +11,7 @@ import type {
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { CertificateReading, RotationWork } from '../../machines/certificates/facts.ts';
 import type { DataCheck, DataOwner, HostSurvey, LogReach } from '../../machines/disk-facts.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
 import type { EtcdExitReason } from '../../machines/exit-facts.ts';
 import type {
   BootstrapPlan,
@@ -22,7 +23,6 @@ import type {
   PinnedSnapshot,
 } from '../../machines/facts.ts';
 import type { TrustReport } from '../../machines/membership/refuse-restart.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { Finding } from '../../machines/preflight/finding.ts';
 import type { LaunchStep } from '../../machines/preflight/versions.ts';
 import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { distinctUntilChanged, map, NEVER, Observable } from 'rxjs';
+import type { NodeObservers } from '../../machines/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import type { NodeObservers } from '../../machines/node/observers.ts';
 import type { ShutdownCheck } from '../../machines/shutdown/facts.ts';
 import { pause } from '../clock/pause.ts';
 import type { NodeSight } from '../runtime/resources.ts';

@@ -1,5 +1,5 @@
+import type { NodeEffects } from '../../machines/effects.ts';
 import { shutdownRecordOf } from '../../machines/lifecycle/clean-shutdown.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { StopReport } from '../../machines/shutdown/facts.ts';
 import { storeOf } from '../backup/snapshots/store-of.ts';
 import { E2dError } from '../errors/e2d-error.ts';

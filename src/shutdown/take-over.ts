@@ -1,6 +1,6 @@
 import type { StoreReading } from '../../machines/backup/snapshot-facts.ts';
+import type { NodeEffects } from '../../machines/effects.ts';
 import { isClaimOf } from '../../machines/lifecycle/clean-shutdown.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { CleanShutdown } from '../../machines/shutdown/facts.ts';
 import { confirmAbsence } from '../backup/restore/confirm-loss.ts';
 import { storeOf } from '../backup/snapshots/store-of.ts';

@@ -1,5 +1,5 @@
+import type { NodeEffects } from '../../machines/effects.ts';
 import type { Identity } from '../../machines/facts.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { keepLooking } from '../clock/keep-looking.ts';

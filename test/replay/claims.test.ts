@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { NodeContext } from '../../machines/context.ts';
 import type { MemberStatus } from '../../machines/facts.ts';
 import { keptMemberOf } from '../../machines/membership/due-removal.ts';
-import type { Reason } from '../../machines/node/effects.ts';
+import type { Reason } from '../../machines/runtime/reason.ts';
 import { type RecordedRun, readStory } from './read-story.ts';
 import { type StoryName, stories } from './stories.ts';
 

@@ -1,9 +1,8 @@
 import type { AnyEventObject } from 'xstate';
 import type { HostSurvey } from '../../machines/disk-facts.ts';
+import type { NodeEffects, NodeObservers } from '../../machines/effects.ts';
 import type { Identity, MembersObservation } from '../../machines/facts.ts';
-import type { NodeEffects } from '../../machines/node/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import type { NodeObservers } from '../../machines/node/observers.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';

@@ -2,15 +2,13 @@ import { clusterView } from '../../context.ts';
 import { memberOfData } from '../../lifecycle/own-disk.ts';
 import { changeRequest, clusterToJoin } from '../../membership/change-inputs.ts';
 import { noFailedChanges, recordChange, refusalRetryMs } from '../../membership/change-results.ts';
+import type { ChangeOutcome } from '../../membership/effects.ts';
 import { spareInFreeZone } from '../../membership/zones.ts';
 import { message } from '../../messages.ts';
-import type { ChangeOutcome } from '../../node/effects.ts';
 import { memberAt } from '../../quorum.ts';
 import { backoffMs } from '../../runtime/backoff.ts';
-import type { ContextOf, UpdateOf } from '../../runtime/chart-context.ts';
-import { defineContext } from '../../runtime/chart-context.ts';
-import type { EffectInput } from '../../runtime/effect-input.ts';
-import { because, ofDecision } from '../../runtime/effect-input.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../../runtime/chart-context.ts';
+import { because, type EffectInput, ofDecision } from '../../runtime/effect-input.ts';
 
 /** The three paths that ask the cluster for a change each have a context of this shape. */
 export const admissionContext = defineContext({

@@ -1,5 +1,5 @@
+import type { NodeEffects } from '../../../machines/effects.ts';
 import type { FormerMember } from '../../../machines/facts.ts';
-import type { NodeEffects } from '../../../machines/node/effects.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { NodeResources } from '../../runtime/resources.ts';

@@ -1,4 +1,4 @@
-import type { NodeEffects } from '../../../machines/node/effects.ts';
+import type { NodeEffects } from '../../../machines/effects.ts';
 import { endOf } from '../../clock/end-of.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { checkOrder, writeOrder } from '../../etcd/membership/restore-order.ts';

@@ -1,5 +1,5 @@
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
-import type { NodeEffects } from '../../../machines/node/effects.ts';
+import type { NodeEffects } from '../../../machines/effects.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { firstWithQuorum } from '../../etcd/client/quorum-of.ts';
 import type { NodeResources } from '../../runtime/resources.ts';

@@ -1,4 +1,4 @@
-import { effectSentences, observerSentences } from '../../../machines/node/actor-sentences.ts';
+import { effectSentences, observerSentences } from '../../../machines/effects.ts';
 import { rules } from '../../../machines/rules.ts';
 import { codes } from '../../errors/codes.ts';
 import { retiredCodes } from '../../errors/retired-codes.ts';

@@ -1,4 +1,4 @@
-import { wishInWords } from '../../../machines/node/wishes.ts';
+import { wishInWords } from '../../../machines/wishes.ts';
 import { formatDuration } from '../../config/durations.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Disagreement } from '../../journal/replay/disagreements.ts';

@@ -1,5 +1,6 @@
 import { ordersIn } from '../../../machines/cluster-orders.ts';
 import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
+import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import type {
   ClusterEvidence,
   MembershipChange,
@@ -8,7 +9,6 @@ import type {
 import { refuseChange } from '../../../machines/membership/refuse-change.ts';
 import { whyNoAddition } from '../../../machines/membership/refuse-hazard.ts';
 import { sizeOfCluster } from '../../../machines/membership/size.ts';
-import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import { leaderStatus } from '../../../machines/quorum.ts';
 import { hasSameUrls } from '../../../machines/tls-migration/listing.ts';
 import { deadline } from '../../clock/deadline.ts';

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import type { NodeDisk } from '../../../machines/defrag/disk-space.ts';
 import type { Peer } from '../../../machines/facts.ts';
+import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import type { MembershipPolicy } from '../../../machines/membership/evidence.ts';
 import type { Place } from '../../../machines/membership/zones.ts';
-import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import type { Timers } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { startLooking } from '../../clock/keep-looking.ts';

@@ -1,7 +1,7 @@
 // Reads a recorded event log (docs/event-log.md) into the steps that the page shows.
 
 import type { Peer } from '../../../machines/facts.ts';
-import type { Reason } from '../../../machines/node/effects.ts';
+import type { Reason } from '../../../machines/runtime/reason.ts';
 import type { LogActor, LogFacts, LogStep, LogTimer, Step } from './step.ts';
 
 /** A file cannot be shown. The message is written for the user. */

@@ -2,7 +2,7 @@
 
 import type { MembersObservation, Peer } from '../../../machines/facts.ts';
 import type { InspectedStep } from '../../../machines/inspect-report.ts';
-import type { Reason } from '../../../machines/node/effects.ts';
+import type { Reason } from '../../../machines/runtime/reason.ts';
 import type { PageReport } from '../protocol.ts';
 
 export interface Step extends Omit<InspectedStep, 'lastSeq' | 'lastAtMs' | 'times'> {

@@ -1,7 +1,7 @@
 // The data that the page shows for one node at one time, built from a report or from a log.
 
 import type { InspectedDecision } from '../../../machines/inspect-report.ts';
-import type { Reason } from '../../../machines/node/effects.ts';
+import type { Reason } from '../../../machines/runtime/reason.ts';
 import type { MemberReport, PeerReport, WaitReport } from '../../../machines/status-report.ts';
 import type { PageReport } from '../protocol.ts';
 import { activeIds } from './state-path.ts';

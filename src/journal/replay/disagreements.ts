@@ -1,7 +1,7 @@
 import type { MemberId } from '../../../machines/facts.ts';
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
-import { type Wish, wishOf } from '../../../machines/node/wishes.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
+import { type Wish, wishOf } from '../../../machines/wishes.ts';
 import type { Entry } from '../entry.ts';
 import { type MemberChange, MemberChanges } from './member-changes.ts';
 import type { Instant } from './timeline.ts';

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Member } from '../../../machines/facts.ts';
-import type { ChangeOutcome } from '../../../machines/node/effects.ts';
+import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { memberAt } from '../../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { Entry } from '../entry.ts';

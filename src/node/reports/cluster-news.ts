@@ -6,6 +6,7 @@ import {
   utcSeconds,
 } from '../../../machines/backup/snapshot-id.ts';
 import type { NodeContext } from '../../../machines/context.ts';
+import type { NodeEffects } from '../../../machines/effects.ts';
 import type {
   Member,
   MemberId,
@@ -16,7 +17,6 @@ import type {
 import { inSeries } from '../../../machines/in-series.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { leftByOrder } from '../../../machines/membership/size.ts';
-import type { NodeEffects } from '../../../machines/node/effects.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { RuleId } from '../../../machines/rules.ts';
 import { lastSnapshotNews } from '../../backup/reports/last-snapshot-news.ts';

@@ -1,3 +1,4 @@
+import { observerSentences } from '../../../machines/effects.ts';
 import { charts } from '../../../machines/index.ts';
 import type {
   ActiveState,
@@ -5,11 +6,8 @@ import type {
   InspectReport,
   RecordingReport,
 } from '../../../machines/inspect-report.ts';
-import { observerSentences } from '../../../machines/node/actor-sentences.ts';
-import type { Reason } from '../../../machines/node/effects.ts';
-import { ownReasonOf } from '../../../machines/runtime/reason.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
-import { timerState } from '../../../machines/runtime/snapshot.ts';
+import { ownReasonOf, type Reason } from '../../../machines/runtime/reason.ts';
+import { type NodeSnapshot, timerState } from '../../../machines/runtime/snapshot.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { DriverEntry, PendingTimer } from '../../runtime/driver.ts';

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../../machines/context.ts';
+import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { leftByOrder } from '../../../machines/membership/size.ts';
-import type { ChangeOutcome } from '../../../machines/node/effects.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import { settingsOrdered } from '../../../machines/rolling-restart/next-settings.ts';

@@ -1,6 +1,6 @@
 import { isWorthAStall } from '../../../machines/defrag/defragmentation.ts';
-import { effectSentences } from '../../../machines/node/actor-sentences.ts';
-import type { ChangeOutcome, NodeEffects } from '../../../machines/node/effects.ts';
+import { effectSentences, type NodeEffects } from '../../../machines/effects.ts';
+import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { endOf } from '../../clock/end-of.ts';
 import { weighDatabases } from '../../defrag/defragment.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';

@@ -1,7 +1,7 @@
+import type { NodeEffects } from '../../../machines/effects.ts';
 import type { Fault } from '../../../machines/facts.ts';
 import type { MembershipChange, RaftLooks } from '../../../machines/membership/evidence.ts';
 import { refuseChange } from '../../../machines/membership/refuse-change.ts';
-import type { NodeEffects } from '../../../machines/node/effects.ts';
 import type { Refusal } from '../../../machines/rules.ts';
 import { faultOf } from '../../etcd/client/etcd-fault.ts';
 import { firstWithQuorum } from '../../etcd/client/quorum-of.ts';

@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises';
 import { asyncScheduler } from 'rxjs';
-import { wishInWords, wishOf } from '../../../machines/node/wishes.ts';
 import { memberName } from '../../../machines/quorum.ts';
+import { wishInWords, wishOf } from '../../../machines/wishes.ts';
 import { tellRefusals } from '../../certificates/user-register.ts';
 import { CertificateWatch } from '../../certificates/watch.ts';
 import { systemClock } from '../../clock/clock.ts';

@@ -1,5 +1,6 @@
-import type { NodeEffects, TurnOutcome } from '../../../machines/node/effects.ts';
+import type { NodeEffects } from '../../../machines/effects.ts';
 import { blockersIn, findingText } from '../../../machines/preflight/finding.ts';
+import type { TurnOutcome } from '../../../machines/rolling-restart/effects.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Host } from '../../runtime/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';

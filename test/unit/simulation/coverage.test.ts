@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { initialTransition } from 'xstate';
 import type { CertificateReading } from '../../../machines/certificates/facts.ts';
 import { charts } from '../../../machines/index.ts';
-import type { ChangeOutcome } from '../../../machines/node/effects.ts';
+import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
 import { rules } from '../../../machines/rules.ts';
 import { transition } from '../../../machines/runtime/step.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import type { NodeEffects } from '../../../../machines/effects.ts';
 import type { Peer, RestoreOrder } from '../../../../machines/facts.ts';
 import { charts } from '../../../../machines/index.ts';
 import type { InspectReport } from '../../../../machines/inspect-report.ts';
-import type { NodeEffects } from '../../../../machines/node/effects.ts';
 import { steps } from '../../../../src/backup/reports/restore-steps.ts';
 import { followRestore } from '../../../../src/cli/restore/follow.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';

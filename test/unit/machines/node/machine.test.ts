@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import type { HostSurvey } from '../../../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../../../machines/exit-facts.ts';
 import type { ClusterAnswer, Identity, Peer } from '../../../../machines/facts.ts';
+import type { ChangeOutcome } from '../../../../machines/membership/effects.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
-import type { ChangeOutcome } from '../../../../machines/node/effects.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { asyncScheduler, of } from 'rxjs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { effectSentences } from '../../../../machines/node/actor-sentences.ts';
+import { effectSentences } from '../../../../machines/effects.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { createShadowEffects } from '../../../../src/node/shadow/effects.ts';

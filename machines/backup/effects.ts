@@ -1,0 +1,58 @@
+import type { Through } from '../membership/effects.ts';
+import { effect, observer } from '../runtime/declare.ts';
+import type {
+  ProofStatus,
+  PruneResult,
+  SnapshotProof,
+  StoredChanges,
+  TakenSnapshot,
+} from './snapshot-facts.ts';
+
+export const backupActors = {
+  takeSnapshot: effect<
+    Through & {
+      readonly trigger: 'interval' | 'before-change' | 'after-restore';
+      /** The cloud ids of the machines, by peer URL. */
+      readonly machines?: Readonly<Record<string, string>>;
+      readonly lineage: string;
+      readonly requiredSize: number;
+      /** If set, nothing may have been written after this revision. */
+      readonly endsAt?: number;
+      /** True if the change log of the newest snapshot may be continued instead. */
+      readonly mayContinue?: true;
+      /** True if this node will write the change log of the snapshot. */
+      readonly startsLog?: true;
+      /** A snapshot that needs a successor even if the cluster has not changed since. */
+      readonly replaces?: string;
+    },
+    TakenSnapshot
+  >('Uploads a snapshot to the backup store, and reads it back before it is listed.'),
+  /** The output is null if no changes were buffered. */
+  storeChanges: effect<
+    {
+      readonly snapshotId: string;
+      /** True if the watch has ended, so that the remaining changes must be read from etcd. */
+      readonly areLast?: true;
+      /** Set if this node was not writing the change log, and has to look it up. */
+      readonly lineage?: string;
+    },
+    StoredChanges | null
+  >('Uploads the buffered changes to the backup store.'),
+  thinStore: effect<{ readonly lineage: string }, PruneResult>(
+    'Prunes old snapshots of the lineage according to the retention rules.',
+  ),
+  readProofs: effect<{ readonly lineage: string }, ProofStatus>(
+    'Reads which snapshots were restore-tested, and when.',
+  ),
+  proveSnapshot: effect<{ readonly snapshotId: string }, SnapshotProof>(
+    'Restores a snapshot into a scratch etcd, verifies its data, and measures the time.',
+  ),
+
+  /** `isNeeded` is false on a node that has data, which never reads the backup store (S9). */
+  observeStore: observer<{ readonly isNeeded: boolean; readonly lineages: readonly string[] }>(
+    'Lists the snapshots in the backup store while a decision depends on them.',
+  ),
+  followChanges: observer<{ readonly snapshotId: string }>(
+    'Watches all keys from a full snapshot onwards, and buffers the changes on disk.',
+  ),
+};

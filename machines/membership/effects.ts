@@ -1,0 +1,87 @@
+import type { ClusterId, Fault, Member, MemberId } from '../facts.ts';
+import { effect, type WishNames } from '../runtime/declare.ts';
+import type { Refusal } from '../rules.ts';
+import type { MembershipChange, MembershipPolicy } from './evidence.ts';
+import type { Place } from './zones.ts';
+
+/** The outcome of a membership change. Only `done` is certain to have changed anything. */
+export type ChangeOutcome =
+  | {
+      readonly kind: 'done';
+      readonly clusterId: ClusterId;
+      readonly members: readonly Member[];
+      /** The member that was added, promoted or removed. */
+      readonly memberId: MemberId;
+    }
+  | ({
+      readonly kind: 'refused';
+      readonly refusal: Refusal;
+      /** Set if the change was refused because the cluster is paused, which is temporary. */
+      readonly isPaused?: true;
+    } & HeldBack)
+  | { readonly kind: 'busy'; readonly holder: string }
+  | ({ readonly kind: 'failed'; readonly fault: Fault } & HeldBack);
+
+interface HeldBack {
+  /** The member that was to be removed. Absent for other changes, and in older event logs. */
+  readonly memberId?: MemberId;
+}
+
+/** How to reach the cluster through other members. */
+export interface Through {
+  /** Client URLs, in the order in which they are tried. */
+  readonly endpoints: readonly string[];
+  /** The cluster that must answer there (S22), or null if it is not known yet. */
+  readonly clusterId: ClusterId | null;
+}
+
+/** A request for work under the membership lock. A member is changed through another member. */
+export interface ChangeRequest extends Through {
+  readonly requiredSize: number;
+  readonly policy: MembershipPolicy;
+  /** This node's zone, if any. A removal needs it, because gossip only reports the other nodes. */
+  readonly place?: Place;
+}
+
+export const membershipActors = {
+  addLearner: effect<ChangeRequest & { readonly peerUrl: string }, ChangeOutcome>(
+    'Adds this node to the cluster as a learner, under the membership lock.',
+    { words: ({ peerUrl }, names) => changeInWords({ kind: 'addLearner', peerUrl }, names) },
+  ),
+  replaceMember: effect<
+    ChangeRequest & { readonly peerUrl: string; readonly memberId: MemberId },
+    ChangeOutcome
+  >('Removes this node’s dead member and adds the node as a learner, under one lock.', {
+    words: ({ memberId }, { nameOf }) =>
+      `replaced member ${nameOf(memberId)}, whose data is gone, by an empty one in the same place`,
+    removes: ({ memberId }) => memberId,
+  }),
+  changeMembership: effect<ChangeRequest & { readonly change: MembershipChange }, ChangeOutcome>(
+    'Promotes a learner, updates peer URLs or removes a member, after checking the evidence again.',
+    {
+      words: ({ change }, names) => changeInWords(change, names),
+      removes: ({ change }) => (change.kind === 'remove' ? change.memberId : null),
+    },
+  ),
+  concludeSize: effect<{ readonly size: number }>(
+    'Writes to the cluster record that the cluster has reached its desired size.',
+  ),
+  leaveCluster: effect<{ readonly name: string }>(
+    'Requests the removal of this node’s member, and waits until it has been removed.',
+  ),
+};
+
+function changeInWords(change: MembershipChange, { node, nameOf }: WishNames): string {
+  switch (change.kind) {
+    case 'remove':
+      return `removed member ${nameOf(change.memberId)}`;
+    case 'promote':
+      return `made ${nameOf(change.memberId)} a voter`;
+    case 'move':
+      return `listed member ${nameOf(change.memberId)} at ${change.peerUrl}`;
+    case 'relist':
+      return `listed member ${nameOf(change.memberId)} at ${change.peerUrls.join(' and ')}`;
+    case 'addLearner':
+      return `had ${node} join the cluster, as a learner first`;
+  }
+}

@@ -1,0 +1,25 @@
+import { declarations, type NodeEffects } from './effects.ts';
+import type { MemberId } from './facts.ts';
+import type { WishNames, WishWording } from './runtime/declare.ts';
+
+/** A change that a shadow would have made. */
+export interface Wish {
+  /** Completes the sentence "e2d would have ...". */
+  readonly words: string;
+  /** The member that it would have removed, or null. */
+  readonly removes: MemberId | null;
+}
+
+/** Returns the sentence for a wish and the reason for it. */
+export function wishInWords({ words }: Pick<Wish, 'words'>, because: string): string {
+  return `e2d would have ${words}: ${because}${because.endsWith('?') ? '' : '.'}`;
+}
+
+/** Describes what an effect would change, or returns null if it declares no wording for that. */
+export function wishOf(name: string, input: unknown, names: WishNames): Wish | null {
+  const wish = name in declarations ? declarations[name as keyof NodeEffects].wish : undefined;
+  if (wish === undefined) return null;
+  // The event log holds exactly the input that the effect was given.
+  const { words, removes } = wish as WishWording<unknown>;
+  return { words: words(input, names), removes: removes?.(input) ?? null };
+}
