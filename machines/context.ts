@@ -10,8 +10,8 @@ import type { RestartFacts } from './rolling-restart/facts.ts';
 import type { TlsMigrationFacts } from './tls-migration/facts.ts';
 
 /**
- * All facts that the charts of a node publish. Each fact has one chart that writes it. Status and
- * gossip read all of them; a chart reads only those that its context lists.
+ * All facts that the charts of a node publish. Exactly one chart writes each fact. Status and
+ * gossip read all of them, while a chart reads only those that its context lists.
  */
 export interface NodeContext
   extends SupervisorFacts,

@@ -40,7 +40,9 @@ export function initialContext(settings: NodeSettings): NodeContext {
   return { ...Object.fromEntries(facts), settings } as NodeContext;
 }
 
-/** The context of one chart with these facts, and with its private fields at their start. */
+/**
+ * Builds the context of one chart from these facts and the initial values of its private fields.
+ */
 export function chartContext(name: ChartName, facts: NodeContext): object {
   const { reads, keeps } = contexts[name];
   const visible = [...publishedBy(name), ...reads].map((key) => [key, facts[key]]);

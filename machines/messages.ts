@@ -20,11 +20,11 @@ export interface Messages {
   'chart.started': undefined;
   'chart.stopped': undefined;
   'node.prepared': Prepared;
-  /** The stop that follows ends the quorum, so it needs a last snapshot. */
+  /** The coming stop will leave the cluster without quorum, so it needs a last snapshot. */
   'quorum.ending': undefined;
   'restoreRequest.accepted': undefined;
   'restoreRequest.withdrawn': RestoreOrder | null;
-  /** An operator requested other etcd settings than before. */
+  /** An operator has requested different etcd settings. */
   'settings.requested': undefined;
 
   // How a path ends.

@@ -2,21 +2,20 @@ import { onObserverBroken, withError, withField, withOutput } from '../runtime/p
 import { backupSetup } from './setup.ts';
 import { followRequest, storeChangesRequest } from './storing-changes.ts';
 
-/**
- * The region that brings the changes since a full snapshot into the store, as they happen, on the
- * node that takes the snapshots. Trouble with them stays in this region (S19).
- */
+/** Continuous backup runs on the node that takes the snapshots. Its failures stay here (S19). */
 export const changeLogRegion = backupSetup.createStateConfig({
-  description: 'Stores the changes since the last full snapshot as they happen (S19).',
+  description: 'Continuous backup: uploads the changes since the last full snapshot (S19).',
   initial: 'idle',
   states: {
     idle: {
-      description: 'Another node does it, it is not wanted, or a full snapshot comes first.',
+      description:
+        'Continuous backup is off, runs on another node, or needs a full snapshot first.',
       entry: 'forgetFollowed',
       always: { guard: 'changeLogIsDue', target: 'following' },
     },
     following: {
-      description: 'Watches all keys from the full snapshot on, or from where the store ends.',
+      description:
+        'Watches all keys, starting from the snapshot or from the end of the change log.',
       invoke: {
         id: 'followChanges',
         src: 'followChanges',
@@ -32,11 +31,11 @@ export const changeLogRegion = backupSetup.createStateConfig({
       initial: 'waiting',
       states: {
         waiting: {
-          description: 'Until changes lie ready: after --backup-delay, or when they are many.',
+          description: 'Buffers changes until --backup-delay has passed or the buffer is large.',
           always: { guard: 'changesAreReady', target: 'storing', meta: { rule: 'S6' } },
         },
         storing: {
-          description: 'Brings what lies ready into the store; etcd is followed meanwhile.',
+          description: 'Uploads the buffered changes, and keeps watching etcd.',
           invoke: {
             id: 'storeChanges',
             src: 'storeChanges',
@@ -53,7 +52,7 @@ export const changeLogRegion = backupSetup.createStateConfig({
           },
         },
         failing: {
-          description: 'The store takes nothing: what lies ready waits on the disk.',
+          description: 'The upload failed. The changes stay on disk until the next attempt.',
           tags: ['danger'],
           after: { changesRetry: { target: 'storing', meta: { rule: 'S19' } } },
         },

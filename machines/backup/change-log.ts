@@ -1,15 +1,15 @@
 import type { ClusterView } from '../context.ts';
 import type { BackupView } from './context.ts';
 
-/** The number of changes after which a full snapshot spares a restore the time for them. */
+/** After this many changes, a new full snapshot saves a restore the time to replay them. */
 const mostChanges = 1_000_000;
 
-/** The same for their size, or twice the snapshot's where that is more. */
+/** The same limit in bytes. Twice the snapshot's size applies instead if that is larger. */
 const mostBytes = 1024 ** 3;
 
 const ripeShare = 23 / 24;
 
-/** Says why the changes since the latest full snapshot cannot be followed; null while they can. */
+/** Returns why the change log of the latest snapshot cannot continue, or null if it can. */
 export function whyChangeLogEnded({ changes, backup }: BackupView): string | null {
   const { ended } = changes ?? {};
   return ended !== undefined && ended.snapshotId === backup.last?.id ? ended.sentence : null;
@@ -50,8 +50,8 @@ export function replacementPauseMs(context: BackupView): number {
 }
 
 /**
- * Names the nodes of this cluster whose e2d knows no stored changes. One of them would restore the
- * last snapshot alone, so that must not be a day old.
+ * Returns the nodes of this cluster whose e2d cannot read change logs. Such a node would restore
+ * only the last snapshot, so that snapshot must not be a day old.
  */
 export function peersWithoutChangeLog({ peers, identity }: ClusterView): readonly string[] {
   return peers
@@ -65,21 +65,22 @@ export function changesAreWanted(context: ClusterView): boolean {
   return backupDelayMs !== undefined && peersWithoutChangeLog(context).length === 0;
 }
 
-/** Tells whether the next snapshot will soon end the changes: they are as many as they become. */
+/** The change log has reached its size limit, so a new snapshot will soon end it. */
 export function changeLogEndsSoon(context: BackupView): boolean {
   const { settings, backup, observedAtMs } = context;
   const ageMs = (observedAtMs ?? 0) - (backup.last?.atMs ?? 0);
   return changesSuffice(context) && ageMs >= ripeShare * (settings.snapshots?.fullIntervalMs ?? 0);
 }
 
-/** Tells whether the changes that are stored make another full snapshot needless for now. */
+/** The change log is complete enough that no new full snapshot is needed yet. */
 export function changesSuffice(context: BackupView): boolean {
   const { settings, backup, changes, observedAtMs } = context;
   const { last } = backup;
   const { followed, fault } = changes ?? {};
   if (last === null || followed?.snapshotId !== last.id || followed.isStuck) return false;
   if (whyChangeLogEnded(context) !== null) return false;
-  // What is unreachable takes no snapshot either. Anything else may be about the changes alone.
+  // An unreachable backup store would reject a snapshot too. Other errors may affect only the
+  // change log.
   if (fault !== undefined && fault.code !== 'E2D_STORE_UNREACHABLE') return false;
   const ageMs = (observedAtMs ?? 0) - last.atMs;
   if (ageMs >= (settings.snapshots?.fullIntervalMs ?? 0)) return false;

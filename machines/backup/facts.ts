@@ -7,37 +7,34 @@ import type {
   TakenSnapshot,
 } from './snapshot-facts.ts';
 
-/** The latest results of this node's work on snapshots: taking, pruning and proving them. */
+/** The latest results of taking, pruning and restore-testing snapshots on this node. */
 export interface SnapshotFacts {
-  /** The latest snapshot that this node took, or found in the store at the same revision. */
+  /** The latest snapshot that this node took, or found in the backup store at the same revision. */
   readonly last: TakenSnapshot | null;
-  /** The number of failures in a row, of taking a snapshot or of pruning the store. */
+  /** The number of consecutive failures to take a snapshot or to prune. */
   readonly failures: number;
   readonly fault: Fault | null;
   readonly thinnedAtMs: number | null;
   readonly thinning: PruneResult | null;
   readonly proof: SnapshotProof | null;
-  /**
-   * The snapshot to prove next: the newest in the store. Null when the latest proof is recent
-   * enough.
-   */
+  /** The newest snapshot, if a restore test is due. Null if the last test is recent enough. */
   readonly toProve: string | null;
   readonly proofFault: Fault | null;
   /** How many snapshots in a row had to be replaced soon after they were taken. */
   readonly replacements?: number;
 }
 
-/** The changes since a full snapshot, as this node follows and stores them. */
+/** The state of the change log that this node writes. */
 export interface ChangeFacts {
-  /** Absent until it is known where to go on. */
+  /** Absent until the position to continue from is known. */
   readonly followed?: FollowedChanges;
-  /** The latest that this node has stored. */
+  /** The latest upload by this node. */
   readonly stored?: StoredChanges;
-  /** The latest full snapshot from which changes could not be followed on, and why: a clause. */
+  /** The latest snapshot whose change log could not continue, with the reason as a clause. */
   readonly ended?: Pick<FollowedChanges, 'snapshotId' | 'restorableUpTo'> & {
     readonly sentence: string;
   };
-  /** The number of failures to store them, in a row, and the latest. */
+  /** The number of consecutive failed uploads. */
   readonly failures: number;
   readonly fault?: Fault;
 }

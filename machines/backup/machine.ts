@@ -8,7 +8,7 @@ import { backupSetup } from './setup.ts';
 import { snapshotsRegion } from './snapshots-region.ts';
 
 const active = backupSetup.createStateConfig({
-  description: 'Backs the cluster up, if this is the node that is responsible for it.',
+  description: 'Backs up the cluster, if this node is responsible for that.',
   type: 'parallel',
   states: {
     snapshots: snapshotsRegion,
@@ -21,10 +21,9 @@ export const backup: Chart = {
   context: backupContext,
   machine: backupSetup.createMachine({
     id: 'backup',
-    description:
-      'Takes snapshots, stores changes and runs restore tests. Failures stay here (S19).',
+    description: 'Takes snapshots, uploads changes and runs restore tests (S19).',
     ...supervised(active),
-    // Other charts take a snapshot before a risky step, and store the last changes at a stop.
+    // Other charts take a snapshot before a risky step, and upload the last changes on shutdown.
     on: {
       'snapshot.taken': { actions: withData('recordSnapshot') },
       'snapshot.failed': { actions: withData('recordSnapshotError') },

@@ -4,8 +4,8 @@ import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
 import { isBeside } from '../quorum.ts';
 
 /**
- * Snapshots are taken by the steward, once it is a settled voter. If its snapshots fail, or it has
- * no store, another node stands in, as for a steward that is missing.
+ * The steward takes the snapshots once it is a settled voter. Another node takes over if the
+ * steward is missing, has no backup store, or fails to take them.
  */
 export function snapshotsAreOurs(context: ClusterView): boolean {
   const able = context.peers.filter(
@@ -17,8 +17,8 @@ export function snapshotsAreOurs(context: ClusterView): boolean {
 }
 
 /**
- * The node beside the leader says nothing of a failure, and yet its snapshots do not arrive: it may
- * write to a folder that nobody shares, or the store may hardly take them.
+ * The leader's node reports no failure, but its snapshots do not arrive. It may be writing to a
+ * directory that is not shared, or the backup store may be very slow.
  */
 function snapshotsDoNotArrive(peer: Peer, { probe, observation }: ClusterView): boolean {
   if (!probe?.snapshotsAreMissed || !('leaderId' in probe.status)) return false;
@@ -31,13 +31,13 @@ export function snapshotsAreNotOurs(context: ClusterView): boolean {
   return !snapshotsAreOurs(context);
 }
 
-/** Another member leads, and its e2d is missing or fails: either may pass in a moment. */
+/** Another member is the leader, and its e2d is missing or failing. Both may be temporary. */
 export function standsInForLeader(context: ClusterView): boolean {
   const status = ownStatus(context);
   return snapshotsAreOurs(context) && status?.leaderId !== status?.memberId;
 }
 
-/** Also true once this node's own member leads: then it takes the snapshots without delay. */
+/** Also true once this node's member is the leader, because it then takes snapshots at once. */
 export function noLongerStandsIn(context: ClusterView): boolean {
   return !standsInForLeader(context);
 }

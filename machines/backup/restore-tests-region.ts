@@ -2,23 +2,23 @@ import { withError, withOutput } from '../runtime/params.ts';
 import { restoreTestRequest, restoreTestsRequest } from './restore-tests.ts';
 import { backupSetup } from './setup.ts';
 
-/** A snapshot counts once it was restored: into a scratch etcd that nobody reaches. */
+/** A snapshot is verified by restoring it into a scratch etcd that no client can reach. */
 export const restoreTestsRegion = backupSetup.createStateConfig({
-  description: 'Restores a snapshot into a scratch etcd now and then, and compares (S19).',
+  description: 'Periodically restores a snapshot into a scratch etcd to verify it (S19).',
   initial: 'idle',
   states: {
     idle: {
-      description: 'Another node does it, or nothing is to be proven.',
+      description: 'Restore tests run on another node, or there is nothing to test.',
       always: { guard: 'restoreTestsAreOurs', target: 'waiting' },
     },
     waiting: {
-      description: 'Until the age of the latest proof is looked at again.',
+      description: 'Waits until it is time to check the age of the last restore test.',
       after: {
         proofPause: [{ guard: 'restoreTestsAreOurs', target: 'looking' }, { target: 'idle' }],
       },
     },
     looking: {
-      description: 'Reads which snapshots were proven, and when.',
+      description: 'Reads which snapshots were restore-tested, and when.',
       invoke: {
         id: 'readProofs',
         src: 'readProofs',
@@ -35,11 +35,11 @@ export const restoreTestsRegion = backupSetup.createStateConfig({
       },
     },
     looked: {
-      description: 'Is the latest proof too old?',
+      description: 'Checks whether a restore test is due.',
       always: [{ guard: 'restoreTestIsDue', target: 'proving' }, { target: 'waiting' }],
     },
     proving: {
-      description: 'Restores the newest snapshot, compares it with what etcd said, and times it.',
+      description: 'Restores the newest snapshot, verifies its data, and measures the time.',
       invoke: {
         id: 'proveSnapshot',
         src: 'proveSnapshot',

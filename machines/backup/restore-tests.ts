@@ -37,8 +37,8 @@ export function restoreTestRequest({ backup }: BackupContext): EffectInput<'prov
 }
 
 /**
- * The newest snapshot is to be proven once the latest proof is older than it may become. Or sooner,
- * with all changes behind it: at its time the proof would find only the first behind the next one.
+ * Schedules a test of the newest snapshot if the last test is too old. The test runs early if a new
+ * snapshot is imminent, so that it covers a full change log instead of an almost empty one.
  */
 export function recordRestoreTests(context: BackupContext, status: ProofStatus): BackupUpdate {
   const { latest, ageMs, newestId } = status;

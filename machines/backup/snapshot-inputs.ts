@@ -25,7 +25,7 @@ export function snapshotRequest(
   };
 }
 
-/** Asks for the snapshot that a stop waits for: nobody can take one without quorum. */
+/** Requests the last snapshot before a stop, because none can be taken without quorum. */
 export function lastSnapshotRequest(
   context: ClusterView<'path' | 'backup'>,
 ): EffectInput<'takeSnapshot'> {
@@ -35,10 +35,7 @@ export function lastSnapshotRequest(
   };
 }
 
-/**
- * Asks for a snapshot before the member list is changed, so that the cluster can come back to what
- * it holds now.
- */
+/** Requests a snapshot before a membership change, so that the current data can be restored. */
 export function snapshotBeforeChange(context: ClusterView<'pid'>): EffectInput<'takeSnapshot'> {
   const { identity, settings } = context;
   return {
@@ -53,8 +50,8 @@ export function snapshotBeforeChange(context: ClusterView<'pid'>): EffectInput<'
 }
 
 /**
- * S5: a cluster that was just restored shows the record of the old one for a moment. Its members
- * know better, and no snapshot is taken before it says the same.
+ * A cluster that was just restored briefly shows the old cluster's record. Its members already know
+ * the new lineage, and no snapshot is taken until the record agrees (S5).
  */
 function lineageOfAnswering({ answer, peers }: ClusterView): string | null {
   if (answer.kind !== 'answers') return null;
@@ -62,15 +59,16 @@ function lineageOfAnswering({ answer, peers }: ClusterView): string | null {
     ({ liveness, peerUrl }) =>
       liveness === 'alive' && answer.members.some((one) => isListedAt(one, peerUrl)),
   );
-  // One that has only begun to serve may not have told so yet.
+  // A node that has only just started to serve may not have announced that yet.
   const member = members.find(runsWithQuorum) ?? members[0];
   const restored = member?.plan?.stage === 'launched' ? member.plan.id : null;
   return restored ?? member?.lineage ?? answer.record?.lineage ?? null;
 }
 
 /**
- * The machines at the nodes' peer URLs, for their cloud to say later which are gone for good (S2).
- * Empty for one that lives and does not say: it may have moved to another machine.
+ * Returns the machine ids by peer URL, so that the cloud provider can later confirm which are
+ * permanently gone (S2). The id is empty for a live node that reports none, because it may have
+ * moved to another machine.
  */
 export function knownMachines({
   peers,

@@ -2,31 +2,25 @@ import { withError, withField, withOutput } from '../runtime/params.ts';
 import { backupSetup } from './setup.ts';
 import { nextSnapshotRequest, pruneRequest } from './taking-snapshots.ts';
 
-/**
- * The region that takes snapshots of the cluster, on the node beside the leader. Trouble with them
- * stays in this region (S19).
- */
+/** Snapshots are taken on the leader's node. Failures stay in this region (S19). */
 export const snapshotsRegion = backupSetup.createStateConfig({
-  description:
-    'Takes snapshots while this node tends the cluster; trouble with the store stays here (S19).',
+  description: 'Takes snapshots while this node is responsible for backups (S19).',
   initial: 'idle',
   states: {
     idle: {
-      description: 'Another node does it, or there is no store.',
+      description: 'Another node takes the snapshots, or no backup store is configured.',
       always: [
         { guard: 'standsInForLeader', target: 'standingBy' },
         { guard: 'snapshotsAreOurs', target: 'resting' },
       ],
     },
     standingBy: {
-      description:
-        'The e2d beside the leader is missing, or fails: after a while this one stands in for it.',
+      description: 'The leader’s e2d is missing or failing. This node takes over after a delay.',
       always: { guard: 'noLongerStandsIn', target: 'idle' },
       after: { standInPause: { target: 'resting', meta: { rule: 'S6' } } },
     },
     resting: {
-      description:
-        'Until the next snapshot is due; while the revision rests, only the store is looked at, now and then.',
+      description: 'Waits for the next snapshot. Without new writes, only checks the backup store.',
       always: [
         { guard: 'snapshotsAreNotOurs', target: 'idle' },
         { guard: 'votersHaveChanged', target: 'taking', meta: { rule: 'S2' } },
@@ -48,8 +42,7 @@ export const snapshotsRegion = backupSetup.createStateConfig({
       },
     },
     replacing: {
-      description:
-        'The change log has to restart, or a restore test failed. Waits only if that keeps happening.',
+      description: 'A broken change log or a failed restore test calls for a new snapshot.',
       always: [
         { guard: 'snapshotsAreNotOurs', target: 'idle' },
         { guard: 'votersHaveChanged', target: 'taking', meta: { rule: 'S2' } },
@@ -57,8 +50,7 @@ export const snapshotsRegion = backupSetup.createStateConfig({
       after: { replacementPause: { target: 'taking', meta: { rule: 'S6' } } },
     },
     taking: {
-      description:
-        'Streams the database into the store, whoever leads meanwhile; it shows once it was read back.',
+      description: 'Uploads a snapshot and reads it back, even if the leader changes meanwhile.',
       invoke: {
         id: 'takeSnapshot',
         src: 'takeSnapshot',
@@ -75,14 +67,14 @@ export const snapshotsRegion = backupSetup.createStateConfig({
       },
     },
     taken: {
-      description: 'Is it time to let old ones go?',
+      description: 'Checks whether retention is due.',
       always: [
         { guard: 'pruningIsDue', target: 'thinning', meta: { rule: 'S6' } },
         { target: 'resting' },
       ],
     },
     thinning: {
-      description: 'Lets the lineage’s old snapshots go by the rules of retention.',
+      description: 'Prunes old snapshots according to the retention rules.',
       invoke: {
         id: 'thinStore',
         src: 'thinStore',
@@ -107,7 +99,7 @@ export const snapshotsRegion = backupSetup.createStateConfig({
       },
     },
     failing: {
-      description: 'The store, or etcd, did not do its part: it is asked again after a pause.',
+      description: 'The backup store or etcd returned an error. Retries after a pause.',
       tags: ['danger'],
       always: { guard: 'snapshotsAreNotOurs', target: 'idle' },
       after: {

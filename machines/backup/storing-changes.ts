@@ -14,7 +14,7 @@ export function changeLogIsDue(context: BackupContext): boolean {
   return changesAreWanted(context) && isThere && snapshotsAreOurs(context);
 }
 
-/** Also true once there is another full snapshot: changes are then followed from there. */
+/** Also true after a new full snapshot, because the change log then restarts from there. */
 export function changeLogMustStop(context: BackupContext): boolean {
   const { followed } = context.changes ?? {};
   const isAnother = followed !== undefined && followed.snapshotId !== context.backup.last?.id;
@@ -38,12 +38,12 @@ export function storeChangesRequest({
   };
 }
 
-/** Returns an update that changes only the given facts about changes. */
+/** Returns an update that changes only the given facts about the change log. */
 function withChangeFacts({ changes }: BackupContext, news: Partial<ChangeFacts>): BackupUpdate {
   return { changes: { failures: 0, ...changes, ...news } };
 }
 
-/** They are not followed any more; the next time that may be from another full snapshot. */
+/** Forgets the position, because the next watch may start from another full snapshot. */
 export function forgetFollowed({ changes }: BackupContext): BackupUpdate {
   if (changes === undefined) return {};
   const { followed: _, ...rest } = changes;
@@ -67,7 +67,7 @@ export function recordStoredChanges(
   stored: StoredChanges | null,
 ): BackupUpdate {
   const { followed, fault: _, ...rest } = { ...context.changes };
-  // More may have come to lie ready meanwhile.
+  // More changes may have been buffered during the upload.
   const waits = stored !== null && (followed?.revision ?? 0) > stored.revision;
   const isBehind = waits && stored.snapshotId === followed?.snapshotId;
   return {

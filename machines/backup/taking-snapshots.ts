@@ -17,17 +17,17 @@ import type { FollowedChanges, PruneResult, TakenSnapshot } from './snapshot-fac
 import { snapshotRequest } from './snapshot-inputs.ts';
 
 /**
- * Something has changed since the latest snapshot: the revision, of which a lower one means that
- * the cluster was rolled back, or users, which only raft's log shows. Or nothing has, for long:
- * then the store has to say whether the latest snapshot is still there (S24). Where changes are
- * stored as they happen, full snapshots are rare.
+ * A snapshot is due if the revision has changed (a lower one means a rollback), or if users have
+ * changed, which only the raft log shows. It is also due after a long time without changes, to
+ * check that the latest one is still in the backup store (S24). With continuous backup, full
+ * snapshots are rare.
  */
 export function snapshotIsDue(context: BackupContext): boolean {
   const { last } = context.backup;
   if (last === null) return true;
   if (context.settings.snapshots?.isScheduled) {
     if ((context.probe?.scheduledAtMs ?? 0) > last.atMs) return true;
-    // Out of turn, one only stands in for changes that fail.
+    // An early snapshot is only a substitute for a change log that is failing.
     const ageMs = (context.observedAtMs ?? 0) - last.atMs;
     if (!changesAreWanted(context) || ageMs < leastOutOfTurnMs) return false;
   }
@@ -47,8 +47,8 @@ const restingIntervals = 10;
 const longestRestMs = 3_600_000;
 
 /**
- * S2: a member that the latest snapshot does not name would not be missed after a total loss. It
- * may have joined while that was uploaded. Members that were seen earlier say nothing new.
+ * A member that the latest snapshot does not list would not be missed after a total loss (S2). It
+ * may have joined during the upload. Observations from before the snapshot do not count.
  */
 export function votersHaveChanged(context: BackupContext): boolean {
   const { observation, observedAtMs, backup } = context;
@@ -64,7 +64,7 @@ export function pruningIsDue({ backup: { last, thinnedAtMs } }: BackupContext): 
   return thinnedAtMs === null || last?.isOneTooMany === true || sinceMs >= prunePauseMs;
 }
 
-/** What has outlived its time may make the room that the next snapshot needs. */
+/** Pruning expired snapshots may free the space that the next one needs. */
 export function storeIsFull({ backup }: BackupContext): boolean {
   return backup.fault?.code === 'E2D_STORE_FULL';
 }
@@ -99,7 +99,7 @@ export function snapshotRetryMs(context: BackupContext): number {
   return backoffMs(context.backup.failures, [2_000, longestRetryMs], context);
 }
 
-/** Where this node takes the duty over, the changes since the newest snapshot may do instead. */
+/** A node that takes over the backups may continue the change log instead of taking a snapshot. */
 export function nextSnapshotRequest(context: BackupContext): EffectInput<'takeSnapshot'> {
   const { settings, backup } = context;
   const mayContinue = settings.snapshots?.backupDelayMs !== undefined && backup.last === null;
@@ -141,7 +141,7 @@ export function recordSnapshotError(context: BackupContext, fault: Fault): Backu
 }
 
 export function recordPruning(context: BackupContext, thinning: PruneResult): BackupUpdate {
-  // A store that was full has yet to show that it takes a snapshot again.
+  // After the backup store was full, only a successful snapshot resets the failure count.
   const news = storeIsFull(context) ? {} : { failures: 0, fault: null };
   return withSnapshotFacts(context, { thinning, thinnedAtMs: thinning.atMs, ...news });
 }

@@ -14,15 +14,15 @@ export const certificatesContext = defineContext({
 type CertificatesContext = ContextOf<typeof certificatesContext>;
 type CertificatesUpdate = UpdateOf<typeof certificatesContext>;
 
-/** A change of the authority goes first, unless it waits for others or could not be followed. */
+/** A CA rotation goes first, unless it is waiting for other nodes or has failed. */
 export function renewalIsDue(context: CertificateFacts): boolean {
   const { reading } = context.certificates;
   return reading !== null && reading.due.length > 0 && !rotationHasWork(context);
 }
 
 /**
- * Work that failed lets a renewal that is due go before it: whatever is in its way may stay there
- * until the certificates have run out.
+ * After a failed rotation step, a due renewal goes first. The blocker may otherwise last until the
+ * certificates expire.
  */
 export function rotationHasWork({ certificates: { reading, fault } }: CertificateFacts): boolean {
   if ((reading?.rotation?.work ?? null) === null) return false;
@@ -30,8 +30,8 @@ export function rotationHasWork({ certificates: { reading, fault } }: Certificat
 }
 
 /**
- * Tells whether etcd trusts other authorities than its files name. False while either is unknown,
- * as for an etcd that was adopted (S1).
+ * etcd trusts other CAs than those in its files. False while either set is unknown, as it is for an
+ * adopted etcd (S1).
  */
 export function etcdHasOutdatedCas({ certificates: { reading } }: CertificateFacts): boolean {
   if (reading === null || reading.inEtcd === null) return false;
@@ -88,7 +88,7 @@ export function recordCertificates(
   return known(context, { reading });
 }
 
-/** Marks this node's work on the rotation as done; the next reading says what remains. */
+/** Marks this node's rotation step as done. The next reading shows what remains. */
 export function recordRotation(context: CertificatesContext): CertificatesUpdate {
   const { reading } = context.certificates;
   const rotation = reading?.rotation ? { work: null } : null;
@@ -100,7 +100,7 @@ export function recordRenewal(context: CertificatesContext): CertificatesUpdate 
   return known(context, { reading: reading && { ...reading, due: [] }, fault: null });
 }
 
-/** Forgets the authorities that an ended etcd trusted: they say nothing of the next one. */
+/** Forgets the CAs that a stopped etcd trusted, because the next process loads its own. */
 export function forgetLoadedCas(context: CertificatesContext): CertificatesUpdate {
   const { reading } = context.certificates;
   return known(context, { reading: reading && { ...reading, inEtcd: null } });

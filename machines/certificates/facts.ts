@@ -1,27 +1,27 @@
 import type { Fault } from '../facts.ts';
 
-/** The next change to this node's files while the cluster's authority is changed. */
+/** The next change to this node's files during a CA rotation. */
 export type RotationWork = 'trust-both' | 'take-certificates' | 'drop-old' | 'drop-new';
 
-/** The state of this node's certificate files, as far as the node acts on it. */
+/** The facts about this node's certificate files that decisions depend on. */
 export interface CertificateReading {
-  /** Roles (`server`, `peer`, `client`) whose certificates are to be renewed here and now. */
+  /** The roles (`server`, `peer`, `client`) whose certificates this node should renew now. */
   readonly due: readonly string[];
-  /** Present while the cluster's authority is changed: what is to be done for that goes first. */
+  /** Present during a CA rotation, which takes precedence over renewals. */
   readonly rotation: { readonly work: RotationWork | null } | null;
-  /** A digest of the authorities that the files name. */
+  /** A digest of the CAs in the files. */
   readonly inFiles: string;
   /**
-   * A digest of the authorities that the running etcd started with. Null while they are not known;
-   * `unknown` when a change of authorities waits for that.
+   * A digest of the CAs that the running etcd started with. Null if they are unknown, or `unknown`
+   * if a CA rotation is waiting to learn them.
    */
   readonly inEtcd: string | null;
   /**
-   * Present when an etcd that starts with these files would find no quorum: they do not fit
-   * together, or too few members are seen to have certificates that they accept.
+   * Present if etcd would find no quorum with these files: either they do not match one another, or
+   * they accept the certificates of too few members.
    */
   readonly refusesOthers?: true;
-  /** A certificate runs out, or is unfit, and only a person can do something about it. */
+  /** A certificate is about to expire or is unusable, and only an operator can fix that. */
   readonly needsCare?: true;
 }
 
@@ -36,6 +36,6 @@ export interface CertificateFacts {
 }
 
 export interface CertificateFault extends Fault {
-  /** Set if a step of a CA rotation failed, and not a renewal. */
+  /** Set if the failure was in a CA rotation step rather than in a renewal. */
   readonly work?: 'rotation';
 }

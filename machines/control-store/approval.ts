@@ -7,11 +7,13 @@ import { acceptRequest } from '../node/restore-request.ts';
 import { refuseOrder } from '../restore-requests/refuse-request.ts';
 
 /**
- * Returns the approval of a restore that a command in the store gives to a cluster which has lost
- * all data; null for none. S2: only one that has come since counts, for what lay there before may
- * be of any time; and where machines that are away may have data, it must name the lineage. A store
- * that is being copied back brings old commands late: the cluster has lived on since one that is
- * older than a snapshot. Clocks that differ may hide a new one, too: then a person says it here.
+ * Returns the restore approval that a command in the backup store gives to a cluster that has lost
+ * all data, or null. Only a command that arrived after the loss counts, because an earlier one may
+ * be of any age (S2). If absent machines may still have data, it must name the lineage.
+ *
+ * A backup store that is being copied back can deliver old commands late, so a command older than a
+ * snapshot is ignored. Clock skew can then hide a new command too, in which case an operator has to
+ * approve the restore on the node.
  */
 function approvalIn(context: SupervisorContext, reading: StoreReading): RestoreOrder | null {
   const { commandsSeen, identity, peers } = context;
@@ -32,7 +34,7 @@ function approvalIn(context: SupervisorContext, reading: StoreReading): RestoreO
   return refuseOrder(now, order) === null ? order : null;
 }
 
-/** S4: a command has come that names what a lost cluster is to be restored from. */
+/** A command has arrived that names the backup to restore a lost cluster from (S4). */
 export function restoreIsApproved(context: SupervisorContext, reading: StoreReading): boolean {
   return approvalIn(context, reading) !== null;
 }

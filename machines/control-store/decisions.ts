@@ -19,7 +19,7 @@ export const controlContext = defineContext({
 type ControlContext = ContextOf<typeof controlContext>;
 type ControlUpdate = UpdateOf<typeof controlContext>;
 
-/** They are heeded where that was asked for, by one node for all. */
+/** Control files are enabled, and this is the one node that handles them for the cluster. */
 export function controlIsOurs(context: ControlContext): boolean {
   const { settings, identity } = context;
   const isWanted = settings.snapshots?.controlStore === true && identity.lineage !== null;
@@ -34,7 +34,7 @@ export function controlHasWork({ control }: ControlContext): boolean {
   return control !== undefined && control.step !== null;
 }
 
-/** S2: the command is off the store, and still fits. */
+/** The command has been deleted from the backup store, and is still valid (S2). */
 export function restoreIsCommanded(context: ControlContext): boolean {
   const step = context.control?.step;
   return step?.kind === 'restore' && refuseOrder(context, step.order) === null;
@@ -64,7 +64,7 @@ export function recordControlFiles(
   return { control };
 }
 
-/** While members get another version one by one, the cluster is what the last of them is. */
+/** During a rolling upgrade, the cluster's version is that of its oldest member. */
 function lowestVersion(context: ControlContext): string {
   const statuses = Object.values(context.observation?.statuses ?? {});
   const versions = [...statuses, ownStatus(context)].flatMap((status) => status?.version ?? []);

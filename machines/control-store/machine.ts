@@ -23,19 +23,19 @@ const chart = chartSetup({
 });
 
 /**
- * The region for the files in the store by which etcd-manager's tools order a cluster about, where
- * that was asked for. What they want becomes the same orders that e2d's own commands give.
+ * etcd-manager's tools control a cluster through files in the backup store. If that is enabled,
+ * this chart turns the files into the same requests that e2d's own commands make.
  */
 const active = chart.createStateConfig({
-  description: 'Keeps the control files of the store in step with the cluster, and heeds them.',
+  description: 'Keeps the control files in sync with the cluster, and carries out their requests.',
   initial: 'left',
   states: {
     left: {
-      description: 'Nobody asked for it (--control-store), or another node sees to it.',
+      description: '--control-store is off, or another node handles the control files.',
       always: { guard: 'controlIsOurs', target: 'watching', meta: { rule: 'S25' } },
     },
     watching: {
-      description: 'Reads the files now and then: what others have changed there is an order.',
+      description: 'Polls the control files, and treats a change by another tool as a request.',
       invoke: {
         id: 'observeControl',
         src: 'observeControl',
@@ -53,7 +53,7 @@ const active = chart.createStateConfig({
       ],
     },
     following: {
-      description: 'One step: a file is written, or an order is taken from one.',
+      description: 'Writes a control file, or submits the request that one contains.',
       invoke: {
         id: 'followControl',
         src: 'followControl',
@@ -75,7 +75,7 @@ const active = chart.createStateConfig({
       },
     },
     pausing: {
-      description: 'The store did not take it, or the cluster cannot do it: it is tried again.',
+      description: 'The backup store or the cluster rejected the step. Retries after a pause.',
       after: { controlRetry: { target: 'left' } },
     },
   },

@@ -14,16 +14,17 @@ import { isTemporary } from './outcomes.ts';
 import { clientsAreShutOut, writesAreRefused } from './quota.ts';
 
 /**
- * etcd refuses writes for lack of space, and it is this node's duty to free some. S2: while clients
- * are shut out, that would let them in.
+ * etcd rejects writes for lack of space, and this node is responsible for freeing some. False while
+ * a restore blocks writes, because disarming the alarm would allow them again (S2).
  */
 export function spaceIsOursToFree(context: DefragContext): boolean {
   return writesAreRefused(context) && !clientsAreShutOut(context) && isResponsibleNode(context);
 }
 
 /**
- * S2: clients are shut out, it is this node's duty to let them in again, and no node that may be
- * alive works on the restore, or is bound by its plan. A plan that was launched here came true.
+ * A restore has blocked writes, this node is responsible for allowing them again, and no node that
+ * may be alive works on the restore or is bound by its plan (S2). A plan that was launched here
+ * counts as completed.
  */
 export function shutOutIsAbandoned(context: DefragContext): boolean {
   const { identity, peers } = context;
@@ -43,8 +44,8 @@ export function databaseIsFull(_: DefragContext, outcome: SpaceOutcome): boolean
 }
 
 /**
- * Much of a member's database is free, it is this node's duty to shrink it, and nothing else is
- * ordered or under way. The effect asks once more, under the lock.
+ * A member's database is fragmented, this node is responsible for it, and no other operation is
+ * requested or in progress. The effect checks this again under the lock.
  */
 export function defragmentationIsDue(context: DefragContext): boolean {
   const { settings, observation } = context;
@@ -80,8 +81,8 @@ export function stallsAreShort(
 }
 
 /**
- * The members that have been silent for the health-check time-out, but for those that serve by the
- * word of their own nodes: only we do not hear them.
+ * Returns the members that have been unreachable for the health-check timeout. A member whose own
+ * node reports that it serves is left out, because only this node cannot reach it.
  */
 function longUnreachable(context: DefragContext): readonly MemberId[] {
   const { silentSinceMs, observedAtMs, observation, settings, peers } = context;
@@ -92,7 +93,7 @@ function longUnreachable(context: DefragContext): readonly MemberId[] {
     .filter((id) => !serving.some((member) => member.id === id));
 }
 
-/** Such work goes through our own etcd. */
+/** These requests go through this node's own etcd. */
 function ownRequest(context: DefragContext) {
   return { ...changeRequest(context), endpoints: [context.settings.clientUrl] };
 }
@@ -150,7 +151,7 @@ export function recordDefragmentationError(context: DefragContext, fault: Fault)
 }
 
 const waits = {
-  /** By then the members have been probed again. */
+  /** By this time, the members have been probed again. */
   defragmentedMs: 600_000,
   /** Another node is changing a member, or a snapshot is in progress. */
   defragmentationRetryMs: 300_000,

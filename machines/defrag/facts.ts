@@ -1,12 +1,12 @@
 import type { MemberDatabase } from './defragmentation.ts';
 import type { DefragmentationOutcome, SpaceOutcome } from './outcomes.ts';
 
-/** The databases that were to be defragmented, and what came of it. */
+/** The databases that were selected for defragmentation, and the result. */
 export interface DefragmentationFacts {
   readonly databases: readonly MemberDatabase[];
   /** The fragmented databases that have a blocker. Absent if there are none. */
   readonly skipped?: readonly MemberDatabase[];
-  /** Absent where it has not begun. */
+  /** Absent until the defragmentation has started. */
   readonly outcome?: DefragmentationOutcome;
 }
 

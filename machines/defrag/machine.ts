@@ -52,16 +52,17 @@ const whenShutOut = {
 } as const;
 
 /**
- * etcd refuses every write once its database has reached the quota, and goes on refusing when there
- * is room again. Making room waits for no write: not for the lock, nor for the node to be settled.
- * Long before that, space that is free in the databases is given back to the disks.
+ * etcd rejects all writes once its database reaches the quota, and keeps rejecting them after space
+ * is freed. Freeing space therefore cannot depend on a write, such as taking the lock or settling
+ * the node. Defragmentation returns free space to the disks long before that point.
  */
 const active = chart.createStateConfig({
-  description: 'Makes a full database take writes again, and shrinks one that is mostly free.',
+  description:
+    'Recovers from a full database, and defragments databases that are mostly free space.',
   initial: 'enough',
   states: {
     enough: {
-      description: 'etcd takes writes, or another node sees to it.',
+      description: 'etcd accepts writes, or another node is responsible for disk space.',
       always: [
         { guard: 'spaceIsOursToFree', target: 'freeing', meta: { rule: 'S14' } },
         whenShutOut,
@@ -69,7 +70,7 @@ const active = chart.createStateConfig({
       ],
     },
     weighing: {
-      description: 'Much of a database is free: for how long would its member serve nobody?',
+      description: 'Estimates how long each fragmented member would be unavailable.',
       invoke: {
         id: 'weighDefragmentation',
         src: 'weighDefragmentation',
@@ -93,7 +94,7 @@ const active = chart.createStateConfig({
       },
     },
     defragmenting: {
-      description: 'Has one member after the other give free space back, the leader last.',
+      description: 'Defragments one member at a time, the leader last.',
       invoke: {
         id: 'defragment',
         src: 'defragment',
@@ -109,7 +110,7 @@ const active = chart.createStateConfig({
       },
     },
     resting: {
-      description: 'It is done, or has to wait: for another node, an hour, or a person.',
+      description: 'Defragmentation is finished or postponed. Checks again after a pause.',
       always: [
         { guard: 'spaceIsOursToFree', target: 'freeing', meta: { rule: 'S14' } },
         whenShutOut,
@@ -117,7 +118,7 @@ const active = chart.createStateConfig({
       after: { defragmentationPause: { target: 'enough' } },
     },
     freeing: {
-      description: 'Forgets history, and has one member after the other give space back.',
+      description: 'Compacts the history, and defragments one member at a time.',
       tags: ['danger'],
       invoke: {
         id: 'freeSpace',
@@ -141,16 +142,16 @@ const active = chart.createStateConfig({
       },
     },
     full: {
-      description: 'What is alive fills the quota: keys must go, or the quota be raised.',
+      description: 'Live data fills the quota. An operator must delete keys or raise the quota.',
       tags: ['danger', 'waitsForOperator'],
       after: { spaceRetry: { target: 'enough' } },
     },
     pausing: {
-      description: 'It is done, and etcd is about to say so; or it is tried again.',
+      description: 'Waits for etcd to confirm that it accepts writes, or for the next attempt.',
       after: { spaceRetry: { target: 'enough' } },
     },
     shutOut: {
-      description: 'A restore shut clients out, and nobody works on it: gossip may only be late.',
+      description: 'A restore blocked writes and seems abandoned. Waits in case gossip is late.',
       after: {
         defragHearsay: [
           { guard: 'shutOutIsAbandoned', target: 'readmitting', meta: { rule: 'S18' } },
@@ -159,7 +160,7 @@ const active = chart.createStateConfig({
       },
     },
     readmitting: {
-      description: 'Clients may write again, to the data that the restore has left as it was.',
+      description: 'Allows writes again. The abandoned restore did not change the data.',
       invoke: {
         id: 'readmitClients',
         src: 'readmitClients',

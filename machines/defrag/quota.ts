@@ -3,8 +3,9 @@ import type { NodeContext } from '../context.ts';
 import type { RoomReport } from '../status-report.ts';
 
 /**
- * The share of the quota that may be in use once room was made. Above it a few large writes fill
- * the database again: all history goes, and where that is not enough, a person is told.
+ * The share of the quota that may be in use after space was freed. Above it, a few large writes
+ * would fill the database again, so all history is compacted. If that is not enough, e2d alerts an
+ * operator.
  */
 const comfortableShare = 0.75;
 
@@ -13,27 +14,27 @@ export function isComfortable({ inUseBytes, quotaBytes }: RoomReport): boolean {
 }
 
 /**
- * Returns the room that the latest attempt left where live data takes up most of the quota; null
- * where it does not.
+ * Returns the space that the last attempt left if live data takes up most of the quota, or else
+ * null.
  */
 export function scarceRoom({ space }: Pick<NodeContext, 'space'>): RoomReport | null {
   const left = space?.kind === 'made' ? space.room : undefined;
   return left === undefined || isComfortable(left) ? null : left;
 }
 
-/** The database is full, as etcd says by an alarm: it refuses every write, on all members. */
+/** etcd has raised the alarm for a full database, so all members reject writes. */
 export function writesAreRefused({ probe }: Pick<NodeContext, 'probe'>): boolean {
   return probe?.alarms.includes('nospace') === true;
 }
 
-/** Clients were shut out, on all members, so that a restore takes all that they have written. */
+/** Writes are blocked on all members, so that a restore includes every acknowledged write. */
 export function clientsAreShutOut({ probe }: Pick<NodeContext, 'probe'>): boolean {
   return probe?.alarms.includes('shut-out') === true;
 }
 
 /**
- * Tells whether live data fills the database, as the latest attempt to free space found. Another
- * attempt may be under way.
+ * The last attempt to free space found that live data fills the database. Another attempt may be in
+ * progress.
  */
 export function liveDataFills(snapshot: {
   readonly context: NodeContext;

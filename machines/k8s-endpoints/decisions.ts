@@ -18,8 +18,8 @@ type EndpointsContext = ContextOf<typeof endpointsContext>;
 type EndpointsUpdate = UpdateOf<typeof endpointsContext>;
 
 /**
- * Kubernetes is to be told where clients find the cluster, and it is this node's duty. Beside a
- * rival cluster nobody moves the clients: what was last said stands until there is one again.
+ * A Kubernetes service is configured, and this node is responsible for it. While a rival cluster
+ * exists, no node updates the service, so that clients are not moved between the two.
  */
 export function endpointsAreOurs(context: EndpointsContext): boolean {
   const { settings, identity, observation } = context;
@@ -35,7 +35,7 @@ export function endpointsHaveChanged(context: EndpointsContext): boolean {
   return JSON.stringify(clientEndpoints(context)) !== JSON.stringify(context.endpoints);
 }
 
-/** Returns where clients find the voters, by name; a learner serves none. */
+/** Returns the client endpoints of the voters, sorted by name. Learners serve no clients. */
 function clientEndpoints({ observation }: EndpointsContext): readonly ClientEndpoint[] {
   if (observation === null) return [];
   const healthy = healthyVoters(observation.members, observation.statuses);
@@ -50,7 +50,7 @@ function clientEndpoints({ observation }: EndpointsContext): readonly ClientEndp
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Remembers what Kubernetes is told from now on. */
+/** Remembers what is being published, so that a change can be detected. */
 export function recordEndpoints(context: EndpointsContext): EndpointsUpdate {
   return { endpoints: clientEndpoints(context) };
 }

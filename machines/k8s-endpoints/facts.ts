@@ -1,15 +1,14 @@
-/** A headless service of Kubernetes, which need not run e2d. */
+/** A headless Kubernetes service. e2d itself does not have to run in that Kubernetes cluster. */
 export interface KubernetesService {
   readonly namespace: string;
   readonly name: string;
 }
 
-/** Where a voter serves clients. */
+/** The address at which a voter serves clients. */
 export interface ClientEndpoint {
-  /** The member's name. */
   readonly name: string;
   readonly clientUrl: string;
-  /** False while it does not answer, or knows no leader. */
+  /** False while the member is unreachable or has no leader. */
   readonly isReady: boolean;
 }
 

@@ -20,19 +20,19 @@ const chart = chartSetup({
 });
 
 /**
- * One node does this for all. While there is no quorum, or a second cluster of our origin, what was
- * last said stands.
+ * One node publishes for the whole cluster. Without quorum, or while a second cluster of the same
+ * origin exists, the service is left unchanged.
  */
 const active = chart.createStateConfig({
-  description: 'Where clients in Kubernetes find the cluster.',
+  description: 'Tells Kubernetes clients where to find the cluster.',
   initial: 'left',
   states: {
     left: {
-      description: 'Nobody wants to know it, or another node sees to it.',
+      description: 'No service is configured, or another node maintains it.',
       always: { guard: 'endpointsAreOurs', target: 'publishing', meta: { rule: 'S24' } },
     },
     publishing: {
-      description: 'Keeps the service in Kubernetes as the members are.',
+      description: 'Keeps the Kubernetes service in sync with the members.',
       entry: 'recordEndpoints',
       exit: 'forgetEndpoints',
       invoke: {
@@ -51,7 +51,7 @@ const active = chart.createStateConfig({
       ],
     },
     pausing: {
-      description: 'Kubernetes could not be told; it is tried again.',
+      description: 'The Kubernetes service could not be updated. Retries after a pause.',
       after: { publishingRetry: { target: 'left' } },
     },
   },

@@ -3,17 +3,17 @@ import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
 import { defineContext } from '../runtime/chart-context.ts';
 
 interface Private {
-  /** The time since which this learner has been within the allowed lag, without a break. */
+  /** Since when this learner has continuously been within the allowed lag. */
   readonly steadySinceMs: number | null;
-  /** The time since which our learner's log has caught up while its etcd does not serve. */
+  /** Since when this learner's log has been caught up while its etcd does not serve. */
   readonly muteSinceMs: number | null;
-  /** The time since which our cluster serves without the coordinator of the plan that binds us. */
+  /** Since when the cluster has served without the coordinator of the plan that binds this node. */
   readonly orphanedSinceMs: number | null;
-  /** True once etcd was restarted for that: at most once for each admission. */
+  /** True once an unresponsive learner was restarted, which happens at most once per admission. */
   readonly wasRoused: boolean;
-  /** The number of changes of the member list, in a row, that came to nothing. */
+  /** The number of consecutive membership changes that were refused or failed. */
   readonly failedChanges: number;
-  /** The number of failed attempts, in a row, to record this node's identity. */
+  /** The number of consecutive failures to record this node's identity. */
   readonly failedSettles: number;
 }
 

@@ -7,7 +7,9 @@ import { unresponsiveStopRequest } from './health.ts';
 import { launchRequest } from './launch.ts';
 import { memberSetup } from './setup.ts';
 
-/** The transition to a new decision: disks and cluster may have changed since the old one. */
+/**
+ * Asks for a new decision, because the disks and the cluster may have changed since the last one.
+ */
 const anew = {
   target: '#member.inactive',
   actions: 'send member.ended',
@@ -18,15 +20,12 @@ const neverServed = 'etcd did not serve within five minutes of its start.';
 
 const otherData = 'the data of this member differs from that of most others';
 
-/**
- * The etcd process: started, watched, started again with back-off, or left alone when it is no use.
- */
 export const etcdRegion = memberSetup.createStateConfig({
-  description: 'The etcd process beside this node.',
+  description: 'Starts the etcd process, watches it, and restarts it with back-off.',
   initial: 'choosing',
   states: {
     choosing: {
-      description: 'Is etcd running already?',
+      description: 'Checks whether etcd is already running.',
       always: [
         {
           guard: 'etcdIsAdopted',
@@ -38,7 +37,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       ],
     },
     launching: {
-      description: 'Starts etcd in a session of its own, so that it outlives e2d (S16).',
+      description: 'Starts etcd in its own session, so that it keeps running if e2d exits (S16).',
       entry: 'beginLaunch',
       invoke: {
         id: 'launchEtcd',
@@ -68,7 +67,7 @@ export const etcdRegion = memberSetup.createStateConfig({
     },
     started: { description: 'The supervisor records the process id.', always: 'up' },
     up: {
-      description: 'The process runs.',
+      description: 'The etcd process is running.',
       initial: 'starting',
       invoke: [
         {
@@ -87,7 +86,8 @@ export const etcdRegion = memberSetup.createStateConfig({
       ],
       states: {
         starting: {
-          description: 'Not answering yet: it may be reading its data, or waiting for quorum.',
+          description:
+            'etcd does not answer yet. It may be reading its data or waiting for quorum.',
           always: { guard: 'etcdServes', target: 'healthy' },
           after: {
             trialDeadline: {
@@ -107,12 +107,12 @@ export const etcdRegion = memberSetup.createStateConfig({
           },
         },
         healthy: {
-          description: 'It answers.',
+          description: 'etcd answers its probes.',
           tags: ['serving'],
           always: { guard: 'etcdFails', target: 'unhealthy' },
         },
         unhealthy: {
-          description: 'It runs, but does not answer its probes.',
+          description: 'etcd is running, but does not answer its probes.',
           tags: ['danger'],
           always: { guard: 'etcdServes', target: 'healthy' },
         },
@@ -132,11 +132,11 @@ export const etcdRegion = memberSetup.createStateConfig({
       ],
     },
     restarting: {
-      description: 'Stopped in order, to be started with what its files say now.',
+      description: 'Stops etcd gracefully, to restart it with its current files and settings.',
       initial: 'handingOver',
       states: {
         handingOver: {
-          description: 'If our member leads, another one is asked to take over.',
+          description: 'Transfers leadership to another member, if this member is the leader.',
           invoke: {
             id: 'handOverBeforeRestart',
             src: 'handOverLeadership',
@@ -150,7 +150,7 @@ export const etcdRegion = memberSetup.createStateConfig({
           after: { handOverDeadline: { target: 'ending' } },
         },
         ending: {
-          description: 'etcd ends by SIGTERM, unless the turn has run out by now.',
+          description: 'Stops etcd with SIGTERM, unless the restart lock has expired.',
           invoke: {
             id: 'endBeforeRestart',
             src: 'stopEtcd',
@@ -169,8 +169,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
     },
     rousing: {
-      description:
-        'It does not serve, and is started anew: once for a learner, or as it was before.',
+      description: 'Stops an etcd that does not serve, to retry a learner or fall back.',
       invoke: {
         id: 'rouseEtcd',
         src: 'stopEtcd',
@@ -183,7 +182,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
     },
     condemning: {
-      description: 'Started before it could compare its data, which is not that of most members.',
+      description: 'Stops etcd, because its data differs from that of most members.',
       tags: ['danger'],
       invoke: {
         id: 'endDifferingEtcd',
@@ -205,12 +204,12 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
     },
     backingOff: {
-      description: 'It ended, or did not start; after a growing pause the node looks anew (S1).',
+      description: 'etcd exited or failed to start. Decides again after a back-off (S1).',
       tags: ['danger'],
       after: { restartBackoff: anew },
     },
     takingBack: {
-      description: 'etcd ended before it wrote anything: the launch is taken back, on disk (S7).',
+      description: 'etcd exited before it wrote anything. Undoes the launch on disk (S7).',
       invoke: {
         id: 'takeLaunchBack',
         src: 'writeIdentity',
@@ -226,7 +225,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
     },
     obstructed: {
-      description: 'Something is in its way that a person may have to mend: it is tried again.',
+      description: 'etcd is blocked by a problem that may need an operator. Retries.',
       tags: ['danger', 'waitsForOperator'],
       after: { obstructionPause: anew },
     },
@@ -250,7 +249,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
       {
         guard: { type: 'exitRefusesSettings', params: ({ event }) => event.reason.kind },
-        // At once, while this node still has its turn.
+        // Restarts at once, while this node still holds the restart lock.
         target: '.launching',
         actions: [
           withField('recordExit', 'reason'),

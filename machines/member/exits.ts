@@ -6,12 +6,12 @@ import { recordFallbackFailure } from './fallback.ts';
 import { forgetEtcd } from './observations.ts';
 import { firstLaunchNeverServed, nodesWithQuorum } from './status.ts';
 
-/** The starts in a row that fail by the same passing trouble before it counts as lasting. */
+/** After this many consecutive failed starts, a transient error counts as permanent. */
 const passingFailures = 8;
 
 /**
- * Data that the system refused to read is damaged only if that lasts, and while others have quorum:
- * they can replace it. Everybody else has nothing better, and goes on trying.
+ * A read error counts as damaged data only if it persists and the other members have quorum,
+ * because they can then replace the data. Otherwise the node has nothing better, and keeps trying.
  */
 export function kindOfExit(
   context: MemberContext,
@@ -29,7 +29,7 @@ export function exitIs(
   return kind === is;
 }
 
-/** Exits whose cause stays until somebody, or time, takes it away: they are tried again slowly. */
+/** Exits whose cause lasts until an operator fixes it or it passes. They are retried slowly. */
 const obstructedExits: readonly EtcdExitKind[] = [
   'port-taken',
   'disk-full',
@@ -42,12 +42,12 @@ export function exitIsObstructed(_: MemberContext, kind: EtcdExitKind): boolean 
   return obstructedExits.includes(kind);
 }
 
-/** Exits of an etcd that has not come as far as its data dir. */
+/** Exits that happen before etcd opens its data directory. */
 const earlyExits: readonly EtcdExitKind[] = ['bad-flags', 'port-taken', 'data-dir-permissions'];
 
 /**
- * The first launch of a plan came to nothing, and nothing was written: without this the node would
- * take itself for one that lost its disk (S8).
+ * The first launch of a plan failed before anything was written. Unless the launch is undone, the
+ * node would conclude that it has lost its disk (S8).
  */
 export function launchIsUnused(context: MemberContext, kind: EtcdExitKind): boolean {
   return firstLaunchNeverServed(context) && earlyExits.includes(kind);

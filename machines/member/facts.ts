@@ -9,28 +9,28 @@ import type { Crashes } from './crashes.ts';
 export interface MemberFacts {
   readonly probe: OwnProbe | null;
   readonly observation: MembersObservation | null;
-  /** The time when the members were last asked, whether they answered or not. */
+  /** When the members were last probed, whether they answered or not. */
   readonly observedAtMs: number | null;
-  /** The time since which each member, by its id, has answered no question of this node. */
+  /** Since when each member has been unreachable from this node, by member id. */
   readonly silentSinceMs: Readonly<Record<MemberId, number>>;
   readonly suspicions: readonly Suspicion[];
   /** True once the etcd that was last started has answered. */
   readonly hasServed: boolean;
-  /** The reason why an etcd that does not answer was not ended. */
+  /** Why an unresponsive etcd was not killed. */
   readonly hangExcuse: string | null;
-  /** The number of failed starts of etcd, in a row. */
+  /** The number of consecutive failed starts of etcd. */
   readonly failedStarts: number;
   readonly lastExit: EtcdExitReason | null;
   /** Absent until the first crash. */
   readonly crashes: Crashes | undefined;
-  /** A sentence on the outdated flags of the adopted etcd; null: they are current, or unknown. */
+  /** A message about the outdated flags of an adopted etcd. Null if they are current or unknown. */
   readonly outdatedFlags: string | null;
-  /** The mark of the shared settings that our etcd was last started with. */
+  /** The mark of the cluster-wide settings that etcd was last started with. */
   readonly startedWith: string;
-  /** The mark of shared settings that etcd did not start with here; null for none. */
+  /** The mark of the cluster-wide settings that etcd failed to start with, or null. */
   readonly refusedSettings: string | null;
   /** The preflight blocker that made this node refuse settings. Null if none did. */
   readonly settingsBlocker: { readonly mark: string; readonly cause: string } | null;
-  /** Why requested settings failed here, and how the fallback went. Null if none did. */
+  /** Why the requested settings failed here, and how the fallback went. Null if none failed. */
   readonly fallback: Fallback | null;
 }

@@ -21,7 +21,9 @@ function isChange(context: MemberContext): boolean {
   return versionChanges(context) || JSON.stringify(before) !== JSON.stringify(after);
 }
 
-/** A new binary may reject data that the previous one reads, so that one is asked first. */
+/**
+ * A new binary may reject data that the previous one can read, so the previous one is tried first.
+ */
 const dataExits: readonly EtcdExitKind[] = ['newer-data', 'corrupt-data'];
 
 /** These exits concern membership, or come from an operator's signal. */
@@ -30,7 +32,7 @@ const unrelatedExits: readonly EtcdExitKind[] = ['member-mismatch', 'peers-unrea
 export function exitRefusesSettings(context: MemberContext, kind: EtcdExitKind): boolean {
   const { hasServed, failedStarts, restart } = context;
   if (!runsRequested(context)) return false;
-  // One failed start may be chance.
+  // A single failed start may be a coincidence.
   const failsAgain = !hasServed && failedStarts > 0;
   if (kind === 'bad-flags' || (kind === 'crashed' && failsAgain)) return true;
   if (!isChange(context) || unrelatedExits.includes(kind)) return false;
@@ -92,7 +94,7 @@ export function recordBlocker(
   return { refusedSettings: mark, settingsBlocker: { mark, cause } };
 }
 
-/** What blocked an earlier request says nothing about the next one. */
+/** The blocker of an earlier request does not apply to the next one. */
 export function forgetRefusedSettings({ fallback }: MemberContext): MemberUpdate {
   const send = fallback ? [message('fallback.cleared')] : [];
   return { refusedSettings: null, settingsBlocker: null, fallback: null, send };

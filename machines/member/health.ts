@@ -5,7 +5,7 @@ import type { MemberContext, MemberUpdate } from './context.ts';
 import { recordFallbackServed } from './fallback.ts';
 import { etcdServes } from './status.ts';
 
-/** etcd answers, whatever it says: an etcd that refuses a request is alive too. */
+/** Any answer counts, because an etcd that rejects a request is alive too. */
 export function etcdAnswers({ probe }: MemberContext): boolean {
   if (probe === null) return false;
   return 'memberId' in probe.status || !['deadline', 'unavailable'].includes(probe.status.code);
@@ -23,20 +23,20 @@ export function etcdFails(context: MemberContext): boolean {
   return context.probe !== null && !etcdServes(context);
 }
 
-/** S2: most members have other data than this one, and etcd did not compare it at its start. */
+/** Most members have different data, and etcd did not compare its data when it started (S2). */
 export function ownDataDiffers({ probe, identity }: MemberContext): boolean {
   const { dataVerdict, alarms = [] } = probe ?? {};
   const isNamed = dataVerdict?.kind === 'differing' && dataVerdict.names.includes(identity.name);
   return isNamed && dataVerdict.copies === undefined && !alarms.includes('corrupt');
 }
 
-/** etcd has its whole log well before it has applied it: by so much for each megabyte of data. */
+/** etcd receives its log well before it has applied it. This is the delay per megabyte of data. */
 const applyingMsPerMegabyte = 30;
 
 /**
- * Our log has long caught up, but etcd does not open its client port. A new member announces itself
- * before it serves; if a snapshot comes in just then, the announcement is lost, and etcd waits
- * seven seconds before it tries again. Started anew, it announces itself at once.
+ * The learner's log caught up long ago, but etcd has not opened its client port. A new member
+ * announces itself before it serves. If a snapshot arrives at that moment, the announcement is lost
+ * and etcd waits seven seconds to retry. After a restart, it announces itself at once.
  */
 export function learnerIsStuck(
   { muteSinceMs, settings, wasRoused, observation }: MemberContext,
@@ -48,7 +48,7 @@ export function learnerIsStuck(
   return atMs - muteSinceMs >= settings.muteGraceMs + applyingMs;
 }
 
-/** Ends an etcd that runs without serving. */
+/** Requests the stop of an etcd that runs but does not serve. */
 export function unresponsiveStopRequest(context: MemberContext): EffectInput<'stopEtcd'> {
   return {
     graceMs: 1_000,
@@ -68,8 +68,8 @@ export function allowLearnerRestart(): MemberUpdate {
 }
 
 /**
- * The jitter keeps apart two members that hang. An etcd that has never served gets more time: it
- * may have much to read.
+ * The jitter keeps two hung members from being killed together. An etcd that has never served gets
+ * more time, because it may have a lot of data to read.
  */
 export function hangTimeoutMs({ settings, hasServed }: MemberContext): number {
   const patienceMs = Math.min(settings.policy.healthCheckTimeoutMs, 60_000);
@@ -78,7 +78,7 @@ export function hangTimeoutMs({ settings, hasServed }: MemberContext): number {
 
 export function hungRequest(context: MemberContext): EffectInput<'endHungEtcd'> {
   return {
-    // An earlier e2d may have seen one serve that was adopted.
+    // An adopted etcd may have served under the previous e2d process.
     hasServed: context.hasServed || context.adoptedPid !== null,
     endpoints: otherEndpoints(context),
     clusterId: context.identity.clusterId,

@@ -19,7 +19,8 @@ const noLaunch: EtcdLaunch = {
 export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'> {
   const { launch, identity, data, failedStarts, lastExit } = context;
   const { isRestored, ...plain } = { ...(launch ?? noLaunch), ...settingsOfLaunch(context) };
-  // Of two members that differ nobody can tell which is damaged: this may be the third that can.
+  // When two members differ, it is unknown which one is damaged. This member may be the third,
+  // which settles that.
   const isUncompared = failedStarts === 0 ? isRestored : lastExit?.kind === 'disputed-data';
   return {
     launch: isUncompared ? { ...plain, isRestored: true } : plain,
@@ -35,7 +36,7 @@ export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'>
   };
 }
 
-/** Where a new member joins in the middle of a change of versions; else nothing. */
+/** Returns how to reach the cluster if this member joins during an upgrade or a downgrade. */
 function joinedMeanwhile(context: MemberContext): Pick<EffectInput<'launchEtcd'>, 'joins'> {
   const { data, identity, launch } = context;
   const joins = data.kind !== 'readable' && launch?.clusterState === 'existing';
@@ -43,7 +44,7 @@ function joinedMeanwhile(context: MemberContext): Pick<EffectInput<'launchEtcd'>
   return { joins: { endpoints: otherEndpoints(context), clusterId: identity.clusterId } };
 }
 
-/** Takes what is known about an etcd that was already running when e2d started. */
+/** Records what is known about an etcd that was already running when e2d started. */
 export function recordAdoptedSettings(_: MemberContext, prepared: Prepared): MemberUpdate {
   const { outdatedFlags = null, startedWith = unmarked, fallback = null } = prepared;
   return { outdatedFlags, startedWith, fallback, refusedSettings: fallback?.mark ?? null };
@@ -53,7 +54,7 @@ export function etcdIsAdopted({ adoptedPid }: MemberContext): boolean {
   return adoptedPid !== null;
 }
 
-/** Forgets the etcd that ran here before: a start that fails must not lead back to it (S16). */
+/** Forgets the previous etcd process, so that a failed start cannot lead to adopting it (S16). */
 export function beginLaunch(context: MemberContext): MemberUpdate {
   const startedWith = settingsOfLaunch(context).settings?.mark ?? unmarked;
   const unknown = { outdatedFlags: null, hasServed: false, hangExcuse: null };

@@ -9,7 +9,10 @@ import { memberSetup } from './setup.ts';
 import { standingRegion } from './standing-region.ts';
 import { successionRegion } from './succession-region.ts';
 
-/** These regions share their evidence, and each can end all of them in one transition. */
+/**
+ * These regions form one chart because they share evidence, and each must be able to stop all of
+ * them in one transition.
+ */
 const active = memberSetup.createStateConfig({
   description: 'Runs etcd, and watches it and the other members.',
   type: 'parallel',

@@ -16,7 +16,7 @@ import {
   pauseSeen,
 } from './status.ts';
 
-/** The observations of etcd and of the other members, as they are while nobody observes. */
+/** The initial values of all observations of etcd and of the other members. */
 const noObservations = {
   probe: null,
   observation: null,
@@ -29,8 +29,8 @@ const noObservations = {
 } as const satisfies MemberUpdate;
 
 /**
- * The time for which a cluster serves without the coordinator of a plan to go back before its nodes
- * let go of the plan. It is short, for whatever is written meanwhile may still be left behind.
+ * How long a cluster may serve without the coordinator of a rollback before its nodes release the
+ * plan. It is short, because the rollback could still discard the writes made in that time.
  */
 const orphanedPlanMs = 10_000;
 
@@ -43,7 +43,7 @@ export function forgetEtcd(): MemberUpdate {
   return { ...noObservations, send: [message('etcd.stopped')] };
 }
 
-/** S22: replaces the answers of an etcd of another cluster by a fault: they are not our etcd's. */
+/** Replaces the answers of an etcd that belongs to another cluster with an error (S22). */
 function withoutForeignAnswers(
   { identity: { clusterId } }: MemberContext,
   probe: OwnProbe,
@@ -65,9 +65,9 @@ export function recordProbe(context: MemberContext, seen: OwnProbe): MemberUpdat
 }
 
 /**
- * Takes in which members answer while there is no quorum. Silence is no evidence against a member
- * then (S1, S24). What was held against one before goes on only if the quorum is back at once: a
- * slow answer now and then must not keep a dead member in the list for good.
+ * Records which members answer while there is no quorum. Being unreachable is no evidence against a
+ * member in that time (S1, S24). Earlier evidence is kept only if quorum returns at once, so that
+ * an occasional slow answer cannot keep a dead member in the list forever.
  */
 export function recordUnlistedMembers(
   { observation, silentSinceMs }: MemberContext,
@@ -88,7 +88,7 @@ export function recordUnlistedMembers(
   };
 }
 
-/** Takes in a sweep over the members, and what it says of each of them and of our own lag. */
+/** Records a probe of all members, and updates the evidence against each and this member's lag. */
 export function recordObservation(
   context: MemberContext,
   seen: { readonly atMs: number; readonly observation: MembersObservation },
@@ -107,7 +107,7 @@ export function recordObservation(
     silentSinceMs: silences(context.silentSinceMs, observation, atMs),
     steadySinceMs: steady ? (context.steadySinceMs ?? atMs) : null,
     muteSinceMs: isUnresponsive ? (context.muteSinceMs ?? atMs) : null,
-    // Whoever works on a paused cluster may have members down: their time begins after it.
+    // An operator may stop members of a paused cluster, so their timeout starts after the pause.
     suspicions: pauseSeen(context)
       ? []
       : updateSuspicions(context.suspicions, {
@@ -122,9 +122,8 @@ export function recordObservation(
 }
 
 /**
- * S2: has this node let go of a plan to go back once its cluster, as only a quorum can say, has
- * served on without the coordinator. That one may come back after hours, having left all writes
- * since then behind.
+ * Releases a rollback plan once the cluster has served with quorum but without the coordinator for
+ * too long. The coordinator could otherwise return hours later and discard all writes since (S2).
  */
 function checkCoordinator(context: MemberContext, atMs: number): MemberUpdate {
   if (!isForsaken(context)) return { orphanedSinceMs: null };
@@ -133,7 +132,7 @@ function checkCoordinator(context: MemberContext, atMs: number): MemberUpdate {
   return { orphanedSinceMs, send: [message('plan.orphaned')] };
 }
 
-/** Returns since when each silent member is silent. */
+/** Returns since when each unreachable member has been unreachable. */
 function silences(
   before: NodeContext['silentSinceMs'],
   { members, statuses }: Pick<MembersObservation, 'members' | 'statuses'>,
@@ -143,7 +142,7 @@ function silences(
   return Object.fromEntries(silent.map(({ id }) => [id, before[id] ?? atMs]));
 }
 
-/** S17: what was seen before our own standstill proves nothing about anyone else. */
+/** Observations from before a stall of this process are no evidence about other members (S17). */
 export function distrustObservations(_: MemberContext): MemberUpdate {
   return { suspicions: [], steadySinceMs: null };
 }

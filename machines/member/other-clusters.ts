@@ -13,8 +13,8 @@ import { secondDiskSeen } from './own-log.ts';
 import { quorumIsHeld, rivalsAreAlive } from './status.ts';
 
 /**
- * The shortest time in which a cluster can be rebuilt from another one: quorum is missed first, and
- * then a copy is made.
+ * The shortest time in which a cluster can be rebuilt from another one. The quorum loss must be
+ * noticed first, and then the data must be copied.
  */
 export const rebuildMs = 5_000;
 
@@ -24,9 +24,9 @@ export function answerIsRebuilt(context: MemberContext, answer: ClusterAnswer): 
 }
 
 /**
- * S15: the cluster that answered took the place of ours for certain, and is no copy of it; or was
- * built in the place of the same one, and serves already; or is the one that ours was to replace,
- * and never did.
+ * True in three cases (S15): the cluster that answered has certainly replaced this one and is not
+ * just a copy; it replaced the same parent and already serves; or it is the cluster that this one
+ * was meant to replace but never did.
  */
 export function clusterWasReplaced(context: MemberContext, answer: ClusterAnswer): boolean {
   const heard = heardAnswer({ ...context, answer });
@@ -36,7 +36,7 @@ export function clusterWasReplaced(context: MemberContext, answer: ClusterAnswer
   return (isRebuiltFrom(identity, heard) && isInUse) || wentBackInVain(context, heard);
 }
 
-/** Our cluster serves without us, for it looks for this member at its old address. */
+/** The cluster serves without this member, because it has the member's old address. */
 export function clusterHasOldAddress(
   { identity, settings }: MemberContext,
   answer: ClusterAnswer,
@@ -47,16 +47,16 @@ export function clusterHasOldAddress(
 }
 
 /**
- * The others go on with the data that this node has left, and have no quorum without it; or they
- * have lost all data once more, and can restore it only together with this node.
+ * The other nodes continue with the data that this node moved aside, and need it for quorum. Or
+ * they have lost all data again, and can only restore it together with this node.
  */
 export function oldClusterNeedsUs(context: MemberContext): boolean {
   return !context.wayBackIsGone && (isNeededBack(context) || isLostAgain(context));
 }
 
 /**
- * S22: the data of one member is on two machines, and this node or one that it sees has the older
- * copy. An etcd that was adopted may have quorum, and is asked first.
+ * One member's data exists on two machines, and this node or a peer has the older copy (S22). An
+ * adopted etcd may have quorum, so it is probed first.
  */
 export function memberHasSecondDisk(context: MemberContext): boolean {
   const isUnasked = context.probe === null && context.adoptedPid !== null;
@@ -64,9 +64,9 @@ export function memberHasSecondDisk(context: MemberContext): boolean {
 }
 
 /**
- * Ours had quorum all the while that the rival was built: it missed the members that run the rival
- * for as long as that takes. After a shorter absence it is this node that slept, as a suspended
- * machine does without noticing (S17). A rival that runs on other machines alone came of a copy.
+ * This cluster had quorum the whole time that the rival was being built, because it has seen the
+ * rival's members as unreachable for at least that long. A shorter absence means that this node was
+ * suspended without noticing (S17). A rival that runs only on other machines came from a copy.
  */
 export function rivalsWereMissed(context: MemberContext): boolean {
   const { observation, observedAtMs, silentSinceMs } = context;
@@ -83,13 +83,18 @@ export function processWasStalled(_: unknown, delayMs: number): boolean {
   return delayMs >= rebuildMs;
 }
 
-/** A rival cluster is alive that this member has withstood before, and remembers. */
+/**
+ * A rival cluster is alive, and this member has already recorded that it will not step down for it.
+ */
 export function rivalsAreWithstood(context: MemberContext): boolean {
   const { withstood = [] } = context.identity;
   return rivalsAreAlive(context) && rivalsOf(context).some((one) => comesOfAny(one, withstood));
 }
 
-/** Another member of ours had quorum before it met the rival: all stay, or quorum is lost. */
+/**
+ * Another member of this cluster had quorum before it saw the rival. All members must then stay, or
+ * quorum would be lost.
+ */
 export function peersKeepServing({ identity: { clusterId }, peers }: MemberContext): boolean {
   return peers.some(
     (peer) => peer.liveness === 'alive' && peer.clusterId === clusterId && peer.withstands,
@@ -101,9 +106,9 @@ export function rivalsAreGone(context: MemberContext): boolean {
 }
 
 /**
- * S15: the cluster that answered was restored from ours, wherever it is and whoever had it done.
- * While ours has only begun to serve again, a person has to choose between the two. One without
- * quorum counts only where ours was given up for it.
+ * The cluster that answered was restored from this one, no matter where or by whom (S15). If this
+ * one has only just started to serve again, an operator has to choose between them. A cluster
+ * without quorum counts only if this one was given up for it.
  */
 export function clusterIsContinued(context: MemberContext, answer: ClusterAnswer): boolean {
   if (answer.kind !== 'answers') return successorIn(context, answer) !== null;
@@ -111,8 +116,8 @@ export function clusterIsContinued(context: MemberContext, answer: ClusterAnswer
 }
 
 /**
- * S15: records that this member withstands a rival cluster: only a person who knows of them may
- * give up writes that were acknowledged with quorum.
+ * Records that this member will not step down for a rival cluster. Writes that were acknowledged
+ * with quorum may only be discarded by an operator who knows about them (S15).
  */
 export function withstandRequest({ identity, peers }: MemberContext): EffectInput<'writeIdentity'> {
   const rivals = rivalsOf({ identity, peers });

@@ -7,7 +7,10 @@ import { ownStatus, quorumIsHeld } from './status.ts';
 
 type LogView = ClusterView<'data' | 'dataIsSeen' | 'hasServed'>;
 
-/** Returns the end of this node's log, only without quorum: then it is at rest, and is needed. */
+/**
+ * Returns the end of this node's raft log, but only without quorum. Only then is the position
+ * stable, and needed.
+ */
 export function logFor(context: LogView): Pick<Peer, 'log'> {
   const { data, dataIsSeen, hasServed } = context;
   const known = data.kind === 'readable' && !quorumIsHeld(context) ? logOf(data) : undefined;
@@ -17,12 +20,14 @@ export function logFor(context: LogView): Pick<Peer, 'log'> {
     const { raftTerm: term, raftIndex: index, revision } = now;
     return { log: { ...known, term, index, revision } };
   }
-  // An etcd that has served since has written on.
+  // If etcd has served since the disk was read, it has written more.
   const hasGrown = data.kind === 'readable' && data.hasGrown === true;
   return dataIsSeen || !(hasServed || hasGrown) ? { log: known } : {};
 }
 
-/** The other disk of one member, by what this node knows of its own and of its peers'. */
+/**
+ * Finds a second disk of the same member, by comparing this node's disk with those of its peers.
+ */
 export function secondDiskSeen(context: LogView): SecondDisk | null {
   const { observation, peers } = context;
   const seen = observation === null ? {} : { members: observation.members };

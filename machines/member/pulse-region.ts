@@ -3,18 +3,18 @@ import { hungRequest } from './health.ts';
 import { memberSetup } from './setup.ts';
 
 /**
- * The region that watches whether the running etcd lives. One that no longer answers is ended once
- * its process shows that it hangs. What comes next depends on how it ended, as after any exit.
+ * An unresponsive etcd is killed once its process shows that it is hung. The exit is then handled
+ * like any other.
  */
 export const pulseRegion = memberSetup.createStateConfig({
-  description: 'Whether the etcd process lives, or only exists: one that hangs is ended.',
+  description: 'Detects a hung etcd process, and kills it.',
   initial: 'silent',
   states: {
     silent: {
-      description: 'It does not even say how it is: not yet, or not any more.',
+      description: 'etcd does not answer status requests.',
       always: { guard: 'etcdAnswers', target: 'beating', actions: 'recordServed' },
       on: {
-        // What we did not hear while we stood still ourselves proves nothing.
+        // Missing answers during a stall of e2d itself are no evidence of a hang.
         'loop.delayed': {
           target: 'silent',
           reenter: true,
@@ -25,11 +25,11 @@ export const pulseRegion = memberSetup.createStateConfig({
       after: { hangTimeout: { target: 'ending', meta: { rule: 'S14' } } },
     },
     beating: {
-      description: 'It answers when it is asked how it is.',
+      description: 'etcd answers status requests.',
       always: { guard: 'etcdIsUnresponsive', target: 'silent' },
     },
     ending: {
-      description: 'The process itself is looked at, and is ended if it hangs.',
+      description: 'Inspects the etcd process, and kills it if it is hung.',
       tags: ['danger'],
       invoke: {
         id: 'endHungEtcd',

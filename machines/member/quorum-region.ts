@@ -19,7 +19,7 @@ const whenReplaced = {
   meta: { rule: 'S15' },
 } as const;
 
-/** An operator may have requested other settings, because etcd does not start here. */
+/** An operator may have requested different settings because etcd fails to start here. */
 const whenOrdered = {
   actions: withField('send cluster.answered', 'answer'),
   meta: { rule: 'S25' },
@@ -41,13 +41,12 @@ const besideSecondDisk = {
   meta: { rule: 'S22' },
 } as const;
 
-/** The region for quorum: linearizable reads of the cluster, through this node's own etcd. */
 export const quorumRegion = memberSetup.createStateConfig({
-  description: 'Quorum, as a linearizable read through our own etcd tells.',
+  description: 'Tracks quorum with linearizable reads through this node’s etcd.',
   initial: 'unknown',
   states: {
     unknown: {
-      description: 'Not asked yet: others may know that our cluster was replaced (S15).',
+      description: 'Quorum is not known yet. Asks whether the cluster was replaced (S15).',
       invoke: askForSuccessor,
       on: { 'cluster.surveyed': [whenReplaced, whenOrdered] },
       always: [
@@ -65,7 +64,7 @@ export const quorumRegion = memberSetup.createStateConfig({
       ],
     },
     lost: {
-      description: 'Linearizable reads fail: nothing is changed until they succeed again (S10).',
+      description: 'Linearizable reads fail. e2d changes nothing until they succeed again (S10).',
       tags: ['danger'],
       invoke: askForSuccessor,
       on: {

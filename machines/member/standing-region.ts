@@ -11,13 +11,12 @@ import {
   settledPinRequest,
 } from './standing.ts';
 
-/** The region for this node's member in the cluster: a learner first, then a settled voter. */
 export const standingRegion = memberSetup.createStateConfig({
-  description: 'Our own member’s standing in the cluster.',
+  description: 'Tracks this node’s member from learner to voter.',
   initial: 'unknown',
   states: {
     unknown: {
-      description: 'Our etcd has not said yet what its member is.',
+      description: 'etcd has not yet reported whether this member is a learner or a voter.',
       always: [
         { guard: 'isLearner', target: 'learning', meta: { rule: 'S13' } },
         { guard: 'isSettled', target: 'voting' },
@@ -26,7 +25,7 @@ export const standingRegion = memberSetup.createStateConfig({
     },
     learning: {
       description:
-        'A learner, catching up; it votes only once it has stayed close to the leader (S13).',
+        'The learner is catching up, and must stay close to the leader to be promoted (S13).',
       on: {
         'members.observed': {
           guard: withField('hasCaughtUp', 'atMs'),
@@ -37,7 +36,7 @@ export const standingRegion = memberSetup.createStateConfig({
       always: { guard: 'isVoter', target: 'settling' },
     },
     promoting: {
-      description: 'Asks the cluster to make the learner a voter.',
+      description: 'Asks the cluster to promote the learner to a voter.',
       invoke: {
         id: 'promote',
         src: 'changeMembership',
@@ -61,20 +60,21 @@ export const standingRegion = memberSetup.createStateConfig({
       },
     },
     waitingToPromote: {
-      description: 'The promotion was refused, busy or failed; it is asked for again.',
+      description:
+        'The promotion was refused or failed, or the lock was busy. Retries after a pause.',
       always: { guard: 'isVoter', target: 'settling' },
       after: { promotionRetry: { target: 'learning' } },
     },
     promoted: {
-      description: 'The cluster made it a voter; our own etcd is about to say so.',
+      description: 'The member was promoted. Waits for this node’s etcd to confirm that.',
       always: { guard: 'isVoter', target: 'settling' },
     },
     settling: {
-      description: 'Writes down who this node is, in the cluster and on disk.',
+      description: 'Records this node’s identity, in the cluster and on disk.',
       initial: 'recording',
       states: {
         recording: {
-          description: 'The cluster’s record is created if it is missing, and read.',
+          description: 'Creates the cluster record if it is missing, and reads it.',
           invoke: {
             id: 'recordCluster',
             src: 'recordCluster',
@@ -91,11 +91,11 @@ export const standingRegion = memberSetup.createStateConfig({
           },
         },
         recorded: {
-          description: 'The supervisor takes the record into the identity.',
+          description: 'The supervisor copies the cluster record into the identity.',
           always: 'remembering',
         },
         remembering: {
-          description: 'The identity file gets member id, cluster id and lineage (S8).',
+          description: 'Writes the member id, cluster id and lineage to the identity file (S8).',
           invoke: {
             id: 'rememberIdentity',
             src: 'writeIdentity',
@@ -112,7 +112,7 @@ export const standingRegion = memberSetup.createStateConfig({
           },
         },
         remembered: {
-          description: 'Is it what our etcd says? It may have been silent when that was written.',
+          description: 'Checks that the identity matches what etcd reports now.',
           always: [
             { guard: 'growsFromOne', target: 'meetingPeers', meta: { rule: 'S25' } },
             { guard: 'isSettled', target: '#member.active.standing.voting' },
@@ -120,7 +120,7 @@ export const standingRegion = memberSetup.createStateConfig({
           ],
         },
         meetingPeers: {
-          description: 'A cluster of one, which has done without gossip, is to grow.',
+          description: 'Starts gossip, because a single-member cluster is about to grow.',
           invoke: {
             id: 'meetPeers',
             src: 'meetPeers',
@@ -136,14 +136,14 @@ export const standingRegion = memberSetup.createStateConfig({
           },
         },
         retrying: {
-          description: 'It did not come through; it is tried again.',
+          description: 'The step failed. Retries after a pause.',
           after: { settleRetry: { target: 'recording' } },
         },
       },
     },
     voting: {
       entry: 'recordSettled',
-      description: 'A voter, and it remembers that it is one; so does the cluster’s record.',
+      description: 'The member is a voter, and its identity and the cluster record are saved.',
       invoke: [
         {
           id: 'keepRecord',
@@ -181,7 +181,7 @@ export const standingRegion = memberSetup.createStateConfig({
       always: { guard: 'isMisplaced', target: 'moving', meta: { rule: 'S10' } },
     },
     moving: {
-      description: 'Lists this member where others find it: it was started by hand, or has moved.',
+      description: 'Updates the peer URL of a member that has moved or was started by hand.',
       invoke: {
         id: 'move',
         src: 'changeMembership',
@@ -197,7 +197,8 @@ export const standingRegion = memberSetup.createStateConfig({
       },
     },
     moved: {
-      description: 'The member list is about to say whether it is done; if not, it is asked again.',
+      description:
+        'Waits for the member list to show the new peer URL, and retries if it does not.',
       after: { refusalRetry: { target: 'settling' } },
     },
   },

@@ -16,7 +16,7 @@ export function hasCaughtUp({ steadySinceMs, settings }: MemberContext, atMs: nu
   return steadySinceMs !== null && atMs - steadySinceMs >= settings.learnerSteadyMs;
 }
 
-/** The record of our cluster tells of a later order than this node remembers. */
+/** The cluster record has a newer desired state than this node's identity. */
 export function desiredStateHasChanged({ identity }: MemberContext, { size }: OwnProbe): boolean {
   if (size === undefined || size.lineage !== identity.lineage) return false;
   if (isOutdated(size, identity)) return false;
@@ -25,7 +25,7 @@ export function desiredStateHasChanged({ identity }: MemberContext, { size }: Ow
   );
 }
 
-/** A cluster of one, which does without gossip, is to have other members. */
+/** A single-member cluster, which runs without gossip, is about to get more members. */
 export function growsFromOne({ identity }: MemberContext): boolean {
   return identity.requiredSize === 1 && (identity.wantedSize ?? 1) > 1;
 }
@@ -63,7 +63,7 @@ export function recordRequest(context: MemberContext): EffectInput<'recordCluste
   const { identity } = context;
   const plan = isBoundToGoBack(identity) ? undefined : identity.plan?.plan;
   const clusterId = ownStatus(context)?.clusterId ?? '';
-  // Its record may be gone while a node joins: the members still know what it said.
+  // The cluster record may be missing while a node joins, but the members remember its content.
   const mate = context.peers.find((peer) => peer.clusterId === clusterId && peer.lineage !== null);
   const lineage = identity.lineage ?? plan?.id ?? mate?.lineage ?? clusterId;
   return {
@@ -75,7 +75,9 @@ export function recordRequest(context: MemberContext): EffectInput<'recordCluste
   };
 }
 
-/** S22: clients may delete or overwrite the cluster's record, but the members still know it. */
+/**
+ * Clients may delete or overwrite the cluster record, so the members rewrite it from memory (S22).
+ */
 export function keptRecordRequest(context: MemberContext): EffectInput<'keepRecord'> {
   return {
     record: recordOf(context, context.identity.lineage ?? ''),
@@ -83,7 +85,7 @@ export function keptRecordRequest(context: MemberContext): EffectInput<'keepReco
   };
 }
 
-/** The record of a lineage, with all that this node remembers of it. */
+/** Builds the cluster record of a lineage from what this node remembers. */
 function recordOf({ identity }: MemberContext, lineage: string): ClusterRecord {
   const { parentLineage, parent = parentOf(parentLineage), ancestors } = identity;
   const isKnown = identity.lineage === lineage && parent !== undefined;
@@ -95,7 +97,7 @@ function recordOf({ identity }: MemberContext, lineage: string): ClusterRecord {
   };
 }
 
-/** Returns the parent as identities of earlier versions know it: by its lineage only. */
+/** Returns only the parent's lineage, which is how identities of earlier versions store it. */
 function parentOf(lineage: string | undefined): LineageParent | undefined {
   return lineage === undefined ? undefined : { lineage, snapshotId: 'unknown', revision: 0 };
 }
@@ -107,7 +109,10 @@ export function settledPinRequest(context: MemberContext): EffectInput<'writeIde
   };
 }
 
-/** S2: an older copy of a disk votes as if it were whole, and entries that it lacks can be lost. */
+/**
+ * An older copy of a disk votes as if it were complete, so the entries that it lacks could be lost
+ * (S2).
+ */
 export function reachRequest({ data, identity }: MemberContext): EffectInput<'rememberReach'> {
   const { servedWithout } = data.kind === 'readable' ? data : {};
   return {

@@ -12,8 +12,8 @@ export function ownStatus({ probe }: Pick<NodeContext, 'probe'>): MemberStatus |
 }
 
 /**
- * Returns the pause of our cluster; null while it is not paused. S1: without a read through the
- * quorum that is not known, and undefined.
+ * Returns the cluster's pause, or null if it is not paused. Returns undefined without a
+ * linearizable read, because the pause is then unknown (S1).
  */
 export function pauseSeen({ probe }: Pick<NodeContext, 'probe'>): SeenPause | null | undefined {
   const isKnown = probe?.linearizable === 'ok' && !probe.pauseIsHidden;
@@ -24,16 +24,13 @@ export function etcdServes(context: ClusterView): boolean {
   return ownStatus(context) !== null && context.probe?.serializable === 'ok';
 }
 
-/** Our own member, as it was last listed. */
+/** Returns this node's member from the latest member list. */
 export function ownMember(context: ClusterView): Member | undefined {
   const memberId = ownStatus(context)?.memberId;
   return context.observation?.members.find(({ id }) => id === memberId);
 }
 
-/**
- * Tells whether our etcd has quorum. A learner may not serve linearizable reads: for a learner it
- * is enough to follow a leader.
- */
+/** A learner cannot serve linearizable reads, so for a learner it is enough to have a leader. */
 export function quorumIsHeld(context: ClusterView): boolean {
   const status = ownStatus(context);
   if (status?.learner) return status.leaderId !== null;
@@ -45,14 +42,14 @@ export function quorumIsLost(context: ClusterView): boolean {
 }
 
 /**
- * Returns the peers that say that the cluster has quorum while our own etcd has none. A node says
- * that it runs for as long as it reads through quorum.
+ * Returns the peers that report quorum while this node's etcd has none. A node announces that it is
+ * running for as long as its linearizable reads succeed.
  */
 export function quorumWitnesses(context: ClusterView): readonly Peer[] {
   return quorumIsHeld(context) ? [] : nodesWithQuorum(context);
 }
 
-/** Returns the other nodes of the cluster that say that they have quorum, by name. */
+/** Returns the other nodes of the cluster that report quorum, sorted by name. */
 export function nodesWithQuorum(context: ClusterView): readonly Peer[] {
   const { clusterId } = context.identity;
   return context.peers
@@ -69,7 +66,7 @@ export function isVoter(context: ClusterView): boolean {
   return ownStatus(context)?.learner === false && quorumIsHeld(context);
 }
 
-/** A voter whose identity says what its etcd says, and that no plan binds any more. */
+/** The member is a voter, its identity matches etcd, and no plan other than a rollback binds it. */
 export function isSettled(context: ClusterView): boolean {
   const { identity } = context;
   const status = ownStatus(context);
@@ -78,7 +75,7 @@ export function isSettled(context: ClusterView): boolean {
     isVoter(context) &&
     (identity.plan === null || isBoundToGoBack(identity)) &&
     identity.lineage !== null &&
-    // Ours serves after all: that another one took its place is forgotten (S15).
+    // This cluster serves after all, so the record that it was replaced must be cleared (S15).
     identity.supersededBy === undefined &&
     identity.memberId === status.memberId &&
     identity.clusterId === status.clusterId &&
@@ -86,15 +83,18 @@ export function isSettled(context: ClusterView): boolean {
   );
 }
 
-/** What this node ordered of its member when it ended is to be taken back: it runs again. */
+/**
+ * This node requested its member's removal when it stopped. It runs again, so the request must be
+ * withdrawn.
+ */
 export function hasEnded({ leaving = [], memberId }: Identity): boolean {
   return leaving.some(({ id, isEnding }) => isEnding === true && id === memberId);
 }
 
 /**
- * The others look for our member where it is not, and it may be listed anew: it is alone, or has
- * another address now. Several members that were always listed otherwise find one another, and stay
- * as they are.
+ * The member is listed at the wrong peer URL, and that may be corrected because it is the only
+ * member or has moved. Several members that were always listed under other URLs can reach one
+ * another, and are left alone.
  */
 export function isMisplaced({ identity, observation, settings }: ClusterView): boolean {
   const members = observation?.members ?? [];
@@ -103,13 +103,13 @@ export function isMisplaced({ identity, observation, settings }: ClusterView): b
   return mayMove && own !== undefined && !isListedAt(own, settings.peerUrl);
 }
 
-/** Returns the number of entries that our log lacks by the leader's account, or null. */
+/** Returns how many entries this member's log lacks according to the leader, or null. */
 export function ownLogLag({ observation, identity }: ClusterView): number | null {
   const match = observation?.progress?.match[identity.memberId ?? ''];
   return match === undefined || !observation?.progress ? null : observation.progress.commit - match;
 }
 
-/** Returns the number of entries that our member is behind its leader; null if not known. */
+/** Returns how many committed entries this member has not applied yet, or null if unknown. */
 export function ownLag(context: Pick<NodeContext, 'observation' | 'probe'>): number | null {
   const { observation } = context;
   const ownId = ownStatus(context)?.memberId;
@@ -119,15 +119,15 @@ export function ownLag(context: Pick<NodeContext, 'observation' | 'probe'>): num
   return own && committed !== undefined ? committed - own.raftAppliedIndex : null;
 }
 
-/** The code of the fault that stands for all that an etcd of another cluster says. */
+/** The error code that replaces every answer from an etcd of another cluster. */
 export const foreignCluster = 'foreign-cluster';
 
-/** The etcd at our own address is of another cluster than the identity says. */
+/** The etcd at this node's address belongs to a different cluster than the identity names. */
 export function clusterIsForeign({ probe }: Pick<NodeContext, 'probe'>): boolean {
   return probe !== null && 'code' in probe.status && probe.status.code === foreignCluster;
 }
 
-/** Tells whether the whole cluster's duties are this node's. Only `peers` could take them over. */
+/** This node performs the cluster-wide duties. Only `peers` count as other candidates. */
 export function isResponsibleNode(context: ClusterView, peers = context.peers): boolean {
   const { observation, identity } = context;
   const status = ownStatus(context);
@@ -139,8 +139,8 @@ export function isResponsibleNode(context: ClusterView, peers = context.peers): 
 }
 
 /**
- * Nodes of a rival cluster are alive. Our own members must be known too: the rival is then looked
- * for at their addresses.
+ * Nodes of a rival cluster are alive. The member list must be known too, because the rival is
+ * probed at the members' addresses.
  */
 export function rivalsAreAlive(context: ClusterView): boolean {
   return context.observation !== null && rivalsOf(context).length > 0;
@@ -153,7 +153,7 @@ export function etcdIsNotRunning({
   return pid === null && adoptedPid === null;
 }
 
-/** etcd was last started to begin the cluster of a plan, and nobody has ever heard from it. */
+/** etcd was last started to create the cluster of a plan, and has never answered. */
 export function firstLaunchNeverServed({
   identity,
   launch,
@@ -163,7 +163,7 @@ export function firstLaunchNeverServed({
   return isFirst && !hasServed;
 }
 
-/** The cluster has added us as a learner, and nothing has come of it yet. */
+/** The cluster has added this node as a learner, and has not promoted it yet. */
 export function isAdmittedLearner({
   lastChange,
   identity,

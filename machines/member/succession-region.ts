@@ -5,8 +5,8 @@ import { withstandRequest } from './other-clusters.ts';
 import { memberSetup } from './setup.ts';
 
 /**
- * The transition after a standstill that was long enough to build a cluster: this node took no
- * writes meanwhile, so the time for which our cluster has had quorum counts anew.
+ * Handles a stall that was long enough to build another cluster. This node accepted no writes
+ * during it, so the time for which the cluster has had quorum starts again.
  */
 const beginAgain = {
   guard: withField('processWasStalled', 'delayMs'),
@@ -17,17 +17,16 @@ const beginAgain = {
 } as const;
 
 /**
- * An operator may take a cluster for lost, and have it rebuilt from one of its nodes; later the
- * others come back with a quorum of their own, and give way. It is different where they were only
- * cut off from him and took writes all the time: then a person has to choose between the two
- * clusters.
+ * An operator may consider a cluster lost and rebuild it from one node. If the other nodes return
+ * later with a quorum of their own, they step down. But if they were only partitioned and kept
+ * accepting writes, an operator has to choose between the two clusters.
  */
 export const successionRegion = memberSetup.createStateConfig({
-  description: 'Whether another cluster of the same origin takes writes beside ours.',
+  description: 'Detects split brain: a second cluster of the same origin that accepts writes.',
   initial: 'undisputed',
   states: {
     undisputed: {
-      description: 'Nobody says so in gossip, and ours does not serve yet.',
+      description: 'Gossip shows no second cluster, and this cluster does not serve yet.',
       always: [
         { guard: 'rivalsAreWithstood', target: 'contested', meta: { rule: 'S15' } },
         { guard: 'rivalsAreAlive', target: 'heard', meta: { rule: 'S15' } },
@@ -35,7 +34,7 @@ export const successionRegion = memberSetup.createStateConfig({
       ],
     },
     recent: {
-      description: 'Nobody says so in gossip, and ours has had quorum only since a moment.',
+      description: 'Gossip shows no second cluster. This cluster has only just gained quorum.',
       always: [
         { guard: 'quorumIsLost', target: 'undisputed' },
         { guard: 'rivalsAreWithstood', target: 'contested', meta: { rule: 'S15' } },
@@ -45,7 +44,7 @@ export const successionRegion = memberSetup.createStateConfig({
       on: { 'loop.delayed': beginAgain },
     },
     established: {
-      description: 'Ours has had quorum for a while, and nobody says so in gossip.',
+      description: 'Gossip shows no second cluster. This cluster has had quorum for a while.',
       always: [
         { guard: 'quorumIsLost', target: 'undisputed' },
         { guard: 'rivalsWereMissed', target: 'withstanding', meta: { rule: 'S15' } },
@@ -54,7 +53,7 @@ export const successionRegion = memberSetup.createStateConfig({
       on: { 'loop.delayed': beginAgain },
     },
     withstanding: {
-      description: 'Ours had quorum before the other one was seen: that is written down, and told.',
+      description: 'Records and announces that this cluster had quorum before the other appeared.',
       invoke: {
         id: 'rememberRival',
         src: 'writeIdentity',
@@ -71,12 +70,12 @@ export const successionRegion = memberSetup.createStateConfig({
       },
     },
     contested: {
-      description: 'Both took writes, and neither gives way by itself: a person has to choose.',
+      description: 'Both clusters accepted writes. An operator has to choose one.',
       tags: ['danger', 'waitsForOperator'],
       always: { guard: 'rivalsAreGone', target: 'undisputed' },
     },
     heard: {
-      description: 'There are two: does another member of ours know that ours had quorum?',
+      description: 'There are two clusters. Waits to hear whether a peer had quorum all along.',
       tags: ['danger'],
       always: [
         { guard: 'rivalsAreGone', target: 'undisputed' },
@@ -85,7 +84,8 @@ export const successionRegion = memberSetup.createStateConfig({
       after: { hearsay: { target: 'disputed' } },
     },
     disputed: {
-      description: 'There are two: ours gives way if the other says that it took its place (S15).',
+      description:
+        'There are two clusters. This one steps down if the other has replaced it (S15).',
       tags: ['danger'],
       invoke: {
         id: 'surveyRivals',

@@ -1,7 +1,7 @@
 import type { ClusterView } from '../context.ts';
 import type { ClusterId } from '../facts.ts';
 
-/** Client URLs of everyone else that may answer: started members first, then gossip's nodes. */
+/** Returns the client URLs of the other nodes: started members first, then nodes from gossip. */
 export function otherEndpoints(context: ClusterView): readonly string[] {
   const { answer, observation, identity, peers } = context;
   const members = observation?.members ?? (answer.kind === 'answers' ? answer.members : []);
@@ -10,7 +10,7 @@ export function otherEndpoints(context: ClusterView): readonly string[] {
     .filter((member) => !member.peerUrls.includes(identity.peerUrl) && !member.learner)
     .sort((a, b) => Number(answering.includes(b.id)) - Number(answering.includes(a.id)))
     .flatMap((member) => member.clientUrls);
-  // Beside the cluster that answered an older one may run on, which is not meant (S15).
+  // An older cluster may still run alongside the one that answered, and must be ignored (S15).
   const meant = answer.kind === 'answers' ? [null, answer.clusterId] : null;
   const gossiped = peers
     .filter(
@@ -21,8 +21,8 @@ export function otherEndpoints(context: ClusterView): readonly string[] {
 }
 
 /**
- * S22: the cluster that a node means to join. It may still run an etcd of another one, which has to
- * give way.
+ * Returns the cluster that this node intends to join. The node may still run an etcd of another
+ * cluster, which has to step down (S22).
  */
 export function clusterToJoin({ identity, answer }: ClusterView): ClusterId | null {
   return answer.kind === 'answers' ? answer.clusterId : identity.clusterId;

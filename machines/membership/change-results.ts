@@ -23,7 +23,7 @@ export function changeIsCapped(_: unknown, outcome: ChangeOutcome): boolean {
   return outcome.kind === 'refused' && outcome.refusal.rule === 'S14';
 }
 
-/** Counts the outcome for the chart that asked, and passes it on to the others. */
+/** Counts the outcome for the requesting chart, and passes it on to the other charts. */
 export function recordChange({ failedChanges }: ChangeCounter, outcome: ChangeOutcome) {
   return {
     failedChanges: outcome.kind === 'done' ? 0 : failedChanges + 1,

@@ -38,7 +38,7 @@ export function removalNeedsSnapshot(context: MembershipContext): boolean {
   return context.settings.snapshots !== null && removalIsDue(context);
 }
 
-/** All members vote, and there are as many as were ordered: the steward writes that down. */
+/** All members are voters and the cluster has its desired size, which the steward must record. */
 export function sizeIsReached(context: MembershipContext): boolean {
   const { identity, observation } = context;
   if (observation === null || !isResponsibleNode(context)) return false;
@@ -46,22 +46,22 @@ export function sizeIsReached(context: MembershipContext): boolean {
   return members.length === identity.wantedSize && learnersOf(members).length === 0;
 }
 
-/** Every member's etcd runs with the settings that were ordered: the steward writes that down. */
+/** Every member runs with the requested settings, which the steward must record. */
 export function settingsAreReached(context: MembershipContext): boolean {
   return isResponsibleNode(context) && allRunAsRequested(context);
 }
 
-/** Our own member leads, and is told to leave: another one takes over first. */
+/** This node's member is to be removed but is the leader, so it must transfer leadership first. */
 export function ownLeaderIsToLeave(context: MembershipContext): boolean {
   const { identity, observation, peers } = context;
   if (observation === null || pauseSeen(context) !== null) return false;
-  // The members may last have been seen under the leader before, who has handed over to ours.
+  // The last observation may be from before leadership moved to this member.
   const leaders = [ownStatus(context)?.leaderId, leaderStatus(observation.statuses)?.memberId];
   const isLeader = leaders.every((id) => id === identity.memberId);
   return isLeader && leaderIsToLeave({ ...identity, ...observation, peers });
 }
 
-/** A member is to leave by an operator's order, and nobody is suspected. */
+/** An operator has requested a member's removal, and no member is suspected of being dead. */
 export function departureIsDue(context: MembershipContext): boolean {
   return context.suspicions.length === 0 && ownDueRemoval(context) !== null;
 }
@@ -70,7 +70,7 @@ export function departureNeedsSnapshot(context: MembershipContext): boolean {
   return context.settings.snapshots !== null && departureIsDue(context);
 }
 
-/** Nobody is suspected any more, and nobody is to leave by an order. */
+/** No member is suspected any more, and no removal is requested. */
 export function noRemovalIsPending(context: MembershipContext): boolean {
   return context.suspicions.length === 0 && ownDueRemoval(context) === null;
 }

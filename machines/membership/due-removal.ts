@@ -9,9 +9,9 @@ import { dueRemoval, keptMember } from './suspicions.ts';
 
 type RemovalView = ClusterView<'suspicions' | 'lastChange'>;
 
-/** The removal that is due and ours to make, or null. */
+/** Returns the removal that is due, if this node is responsible for it, or else null. */
 export function ownDueRemoval(context: RemovalView): MembershipChange | null {
-  // S14: a plan to go back names the members that are there; it is a change in flight.
+  // A rollback plan lists the current members, so it counts as a change in progress (S14).
   if (context.identity.plan !== null || !isResponsibleNode(context)) return null;
   const { lastChange, suspicions, settings } = context;
   const heldBack = lastChange?.kind === 'busy' ? null : (lastChange?.memberId ?? null);
@@ -20,10 +20,12 @@ export function ownDueRemoval(context: RemovalView): MembershipChange | null {
   );
 }
 
-/** S25: the member that leaves next because an operator wants fewer, or null. */
+/**
+ * Returns the member that leaves next because an operator is shrinking the cluster, or null (S25).
+ */
 function ownDeparture(context: RemovalView): MembershipChange | null {
   const { identity, observation, peers, settings } = context;
-  // Each attempt would take a snapshot, and come to nothing while the cluster is paused.
+  // While the cluster is paused, each attempt would take a snapshot and then be refused.
   if (observation === null || pauseSeen(context) !== null) return null;
   const { members, statuses } = observation;
   const places = [...peers, settings];
@@ -32,7 +34,7 @@ function ownDeparture(context: RemovalView): MembershipChange | null {
   return { kind: 'remove', memberId: member.id, ground: { kind: 'ordered' } };
 }
 
-/** The member that is kept in the list although it is gone, and why; null for none. */
+/** Returns the dead member that is deliberately kept in the list, with the reason, or null. */
 export function keptMemberOf(context: RemovalView): KeptMember | null {
   return keptMember(context.suspicions, context.settings.policy, seatsSeen(context));
 }

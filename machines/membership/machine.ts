@@ -53,15 +53,15 @@ const chart = chartSetup({
 });
 
 /**
- * The region for the steward's duty to remove members that are gone for good, learners that never
- * caught up, and those that are more than an operator wants.
+ * The steward removes members that are permanently gone, learners that never caught up, and members
+ * beyond the desired size.
  */
 const active = chart.createStateConfig({
-  description: 'Watches the other members, and removes one only by S10 to S14.',
+  description: 'Watches the other members, and removes one only under rules S10 to S14.',
   initial: 'watching',
   states: {
     watching: {
-      description: 'No evidence against anyone, and nobody is to leave by an order.',
+      description: 'No member is suspected, and no removal is requested.',
       always: [
         { guard: 'memberIsSuspected', target: 'suspecting', meta: { rule: 'S11' } },
         { guard: 'ownLeaderIsToLeave', target: 'handingOver', meta: { rule: 'S25' } },
@@ -72,7 +72,7 @@ const active = chart.createStateConfig({
       ],
     },
     suspecting: {
-      description: 'Evidence against a member holds; any break in it starts the time anew.',
+      description: 'A member appears to be dead. Any gap in the evidence restarts the timeout.',
       always: [
         { guard: 'noMemberIsSuspected', target: 'watching' },
         { guard: 'removalNeedsSnapshot', target: 'securing', meta: { rule: 'S11' } },
@@ -81,7 +81,7 @@ const active = chart.createStateConfig({
       ],
     },
     securing: {
-      description: 'A snapshot first; without one the removal goes on, for S19 says so.',
+      description: 'Takes a snapshot before the removal, which continues even if that fails (S19).',
       always: { guard: 'noRemovalIsPending', target: 'watching' },
       invoke: {
         id: 'secureBeforeRemoval',
@@ -100,14 +100,14 @@ const active = chart.createStateConfig({
       after: { securingDeadline: { target: 'secured', meta: { rule: 'S19' } } },
     },
     secured: {
-      description: 'Does the evidence still hold? The snapshot took its time.',
+      description: 'Checks that the evidence still holds after the snapshot.',
       always: [
         { guard: 'removalIsDue', target: 'removing', meta: { rule: 'S11' } },
         { target: 'watching' },
       ],
     },
     removing: {
-      description: 'Has the member removed, under the lock and on evidence gathered afresh.',
+      description: 'Takes the lock, checks the evidence again, and removes the member.',
       invoke: {
         id: 'remove',
         src: 'changeMembership',
@@ -132,7 +132,7 @@ const active = chart.createStateConfig({
       },
     },
     handingOver: {
-      description: 'Our own member leads, and is told to leave: another one takes over first.',
+      description: 'Transfers leadership, because this node’s member is about to be removed.',
       invoke: {
         id: 'handOverBeforeLeaving',
         src: 'handOverLeadership',
@@ -148,7 +148,7 @@ const active = chart.createStateConfig({
       },
     },
     concluding: {
-      description: 'The cluster has the size that was ordered: its record is to say so.',
+      description: 'Records that the cluster has reached its desired size.',
       invoke: {
         id: 'concludeSize',
         src: 'concludeSize',
@@ -161,7 +161,7 @@ const active = chart.createStateConfig({
       },
     },
     concludingSettings: {
-      description: 'Every member’s etcd runs with the settings ordered: the record is to say so.',
+      description: 'Records that every member runs with the requested settings.',
       invoke: {
         id: 'concludeSettings',
         src: 'concludeSettings',
@@ -174,11 +174,11 @@ const active = chart.createStateConfig({
       },
     },
     cooldown: {
-      description: 'The cluster gets time to show the outcome before the next change (S14).',
+      description: 'Lets the last change take effect before the next one (S14).',
       after: { membershipCooldown: { target: 'watching' } },
     },
     capped: {
-      description: 'The hour’s cap on removals is reached: an operator should look (S14).',
+      description: 'The hourly cap on removals is reached. An operator should investigate (S14).',
       tags: ['danger', 'waitsForOperator'],
       after: { capRetry: { target: 'watching' } },
     },

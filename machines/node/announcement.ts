@@ -14,19 +14,19 @@ import { checkOf, isBeingChecked, reportOfCheck } from '../recovery/survivor.ts'
 import { cannotGoBack } from '../restore-requests/claims.ts';
 import { announcedSettings } from '../rolling-restart/progress.ts';
 
-/** A node's account of itself in gossip metadata: all that the others know of it as a peer. */
+/**
+ * What a node publishes about itself in gossip metadata. It is all that its peers know about it.
+ */
 export type Announcement = Omit<Peer, 'liveness'>;
 
-/** The part of a snapshot that an announcement is a function of. */
+/** The part of a chart snapshot that an announcement is computed from. */
 export interface Announced {
   readonly context: NodeContext;
   matches(state: StateValue): boolean;
   hasTag(tag: 'waitsForOperator'): boolean;
 }
 
-/**
- * A node's announcement is a projection of its chart: nothing is said that the chart does not hold.
- */
+/** The announcement is derived from the charts alone, so it never says more than they know. */
 export function announcementOf(snapshot: Announced): Announcement {
   const status = statusOf(snapshot);
   const { identity, settings, data, etcdVersion } = snapshot.context;
@@ -38,7 +38,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     clientUrl: settings.clientUrl,
     requiredSize: identity.requiredSize,
     status,
-    // Earlier versions cannot, which matters only in a cluster that runs.
+    // Earlier versions lack these abilities, which only matter in a running cluster.
     ...(status === 'running' ? { copiesKeys: true, readsChanges: true } : {}),
     ...(claimsShutdown(snapshot) ? { claimsShutdown: true } : {}),
     // Peers must not write the data off before it is known what can be salvaged (S1).
@@ -73,22 +73,19 @@ export function announcementOf(snapshot: Announced): Announcement {
     ...diskSpaceOf(snapshot.context),
     ...(needsOperator(snapshot) ? { needsOperator: true } : {}),
     unreachable: unreachableFrom(snapshot.context),
-    // One that was adopted may be older than what would be started.
+    // An adopted etcd may be older than the binary that this node would start.
     etcdVersion: ownStatus(snapshot.context)?.version ?? etcdVersion,
     ...(isBoundToEtcd(snapshot.context) ? { etcdIsNamed: true } : {}),
     e2dVersion: settings.e2dVersion,
   };
 }
 
-/**
- * Tells whether a person is needed. If live data fills the database, one is, even during another
- * attempt to free space.
- */
+/** True while live data fills the database, even during another attempt to free space. */
 export function needsOperator(snapshot: Announced): boolean {
   return snapshot.hasTag('waitsForOperator') || liveDataFills(snapshot);
 }
 
-/** Left out where gossip needs the space for a plan. */
+/** Omitted when a plan needs the space in the gossip metadata. */
 function claimsShutdown(snapshot: Announced): boolean {
   const { settings, identity } = snapshot.context;
   return settings.snapshots !== null && identity.clusterId !== null && identity.plan === null;
@@ -104,7 +101,9 @@ function statusOf(snapshot: Announced): NodeStatus {
   return snapshot.matches('active') ? 'starting' : 'stopping';
 }
 
-/** Tells of the store only while this node looks for a cluster, begins or restores one. */
+/**
+ * Describes the backup store, but only while this node looks for, creates or restores a cluster.
+ */
 function storeOf(snapshot: Announced): Pick<Peer, 'storeUrl' | 'storeIsEmpty' | 'storeContent'> {
   const { settings, store, storeContent } = snapshot.context;
   const storeUrl = settings.snapshots?.url;
@@ -134,8 +133,8 @@ function marksFor(context: NodeContext): Pick<Peer, 'memberMarks'> {
 }
 
 /**
- * Tells whether the data here is an older copy, and not started (S22). Whatever else this node
- * waits for, the others need not wait for it.
+ * This node has an older copy of the data, and does not start it (S22). The other nodes need not
+ * wait for this node, whatever it is waiting for itself.
  */
 function isLeftBehind(snapshot: Announced): boolean {
   const { context } = snapshot;
@@ -146,32 +145,34 @@ function isLeftBehind(snapshot: Announced): boolean {
 }
 
 /**
- * S2: beside a cluster that serves, an older copy makes way. Where its machine has another address
- * now, that is up to the others: only at the old one could this node replace its member itself.
+ * An older copy steps aside for a cluster that serves (S2). If its machine has a new address, the
+ * other nodes must remove the member, because this node can only replace it from the old address.
  */
 function makesWay({ data, identity, answer }: NodeContext): boolean {
   const isOlder = data.kind === 'readable' && data.reached !== undefined;
   return isOlder && identity.movedFrom !== undefined && answer.kind === 'answers';
 }
 
-/** Members whose endpoints were silent when this node last asked them. */
+/** Returns the members that were unreachable at this node's last probe. */
 export function unreachableFrom({ observation }: NodeContext): readonly MemberId[] {
   if (!observation) return [];
   return observation.members.map(({ id }) => id).filter((id) => !observation.statuses[id]);
 }
 
-/** The chart has no clock, so the time of the latest check of the members stands in for now. */
+/**
+ * Charts have no clock, so the time of the last probe of the members is used as the current time.
+ */
 function isInCrashLoop({ crashes, observedAtMs }: NodeContext): boolean {
   const nowMs = observedAtMs ?? crashes?.atMs.at(-1) ?? 0;
   return recentCrashes(crashes, nowMs).length >= crashLoopCount;
 }
 
-/** Tells whether this node's snapshots fail again and again: one failure may pass by itself. */
+/** Only repeated failures count, because a single one may be transient. */
 function snapshotsFail(context: NodeContext): boolean {
   return context.backup.failures > 1 && snapshotsAreOurs(context);
 }
 
-/** What was ordered for a cluster goes before the version that a node of it, or a spare, names. */
+/** The version requested for a cluster overrides the one configured on a node or a spare. */
 function isBoundToEtcd({ settings, answer, identity }: NodeContext): boolean {
   const { settings: ordered } = (answer.kind === 'answers' ? answer.record : null) ?? identity;
   const isOrdered = ordered?.version !== undefined && settings.etcdIsPlaced !== true;

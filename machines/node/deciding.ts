@@ -56,13 +56,14 @@ const awaitMachinesGone = {
   },
 } as const;
 
-/** Facts come in until the decision table can say which of the six paths to take. */
+/** Collects facts until the decision table can choose one of the six paths. */
 export const deciding = nodeSetup.createStateConfig({
-  description: 'Gathers facts until a path is decided on; unknown is not bad (S1).',
+  description:
+    'Gathers facts until a path can be chosen. Unknown facts never count as failures (S1).',
   tags: ['deciding'],
   initial: 'surveying',
   entry: ['decideIfDataIsChecked'],
-  // Whoever acts on what he saw changes it: the next decision looks again.
+  // Acting on a decision changes the disk, so the next decision must check it again.
   exit: ['forgetDiskCheck'],
   invoke: [
     {
@@ -93,7 +94,8 @@ export const deciding = nodeSetup.createStateConfig({
     },
     'host.surveyed': [
       {
-        // Whoever has data does not ask the store (S9); whoever has lost it must.
+        // A node with data never reads the backup store (S9), but a node that has lost its data
+        // must.
         guard: withField('storeNeedChanges', 'survey'),
         target: '#node.active.deciding',
         reenter: true,
@@ -151,7 +153,7 @@ export const deciding = nodeSetup.createStateConfig({
   ],
   states: {
     surveying: {
-      description: 'Waits for facts: the decision says which are missing.',
+      description: 'Waits for more facts. The decision lists which are missing.',
       always: [
         { guard: 'successorIsNew', target: 'notingSuccessor', meta: { rule: 'S15' } },
         { guard: 'shutdownIsRecorded', target: 'awaitingSilence', meta: { rule: 'S29' } },
@@ -166,7 +168,8 @@ export const deciding = nodeSetup.createStateConfig({
       },
     },
     noting: {
-      description: 'Waits beside a cluster that it is not of: that is written down (S2).',
+      description:
+        'Records that this node waits next to a cluster that it does not belong to (S2).',
       invoke: {
         id: 'noteCluster',
         src: 'writeIdentity',
@@ -180,7 +183,7 @@ export const deciding = nodeSetup.createStateConfig({
       after: { settleRetry: { target: 'surveying' } },
     },
     notingSuccessor: {
-      description: 'Another cluster is in use in the place of its own: that is written down (S15).',
+      description: 'Records that another cluster has replaced this node’s cluster (S15).',
       invoke: {
         id: 'recordSuccessor',
         src: 'writeIdentity',
@@ -194,7 +197,7 @@ export const deciding = nodeSetup.createStateConfig({
       after: { settleRetry: { target: 'surveying' } },
     },
     doubting: {
-      description: 'Its member was removed, says etcd alone: nobody confirms it for a while (S1).',
+      description: 'etcd says that its member was removed. Waits for a peer to confirm that (S1).',
       always: [{ guard: 'removalIsNoLongerUnconfirmed', target: 'surveying' }],
       after: {
         removalDoubt: {
@@ -205,7 +208,7 @@ export const deciding = nodeSetup.createStateConfig({
       },
     },
     comparing: {
-      description: 'The store differs from node to node: does that last, or is it written to?',
+      description: 'The nodes see different snapshots. Waits in case an upload is in progress.',
       always: [{ guard: 'storesAreNoLongerCompared', target: 'surveying' }],
       after: {
         comparison: {
@@ -216,18 +219,20 @@ export const deciding = nodeSetup.createStateConfig({
       },
     },
     overdue: {
-      description: 'The other nodes are late: an operator should look, and they are waited for.',
+      description:
+        'Still waiting for the other nodes, which are late. An operator should investigate.',
       tags: ['danger', 'waitsForOperator'],
       always: { guard: 'nodesAreNoLongerMissing', target: 'surveying' },
     },
     contradicted: {
-      description: 'The address that it was started with is gone; it may yet come back (S22).',
+      description: 'The address that e2d was started with is gone. Waits for it to return (S22).',
       tags: ['danger'],
       always: { guard: 'decisionNoLongerRefuses', target: 'surveying' },
       after: { contradictionHeld: { target: '#node.failed', meta: { rule: 'S7' } } },
     },
     awaitingOperator: {
-      description: 'A rule forbids going on alone: the decision says which, and what would help.',
+      description:
+        'A safety rule requires an operator. The decision names the rule and the remedy.',
       tags: ['waitsForOperator'],
       always: [
         { guard: 'decisionNoLongerAsks', target: 'surveying' },
@@ -236,11 +241,12 @@ export const deciding = nodeSetup.createStateConfig({
       initial: 'asking',
       states: {
         asking: {
-          description: 'Nothing moves until a person acts, or what is seen changes.',
+          description: 'Waits until an operator acts or the facts change.',
           always: { guard: 'rivalIsNew', target: 'besideRival' },
         },
         besideRival: {
-          description: 'Another cluster is in use: does that last, or does it give way to ours?',
+          description:
+            'Another cluster is in use. Waits to see whether it steps down for this one.',
           always: { guard: 'rivalIsNoLongerNew', target: 'asking' },
           after: {
             rivalHeld: { target: '#node.active.deciding.notingSuccessor', meta: { rule: 'S15' } },
@@ -250,7 +256,8 @@ export const deciding = nodeSetup.createStateConfig({
     },
     presuming: {
       description:
-        'Members are missed that may have data: for as long as an operator chose, or until their cloud says that their machines are gone (S2).',
+        'Missing members may have data. Waits for the configured time, or until the cloud ' +
+        'provider reports their machines gone (S2).',
       tags: ['waitsForOperator'],
       entry: 'recordMissingMembers',
       invoke: awaitMachinesGone,
@@ -261,8 +268,7 @@ export const deciding = nodeSetup.createStateConfig({
       after: { presumeLost },
     },
     awaitingSilence: {
-      description:
-        'The cluster shut down cleanly. Its old members get the health-check timeout to return (S29).',
+      description: 'After a clean shutdown, gives the old members time to return (S29).',
       entry: 'recordMissingMembers',
       invoke: [
         awaitMachinesGone,

@@ -38,8 +38,8 @@ function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
 }
 
 /**
- * Decides anew from all facts; what the decision is shows in the state that follows. S2: once
- * somebody with data is heard, nobody is presumed lost any more.
+ * Runs the decision table on all facts. Once a node with data answers, no member is presumed lost
+ * any more (S2).
  */
 export function makeDecision(context: SupervisorContext): SupervisorUpdate {
   const decision = decide(lifecycleFacts(context));
@@ -48,12 +48,12 @@ export function makeDecision(context: SupervisorContext): SupervisorUpdate {
   return { decision, ...(dataIsHeard && { membersPresumedLost: null }) };
 }
 
-/** S1: nothing is decided on data that was not looked at since this node last acted on it. */
+/** Decides only if the data was checked after this node last acted on it (S1). */
 export function decideIfDataIsChecked(context: SupervisorContext): SupervisorUpdate {
   return context.dataIsSeen ? makeDecision(context) : { decision: null };
 }
 
-/** A bound node does not change its mind: its first reason stands until the plan is over. */
+/** A node that is bound by a plan keeps its decision until the plan ends. */
 export function decideUnlessBound(context: SupervisorContext): SupervisorUpdate {
   return context.identity.plan === null ? makeDecision(context) : {};
 }
@@ -89,7 +89,7 @@ export function decisionNoLongerRefuses(context: SupervisorContext): boolean {
   return !decisionRefuses(context);
 }
 
-/** A cluster is to begin, and not all of the required nodes are here. */
+/** A cluster is about to be created, but some required nodes are missing. */
 export function nodesAreMissing({ decision }: SupervisorContext): boolean {
   return decision?.kind === 'wait' && decision.rule === 'S7';
 }
@@ -98,7 +98,7 @@ export function nodesAreNoLongerMissing(context: SupervisorContext): boolean {
   return !nodesAreMissing(context);
 }
 
-/** etcd says that its member was removed, and nothing that was heard from others confirms it. */
+/** etcd says that its member was removed, but no other node confirms that. */
 export function removalIsUnconfirmed({ removedByCluster, decision }: SupervisorContext): boolean {
   return removedByCluster && decision?.kind === 'wait' && decision.rule === 'S1';
 }
@@ -111,7 +111,9 @@ export function doubtRemoval(_: SupervisorContext): SupervisorUpdate {
   return { removedByCluster: false };
 }
 
-/** The store holds other snapshots for other nodes: they may only have read it at other moments. */
+/**
+ * Other nodes see different snapshots, possibly because they read the backup store at other times.
+ */
 export function storesAreCompared({ decision }: SupervisorContext): boolean {
   return decision?.facts['isCompared'] === true;
 }

@@ -42,11 +42,10 @@ export function recordError(_: SupervisorContext, fault: Fault): SupervisorUpdat
   return { fault };
 }
 
-/** Takes in one look at this node's disks. */
 export function recordDiskCheck(context: SupervisorContext, survey: HostSurvey): SupervisorUpdate {
   const condemned = stillCondemned(context, survey);
   const data = dataSeen(context, survey, condemned);
-  // Nothing was ever acknowledged from here, so the launch may be made again (S18).
+  // This node never acknowledged a write, so the launch may be repeated (S18).
   const isUnused =
     data.kind === 'none' && (survey.abandonedStart || firstLaunchNeverServed(context));
   return {
@@ -64,20 +63,20 @@ export function recordDiskCheck(context: SupervisorContext, survey: HostSurvey):
   };
 }
 
-/** Takes in what the cloud has said of this machine since the start, if anything. */
+/** Records what the cloud provider has reported about this machine since the start. */
 export function recordPlace(
   { settings }: SupervisorContext,
   place: CloudPlace | undefined,
 ): SupervisorUpdate {
   if (place === undefined) return {};
   const { machineIsUnknown: _, ...known } = settings;
-  // A zone that the operator named stands.
+  // A zone that the operator configured takes precedence.
   return { settings: { ...place, ...known } };
 }
 
 /**
- * Returns etcd's verdict that its data is damaged, while it is about the same data: data that was
- * repaired or replaced is judged anew.
+ * Keeps etcd's verdict that the data is damaged for as long as the data is unchanged. Repaired or
+ * replaced data is checked again.
  */
 function stillCondemned(
   { condemned }: SupervisorContext,
@@ -92,7 +91,7 @@ function dataSeen(
   { data, check, checkError }: HostSurvey,
   condemned: SupervisorFacts['condemned'],
 ): OwnData {
-  // Whatever its files look like: an etcd runs on them.
+  // etcd is running on this data, so the state of the files does not matter.
   if (adoptedPid !== null) return data.kind === 'readable' ? data : anyData;
   const seen: OwnData = condemned ? { kind: 'unreadable', problem: condemned.problem } : data;
   if (seen.kind !== 'unreadable' || check === undefined) return seen;
@@ -111,14 +110,14 @@ export function forgetData(_: SupervisorContext): SupervisorUpdate {
 }
 
 /**
- * Marks the last look at disks and addresses as outdated: once we have acted, the program at our
- * addresses may be our own etcd.
+ * Marks the last check of disks and addresses as outdated. Once this node has acted, the process at
+ * its addresses may be its own etcd.
  */
 export function forgetDiskCheck(_: SupervisorContext): SupervisorUpdate {
   return { dataIsSeen: false, occupied: null, lostAddress: null };
 }
 
-/** S9: whoever has data restarts from it, and does not ask the store. */
+/** A node that has data restarts from it, and never reads the backup store (S9). */
 export function storeIsNeeded({ data, store }: Pick<NodeContext, 'data' | 'store'>): boolean {
   return data.kind !== 'readable' && store !== 'none';
 }
@@ -129,7 +128,7 @@ export function storeNeedChanges(context: SupervisorContext, survey: HostSurvey)
   );
 }
 
-/** S2: members that have taken another snapshot since they were missed are not lost. */
+/** Members that have taken a new snapshot since they went missing are not lost (S2). */
 export function recordBackupStore(
   { indexWhenMissed }: SupervisorContext,
   { fact, sentence, ...more }: StoreReading,
@@ -145,7 +144,9 @@ export function recordBackupStore(
   };
 }
 
-/** Forgets what the cluster and the store answered for the last decision: both are asked again. */
+/**
+ * Forgets the answers of the cluster and the backup store, so that the next decision asks again.
+ */
 export function forgetClusterAndStore({ store }: SupervisorContext): SupervisorUpdate {
   return {
     answer: { kind: 'silent' },

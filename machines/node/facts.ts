@@ -21,55 +21,55 @@ export interface SupervisorFacts {
   readonly settings: NodeSettings;
   readonly identity: Identity;
   readonly data: OwnData;
-  /** True when the data was looked at since this node last acted on it. Decisions wait for that. */
+  /** True if the data was checked after this node last acted on it. Decisions wait for that. */
   readonly dataIsSeen: boolean;
-  /** A sentence that names the program at an address our etcd is to listen at; null: none (S22). */
+  /** A message that names the process occupying one of etcd's addresses, or null (S22). */
   readonly occupied: string | null;
   readonly lostAddress: string | null;
-  /** Data that etcd itself refused as damaged; `stamp` is null until it was looked at again. */
+  /** Data that etcd rejected as damaged. `stamp` is null until the data is checked again. */
   readonly condemned: { readonly problem: string; readonly stamp: string | null } | null;
   readonly store: StoreFact;
-  /** The result of the store's last reading, as a sentence. */
+  /** A message that describes the last reading of the backup store. */
   readonly storeSentence: string | null;
   readonly storeOrigin: SnapshotOrigin | null;
-  /** The digest of what the store lists; null while that is not known. */
+  /** A digest of the backup store's listing, or null if it is unknown. */
   readonly storeContent: string | null;
   /** As in `LifecycleFacts`. */
   readonly storesDiffer: boolean;
-  /** The missing members that a restore waits for, by name. If they change, it waits anew. */
+  /** The names of the missing members that a restore waits for. A change restarts the wait. */
   readonly membersMissed: string | null;
-  /** The raft index of the newest snapshot when that wait began; null where it is not known. */
+  /** The raft index of the newest snapshot when that wait began, or null if it is unknown. */
   readonly indexWhenMissed: number | null;
   /**
-   * The missing members that were waited for long enough. Only these are presumed lost, and only
-   * until there is a sign of life of them.
+   * The missing members whose wait has expired. Only these are presumed lost, and only until they
+   * show a sign of life.
    */
   readonly membersPresumedLost: string | null;
   /** As in `LifecycleFacts`. */
   readonly shutdownCheck: ShutdownCheck | undefined;
-  /** The commands that lay in the store at the last look for a lost cluster; null: none. */
+  /** The commands in the backup store at the last check for a lost cluster, or null. */
   readonly commandsSeen: readonly string[] | null;
   readonly etcdVersion: string;
-  /** The version of the etcd that last ran on the data here; null where it is not known. */
+  /** The etcd version that last ran on this node's data, or null if it is unknown. */
   readonly lastEtcdVersion: string | null;
   readonly pid: number | null;
   readonly adoptedPid: number | null;
   readonly removedByCluster: boolean;
-  /** The other nodes in gossip, without the strangers. */
+  /** The other nodes in gossip, except for `strangers`. */
   readonly peers: readonly Peer[];
-  /** The nodes of unrelated clusters in gossip, which have no say here (S22). */
+  /** Nodes of unrelated clusters in gossip. Decisions ignore them (S22). */
   readonly strangers: readonly Peer[];
   readonly unheard: Unheard;
   /** As in the event `gossip.changed`. */
   readonly undiscovered: readonly string[];
   readonly answer: ClusterAnswer;
-  /** The cluster that took the place of ours, which has thereby ended (S15). */
+  /** The cluster that has replaced this node's cluster (S15). */
   readonly successor: ClusterId | null;
   readonly decision: Decision | null;
   readonly path: LifecyclePath | null;
-  /** The operator's order to this node about a restore. */
+  /** The restore request that an operator made on this node. */
   readonly order: RestoreOrder | null;
-  /** The number of plans that this node has proposed since it started; keeps their nonces apart. */
+  /** The number of plans that this node has proposed since it started. It makes nonces unique. */
   readonly proposals: number;
   readonly launch: EtcdLaunch | null;
   /** The last plan step and the last membership change that any chart has reported. */
@@ -79,5 +79,5 @@ export interface SupervisorFacts {
   readonly fault: Fault | null;
 }
 
-/** The data of an etcd that runs or is about to start: etcd itself will say whose data it is. */
+/** The data of an etcd that is running or about to start. etcd itself reports whose data it is. */
 export const anyData = { kind: 'readable', member: null } as const;

@@ -9,9 +9,9 @@ import type { EffectInput } from '../runtime/effect-input.ts';
 import { because } from '../runtime/effect-input.ts';
 
 /**
- * Returns the members of the cluster that is to be restored. They are looked for from the first
- * step on, for they may come back meanwhile (S2); those that an operator gave up, from the launch
- * on.
+ * Returns the members of the cluster to be restored. They are probed from the first step, because
+ * they may return meanwhile (S2). Those that an operator declared lost are probed only from the
+ * launch.
  */
 export function formerMembersIn({
   storeOrigin,
@@ -23,9 +23,9 @@ export function formerMembersIn({
 }
 
 /**
- * Returns the identity as one of the record's cluster: with its size, its parent and ancestors.
- * Whoever is admitted is where he is listed, and no copy; nothing that was remembered of other
- * clusters, or of an order for another size, outlasts that.
+ * Returns the identity with the size, parent and ancestors from the cluster record. An admitted
+ * node is at its listed address and is not a copy, so it drops what it remembered about other
+ * clusters and about a requested size.
  */
 export function ofLineage(identity: Identity, record: ClusterRecord | null): Identity {
   const { nodeId, name, peerUrl, memberId, clusterId, plan } = identity;
@@ -52,8 +52,8 @@ export function ofLineage(identity: Identity, record: ClusterRecord | null): Ide
 }
 
 /**
- * Returns the lineage of the cluster whose data is here (S15). One that was lost before its nodes
- * had written down what it is has that of its plan; a restore by hand can be done again, and is a
+ * Returns the lineage of the data on this node (S15). A cluster that was lost before its nodes
+ * recorded a lineage has that of its plan. A manual restore can be repeated, so it counts as a
  * copy.
  */
 export function lineageHere({ identity, data }: Pick<NodeContext, 'identity' | 'data'>) {
@@ -62,7 +62,7 @@ export function lineageHere({ identity, data }: Pick<NodeContext, 'identity' | '
   return hasData && !isCopy ? lineageOfNode(identity) : identity.lineage;
 }
 
-/** Returns the identity as it is written down once such a cluster is known by its plan alone. */
+/** Returns the identity to store for a cluster that is known only by its plan. */
 export function identityOfPlan(context: Pick<NodeContext, 'identity' | 'data'>): Identity {
   const { identity, data } = context;
   const lineage = lineageHere(context);
@@ -72,8 +72,8 @@ export function identityOfPlan(context: Pick<NodeContext, 'identity' | 'data'>):
 }
 
 /**
- * Returns the identity of a settled member. Its plan is dropped, since the cluster is known to
- * exist; only a plan to go back still binds.
+ * Returns the identity of a settled member. The plan is dropped because the cluster is known to
+ * exist, unless it is a rollback plan, which still binds the node.
  */
 export function settledIdentity(context: ClusterView): Identity {
   const { identity } = context;
@@ -88,8 +88,9 @@ export function settledIdentity(context: ClusterView): Identity {
 }
 
 /**
- * Returns the identity of a node whose launch was cut short before anything was acknowledged, or
- * before the restored data took its place: the plan may be launched again.
+ * Returns the identity with the launch undone, so that the plan can be launched again. It applies
+ * if the launch was interrupted before any write was acknowledged, or before the restored data was
+ * in place.
  */
 export function beforeLaunch(identity: Identity): Identity {
   const { plan } = identity;
@@ -107,13 +108,13 @@ export function takenBackRequest({
   };
 }
 
-/** Returns the lineages that this node remembers: its own, and that one's parent. */
+/** Returns this node's lineage and its parent, as far as it remembers them. */
 export function ownLineages({ identity }: Pick<NodeContext, 'identity'>): readonly string[] {
   const { lineage, parentLineage } = identity;
   return [lineage, parentLineage].filter((one) => typeof one === 'string');
 }
 
-/** Returns the facts that tell which of several clusters is this node's (S22). */
+/** Returns the facts that identify this node's cluster among several (S22). */
 export function seekerOf({
   identity,
   successor,

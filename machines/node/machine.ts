@@ -22,7 +22,7 @@ const decideAgain = { target: 'deciding', actions: 'forgetAnswer' } as const;
 const admitted = { target: 'makingRoom', actions: withData('becomeLearner') } as const;
 const completed = { target: 'running', actions: withData('recordLaunchFlags') } as const;
 
-/** Each path is a chart of its own. It runs while the supervisor is in the state for it. */
+/** Each path is a separate chart, which runs while the supervisor is in the matching state. */
 const paths = nodeSetup.createStateConfig({
   states: {
     restartingExisting: {
@@ -64,7 +64,7 @@ const paths = nodeSetup.createStateConfig({
       },
     },
     restoringFromSnapshot: {
-      description: 'restore-from-snapshot: the data is lost, or an operator asked for it (S4).',
+      description: 'restore-from-snapshot: the data is lost, or a restore was requested (S4).',
       invoke: supervise('restore-from-snapshot'),
       on: {
         'path.completed': completed,
@@ -106,7 +106,7 @@ const machine = nodeSetup.createMachine({
   options: { maxIterations: 100 },
   states: {
     preparing: {
-      description: 'Reads the machine: identity, data dir, binaries, an etcd that may still run.',
+      description: 'Reads the identity and the data directory, and looks for etcd.',
       invoke: {
         id: 'prepare',
         src: 'prepare',
@@ -146,13 +146,13 @@ const machine = nodeSetup.createMachine({
       on: { 'operator.stop.requested': { target: 'stopping', meta: { rule: 'S16' } } },
     },
     awaitingDisk: {
-      description: 'A disk is full, read-only or broken: it is tried again after a growing pause.',
+      description: 'A disk is full, read-only or broken. Retries with back-off.',
       tags: ['danger', 'waitsForOperator'],
       after: { restartBackoff: { target: 'preparing' } },
       on: { 'operator.stop.requested': { target: 'stopping', meta: { rule: 'S16' } } },
     },
     active: {
-      description: 'Takes part: gossips, decides, and runs etcd.',
+      description: 'Takes part in gossip, chooses a path, and runs etcd.',
       initial: 'deciding',
       invoke: [
         { id: 'observePeers', src: 'observePeers', input: null, onError: onObserverBroken },
@@ -161,7 +161,7 @@ const machine = nodeSetup.createMachine({
           id: 'expireMovedAside',
           src: 'expireMovedAside',
           input: because('S3', 'data that was moved aside must not fill up the disk'),
-          // It goes on for as long as the node takes part.
+          // The effect runs for as long as the node is active.
           onDone: { actions: [] },
           onError: onObserverBroken,
         },
@@ -170,7 +170,7 @@ const machine = nodeSetup.createMachine({
         'gossip.changed': { actions: { type: 'recordPeers', params: ({ event }) => event } },
         'gossipKeys.read': {
           guard: withField('gossipKeysAreNew', 'reading'),
-          // In every state alike, and without leaving it.
+          // New keys apply in every state, without a transition.
           actions: spawnChild('useGossipKeys', {
             id: 'useGossipKeys',
             input: ({ event }) => gossipKeysRequest(event),
@@ -204,9 +204,9 @@ const machine = nodeSetup.createMachine({
         'path.ended': 'stopped',
       },
     },
-    stopped: { description: 'Ended in order.', type: 'final', tags: ['ended'] },
+    stopped: { description: 'e2d stopped cleanly.', type: 'final', tags: ['ended'] },
     failed: {
-      description: 'Ended by a failure; the fault or the decision says which.',
+      description: 'e2d stopped because of a failure. The last error or decision gives the cause.',
       type: 'final',
       tags: ['ended'],
     },

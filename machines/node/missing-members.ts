@@ -7,13 +7,13 @@ import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import { formerMembersIn } from './identities.ts';
 import type { Prepared } from './prepared.ts';
 
-/** The members that a restore waits for, as the decision names them; null when for none. */
+/** Returns the members that the decision says a restore is waiting for, or null. */
 export function membersMissed({ decision }: Pick<NodeContext, 'decision'>): string | null {
   const missed = decision?.facts['membersMissed'];
   return typeof missed === 'string' ? missed : null;
 }
 
-/** The ids of their machines in their cloud; empty where one is not known. */
+/** Returns the cloud ids of those members' machines, or an empty list if any is unknown. */
 export function machinesMissed({ decision }: Pick<NodeContext, 'decision'>): readonly string[] {
   const missed = decision?.facts['machinesMissed'];
   return typeof missed === 'string' ? missed.split(' ') : [];
@@ -28,7 +28,7 @@ export function presumptionIsAllowed({ settings }: SupervisorContext): boolean {
   return (settings.snapshots?.presumeLostAfterMs ?? null) !== null;
 }
 
-/** Others are missed than before, or a newer snapshot shows that those are alive. */
+/** Different members are missing now, or a newer snapshot shows that the missing ones are alive. */
 export function missingMembersChanged(context: SupervisorContext): boolean {
   const index = context.storeOrigin?.raftIndex ?? null;
   return membersMissed(context) !== context.membersMissed || index !== context.indexWhenMissed;

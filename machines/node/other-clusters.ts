@@ -9,8 +9,8 @@ import { because } from '../runtime/effect-input.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 
 /**
- * Returns the cluster of the other nodes, by its own answer or by gossip; null for none. One that
- * never had the size that this node is for is none of its business.
+ * Returns the other nodes' cluster, from its own answer or from gossip, or null. A cluster that
+ * never had this node's configured size is ignored.
  */
 export function clusterBeside({ answer, peers, identity }: SupervisorContext): KnownCluster | null {
   const { requiredSize } = identity;
@@ -30,8 +30,8 @@ export function clusterBeside({ answer, peers, identity }: SupervisorContext): K
 }
 
 /**
- * A node without data waits beside a cluster that it is not, or no longer, a member of, and has not
- * written that down yet.
+ * This node has no data and waits next to a cluster that it is not a member of, and it has not
+ * recorded that yet.
  */
 export function standsByAnother(context: SupervisorContext): boolean {
   const { identity, data, decision, answer } = context;
@@ -43,8 +43,8 @@ export function standsByAnother(context: SupervisorContext): boolean {
 }
 
 /**
- * S2: records the cluster that this node waits beside: after a restart it would otherwise pass for
- * a new machine.
+ * Records the cluster that this node waits next to. After a restart, the node would otherwise look
+ * like a new machine (S2).
  */
 export function standByRequest(context: SupervisorContext): EffectInput<'writeIdentity'> {
   const { identity } = context;
@@ -55,7 +55,7 @@ export function standByRequest(context: SupervisorContext): EffectInput<'writeId
   };
 }
 
-/** Our data was given up for another cluster, and that is not written down yet. */
+/** This node's data was given up for another cluster, and that is not recorded yet. */
 export function successorIsNew(context: SupervisorContext): boolean {
   const { data, answer, identity } = context;
   const successor = data.kind === 'readable' ? successorIn(context, answer) : null;
@@ -63,8 +63,9 @@ export function successorIsNew(context: SupervisorContext): boolean {
 }
 
 /**
- * S15: a cluster is in use that was restored from ours, or in its place. That is written down:
- * after a loss of power everywhere, ours may be up first, and lacks what that one took.
+ * A cluster that was restored from this one, or in its place, is in use and not recorded yet. After
+ * a power loss on all machines, this cluster may start first although it lacks the other's writes
+ * (S15).
  */
 export function rivalIsNew(context: SupervisorContext): boolean {
   const { data, identity } = context;
@@ -76,10 +77,12 @@ export function rivalIsNoLongerNew(context: SupervisorContext): boolean {
   return !rivalIsNew(context);
 }
 
-/** S15: records the cluster that is in use in the place of ours: it may not be there next time. */
+/**
+ * Records the cluster that has replaced this one, because it may be unreachable next time (S15).
+ */
 export function successorRequest(context: SupervisorContext): EffectInput<'writeIdentity'> {
   const { identity, answer } = context;
-  // As the guards that lead here see them.
+  // This must match the guards that lead here.
   const successor = successorIn(context, answer) ?? rivalIn(context, heardAnswer(context));
   return {
     identity: successor === null ? identity : { ...identity, supersededBy: successor },
@@ -92,7 +95,7 @@ export function recordSuccessor(_: SupervisorContext, answer: ClusterAnswer): Su
   return { successor: heir && 'clusterId' in heir ? heir.clusterId : null };
 }
 
-/** S22: an etcd beside a second disk ends at once, before the two members elect one another. */
+/** If a member has two disks, etcd is killed at once, before the two can elect each other (S22). */
 export function yieldRequest(context: SupervisorContext): EffectInput<'stopEtcd'> {
   const { successor, identity, settings } = context;
   if (takeoverOf(context) !== null) {
@@ -112,7 +115,7 @@ export function yieldRequest(context: SupervisorContext): EffectInput<'stopEtcd'
   };
 }
 
-/** Takes only `withstood`: this node may have learned more about itself meanwhile. */
+/** Copies only `withstood`, because the rest of the identity may have changed during the write. */
 export function recordRivals(
   { identity }: SupervisorContext,
   { withstood }: Identity,

@@ -9,8 +9,8 @@ import { ofLineage } from './identities.ts';
 import { knowing } from './peers.ts';
 
 /**
- * Takes the identity as it was written to disk. A nonce is used up once a plan with it may have
- * been told to others.
+ * Records the identity that was written to disk. A nonce is used up as soon as a plan that contains
+ * it may have been announced.
  */
 export function recordIdentity(context: SupervisorContext, identity: Identity): SupervisorUpdate {
   const { identity: before, proposals } = context;
@@ -45,8 +45,9 @@ export function recordChangeOutcome(
 }
 
 /**
- * S22: a new node that was to replace the member listed at its address belongs to that cluster. The
- * member may be removed by now, and nothing else would tell this node from one of other clusters.
+ * A new node that was to replace the member listed at its address belongs to that cluster (S22).
+ * The member may be removed by now, and nothing else would distinguish this node from one of
+ * another cluster.
  */
 function whereListed({ identity, answer }: SupervisorContext): Identity {
   if (identity.clusterId !== null || answer.kind !== 'answers') return identity;
@@ -66,7 +67,7 @@ export function becomeLearner(
   };
 }
 
-/** Resumes an admission whose etcd has not started yet, with the members as they are now. */
+/** Resumes an admission whose etcd has not started yet, with the current member list. */
 export function resumeAdmission({ answer, identity }: SupervisorContext): SupervisorUpdate {
   return answer.kind === 'answers' ? { launch: launchAmong(answer.members, identity) } : {};
 }
@@ -115,7 +116,7 @@ export function recordLaunched(context: SupervisorContext, pid: number): Supervi
   return { pid, adoptedPid: null, data: launched };
 }
 
-/** Treats an etcd that ran on unwatched, while this node saw to a restore, as one to be adopted. */
+/** Marks an etcd that kept running unwatched, for example during a restore, for adoption. */
 export function keepEtcd({ pid, adoptedPid }: SupervisorContext): SupervisorUpdate {
   return { adoptedPid: pid ?? adoptedPid };
 }

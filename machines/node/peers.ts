@@ -11,7 +11,7 @@ import { because } from '../runtime/effect-input.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import type { NodeEvent } from './events.ts';
 
-/** S22: strangers are told apart where gossip comes in, so that nothing else has to. */
+/** Nodes of unrelated clusters are filtered out here, so that no other code has to (S22). */
 export function recordPeers(
   { identity, answer, data }: Pick<NodeContext, 'identity' | 'answer' | 'data'>,
   seen: {
@@ -31,7 +31,7 @@ export function recordPeers(
   };
 }
 
-/** Takes in news of this node's own cluster, and tells peers and strangers apart anew. */
+/** Applies new facts about this node's cluster, and sorts nodes into peers and strangers again. */
 export function knowing(
   context: SupervisorContext,
   news: Partial<Pick<NodeContext, 'identity' | 'answer'>>,
@@ -52,7 +52,7 @@ export function forgetAnswer(_: SupervisorContext): SupervisorUpdate {
   return { answer: { kind: 'silent' } };
 }
 
-/** Takes what was ordered of our cluster while our own etcd could not tell. */
+/** Records the desired state that was requested while this node's etcd could not report it. */
 export function recordDesiredState(
   context: SupervisorContext,
   answer: ClusterAnswer,
@@ -63,7 +63,7 @@ export function recordDesiredState(
   return identity === known ? {} : { identity, send: [message('settings.requested')] };
 }
 
-/** A file that cannot be used leaves everything as it was. */
+/** An unusable key file changes nothing. */
 export function gossipKeysAreNew(
   _: SupervisorContext,
   { inFile, inUse, problem }: GossipKeyReading,

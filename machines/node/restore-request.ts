@@ -20,8 +20,8 @@ export function withdrawRequest({ order }: SupervisorContext): SupervisorUpdate 
 }
 
 /**
- * An order to go back or to rebuild is given once. An approval stands while the store gives
- * trouble, and falls when the snapshot that it names is the trouble.
+ * A rollback or rebuild request is used only once. An approval survives errors of the backup store,
+ * but is dropped if the snapshot that it names is at fault.
  */
 export function finishRequest(context: SupervisorContext): SupervisorUpdate {
   const { order, fault } = context;
@@ -29,7 +29,7 @@ export function finishRequest(context: SupervisorContext): SupervisorUpdate {
   return order?.kind === 'approve' && !isUnfit ? {} : withdrawRequest(context);
 }
 
-/** A cluster that has no quorum writes nothing that an order could leave behind too late. */
+/** A cluster without quorum accepts no writes, so a late restore cannot discard any. */
 export function requestMayExpire({ order }: SupervisorContext): boolean {
   return order !== null && order.kind !== 'rebuild';
 }
@@ -51,7 +51,7 @@ export function recordRestoreFailure({ store }: SupervisorContext, fault: Fault)
   };
 }
 
-/** S4: what was launched is not in place yet, so the node stays bound to put it there. */
+/** The launched data is not in place yet, so the plan still binds the node to install it (S4). */
 export function resumeLaunch({ identity }: SupervisorContext): SupervisorUpdate {
   return { identity: beforeLaunch(identity) };
 }

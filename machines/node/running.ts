@@ -69,13 +69,12 @@ export const running = nodeSetup.createStateConfig({
 });
 
 /**
- * Ends the etcd of a cluster that was replaced, so that it takes no more writes that the new
- * cluster would lack; or one beside a second disk, at once, before the two elect one another. The
- * data stays for now (S3).
+ * Stops the etcd of a replaced cluster, so that it accepts no writes that the new cluster would
+ * lack. If a member has two disks, etcd is killed at once, before the two can elect each other. The
+ * data is kept for now (S3).
  */
 export const yielding = nodeSetup.createStateConfig({
-  description:
-    'This member’s etcd ends: another cluster took the place of ours (S15), or a member has two disks (S22).',
+  description: 'Stops etcd: the cluster was replaced (S15), or a member has two disks (S22).',
   invoke: {
     id: 'endReplacedEtcd',
     src: 'stopEtcd',

@@ -3,42 +3,44 @@ import type { MembershipPolicy } from '../membership/evidence.ts';
 import type { CloudPlace } from '../probe-facts.ts';
 
 /**
- * The settings of a node, with the random values drawn at start. They never change later, but for
- * the place in the cloud, which may become known late.
+ * The settings of a node, including random values drawn at startup. They never change, except for
+ * the cloud location, which may become known later.
  */
 export interface NodeSettings extends CloudPlace {
   readonly peerUrl: string;
-  /** The peer URL by both schemes, while the cluster goes from plain HTTP to TLS; else absent. */
+  /** The peer URL with both schemes. Only set during a migration from HTTP to TLS. */
   readonly peerUrls?: readonly string[];
   readonly clientUrl: string;
   readonly requiredSize: number;
   readonly policy: MembershipPolicy;
   /** The time that a learner must stay within the allowed lag before it is promoted. */
   readonly learnerSteadyMs: number;
-  /** The longest time that a learner that has caught up may take to serve; then etcd restarts. */
+  /** How long a caught-up learner may take to serve before its etcd is restarted. */
   readonly muteGraceMs: number;
-  /** The longest gap between two observations of one unbroken suspicion. */
+  /** A longer gap between two observations interrupts the evidence against a member. */
   readonly observationGapMs: number;
   readonly bootstrapTimeoutMs: number;
   readonly stopGraceMs: number;
   readonly keepEtcdOnExit: boolean;
-  /** Its member leaves the cluster whenever e2d is stopped in order. */
+  /** The member leaves the cluster whenever e2d stops cleanly. */
   readonly leavesOnExit?: true;
   /**
-   * The longest time for which a member may serve nobody so that its database is defragmented; 0,
-   * or absent: that is left to people.
+   * How long defragmentation may make a member unavailable. If 0 or absent, e2d does not defragment
+   * automatically.
    */
   readonly defragMaxStallMs?: number;
-  /** The operator named the version of etcd, or its programs; else it follows the cluster (S23). */
+  /**
+   * The operator configured etcd's version or binaries. Otherwise they follow the cluster (S23).
+   */
   readonly etcdIsNamed?: true;
-  /** Those programs are in a folder that he named: no order for the cluster gives it others. */
+  /** The binaries are in a configured directory, so no cluster-wide request replaces them. */
   readonly etcdIsPlaced?: true;
   readonly restorePolicy: 'auto' | 'manual';
-  /** Null: no store is configured. */
+  /** Null if no backup store is configured. */
   readonly snapshots: SnapshotSettings | null;
-  /** The service by which clients in Kubernetes find the cluster; absent where there is none. */
+  /** The service through which Kubernetes clients find the cluster, if any. */
   readonly kubernetesService?: KubernetesService;
-  /** Random for every start of e2d, 16 hexadecimal digits. */
+  /** 16 hexadecimal digits, drawn at random at every start of e2d. */
   readonly nonce: string;
   /** Random in [0, 1), for the jitter of back-offs. */
   readonly jitter: number;
@@ -46,20 +48,20 @@ export interface NodeSettings extends CloudPlace {
 }
 
 export interface SnapshotSettings {
-  /** The URL of the store, without secrets; absent in event logs of earlier versions. */
+  /** The URL of the backup store, without secrets. Absent in older event logs. */
   readonly url?: string;
   readonly intervalMs: number;
-  /** The time in which changes are to come into the store; absent where only snapshots are. */
+  /** The time within which changes should be uploaded. Absent if continuous backup is off. */
   readonly backupDelayMs?: number;
-  /** The time between two full snapshots while changes are stored. */
+  /** The interval between full snapshots during continuous backup. */
   readonly fullIntervalMs?: number;
-  /** Snapshots are taken by a schedule, of which `intervalMs` is the longest pause. */
+  /** Snapshots follow a schedule, and `intervalMs` is its longest gap. */
   readonly isScheduled?: true;
-  /** The age at which the latest proof must be followed by a new one; null: no automatic proofs. */
+  /** The interval between restore tests, or null if they do not run automatically. */
   readonly verifyIntervalMs: number | null;
-  /** The time after which missing members of a lost cluster are presumed lost too; null: never. */
+  /** When missing members of a lost cluster are presumed lost too. Null means never. */
   readonly presumeLostAfterMs: number | null;
-  /** Other tools order the cluster about through files in the store. */
+  /** Other tools control the cluster through files in the backup store. */
   readonly controlStore?: true;
 }
 

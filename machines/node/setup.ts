@@ -210,7 +210,7 @@ const baseSetup = chartSetup({
     restartBackoff: (context) => backoffMs(context.failedPreparations, restartBoundsMs, context),
     bootstrapTimeout: ({ settings }) => settings.bootstrapTimeoutMs,
     settleRetry: (context) => backoffMs(0, [1_000, 1_000], context),
-    // A proxy could tell all nodes wrongly that they were removed. So each starts etcd again.
+    // A proxy could wrongly tell all nodes that they were removed, so each starts etcd again.
     removalDoubt: (context) => backoffMs(context.failedStarts, [5_000, 60_000], context),
     // All nodes read the backup store every two seconds, and gossip the result.
     comparison: 10_000,
@@ -226,7 +226,7 @@ const orderDeadlineMs = 3_600_000;
 
 export const nodeSetup = baseSetup.extend({
   actions: {
-    /** A restore request expires, whatever the node does meanwhile. A new one restarts the timer. */
+    /** A restore request expires in any state. A new request restarts the timer. */
     startRequestDeadline: raise(
       { type: 'operator.restore.lapsed' },
       { delay: orderDeadlineMs, id: 'orderDeadline' },

@@ -10,7 +10,7 @@ import { settingsAnew } from '../rolling-restart/next-settings.ts';
 import type { EffectInput } from '../runtime/effect-input.ts';
 import { because } from '../runtime/effect-input.ts';
 
-/** What the two paths share that agree on a plan with the other nodes. */
+/** The facts shared by the two paths that agree on a plan with the other nodes. */
 export const planView = [
   'settings',
   'identity',
@@ -67,7 +67,7 @@ export function planPinRequest(context: PlanContext): EffectInput<'writeIdentity
   };
 }
 
-/** The identity as it must be on disk before the plan's step may show (S7). */
+/** Returns the identity that must be on disk before the plan's step is announced (S7). */
 function identityAfterStep(context: PlanContext): Identity {
   const { identity, planStep: step, order } = context;
   switch (step?.kind) {
@@ -91,18 +91,18 @@ function identityAfterStep(context: PlanContext): Identity {
   }
 }
 
-/** S29: pinned with the plan, so that a coordinator that restarts still claims the record. */
+/** Saved with the plan, so that a coordinator that restarts still claims the record (S29). */
 function shutdownToClaim({ decision, storeOrigin }: PlanContext): Pick<Identity, 'takesOver'> {
   const shutdown = storeOrigin?.shutdown;
   if (decision?.rule !== 'S29' || shutdown === undefined) return {};
   return { takesOver: { lineage: shutdown.lineage, number: shutdown.number } };
 }
 
-/** S5: a restored cluster is another one: nothing of the old member is this node's any more. */
+/** A restored cluster is a new cluster, so this node keeps nothing of its old member (S5). */
 function asNew(context: PlanContext, { snapshot }: BootstrapPlan): Identity {
   const { identity, storeOrigin } = context;
   if (snapshot === undefined) return identity;
-  // The record of the new one is to name those before it.
+  // The new cluster's record must list its ancestors.
   const ancestors = ancestorsOf(identity);
   return {
     ...ofLineage(identity, null),
@@ -117,7 +117,8 @@ function asNew(context: PlanContext, { snapshot }: BootstrapPlan): Identity {
 export function launchFromPlan({ identity }: PlanContext) {
   const plan = identity.plan?.plan;
   const launch: EtcdLaunch | undefined = plan && {
-    // With its data in place etcd ignores this. Without, it must not start an empty cluster (S4).
+    // etcd ignores this if its data is in place. Without data, it must not start an empty cluster
+    // (S4).
     clusterState: plan.snapshot === undefined ? 'new' : 'existing',
     initialCluster: initialClusterOf(plan),
     clusterToken: plan.id,

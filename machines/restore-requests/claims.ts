@@ -3,12 +3,12 @@ import type { Peer } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
 
 /**
- * The number of failures after which the others need not wait for this node. A store that is away
- * for a moment, or an etcd that ends, is no reason to drop an order.
+ * After this many failures, the other nodes need not wait for this one. A brief outage of the
+ * backup store or one exit of etcd is no reason to drop a request.
  */
 const attemptsToGoBack = 5;
 
-/** Finds the peer that has our cluster go back, while this node has not agreed to it. */
+/** Finds the peer that announces a rollback which this node has not agreed to. */
 export function claimantOf({
   peers,
   identity,
@@ -17,12 +17,12 @@ export function claimantOf({
   return peers.find((peer) => proposesToReplace(peer, identity));
 }
 
-/** Tells whether this node was asked to go back with its cluster, and has failed to, repeatedly. */
+/** This node was asked to roll back with its cluster, and has failed repeatedly. */
 export function cannotGoBack(context: NodeContext): boolean {
   return context.failedRestores >= attemptsToGoBack && claimantOf(context) !== undefined;
 }
 
-/** Returns the nodes of this node's own plan to go back that say that they cannot follow it. */
+/** Returns the nodes in this node's rollback plan that report that they cannot take part. */
 export function unableToGoBack({
   peers,
   identity,
@@ -34,8 +34,8 @@ export function unableToGoBack({
 }
 
 /**
- * Returns the nodes, by name, that do not say that they have the etcd which all keys are to be
- * copied for; none without such an order to this node.
+ * Returns the names of the nodes that do not report having the etcd version to copy all keys for.
+ * Empty unless this node has such a request.
  */
 export function withoutEtcdForCopy(
   context: Pick<NodeContext, 'peers' | 'identity' | 'order' | 'fetchedEtcd'>,

@@ -24,8 +24,8 @@ function uncheckedClaims({ peers, identity, vouchedPlan }: RequestsContext): rea
 }
 
 /**
- * Finds the peer whose claim in gossip, that our cluster is to go back, is to be checked next.
- * Claims that were never checked come first: nobody can hide an order behind a false claim.
+ * Finds the peer whose announced rollback is checked next. Unchecked claims come first, so that a
+ * false claim cannot hide a real request.
  */
 function claimToCheck(context: RequestsContext): Peer | undefined {
   const claims = uncheckedClaims(context);
@@ -38,25 +38,25 @@ export function restoreHasFailed({ failedRestores }: RequestsContext): boolean {
   return failedRestores > 0;
 }
 
-/** There is a claim to check that our cluster is to go back. Only one with quorum can tell. */
+/** An announced rollback needs to be checked, which requires quorum. */
 export function claimIsUnchecked(context: RequestsContext): boolean {
   return quorumIsHeld(context) && claimToCheck(context) !== undefined;
 }
 
-/** The nodes whose claims were refused, or could not be followed, no longer make them. */
+/** The nodes whose rollbacks were refused or failed no longer announce them. */
 export function claimsAreOver(context: RequestsContext): boolean {
   const { refusedClaims, failedRestores } = context;
   return refusedClaims.length + failedRestores > 0 && claimToCheck(context) === undefined;
 }
 
-/** This node has begun to go back with its cluster, and nobody wants that any more. */
+/** This node has started a rollback that is no longer requested. */
 export function rollbackIsCancelled(context: RequestsContext): boolean {
   const { identity, vouchedPlan, failedRestores } = context;
   const hasBegun = vouchedPlan !== null || failedRestores > 0;
   return hasBegun && identity.plan === null && claimantOf(context) === undefined;
 }
 
-/** Asks the cluster whether it has the order that is claimed in gossip. */
+/** Asks the cluster whether the rollback announced in gossip was really requested. */
 export function claimRequest(context: RequestsContext): EffectInput<'vouchForOrder'> {
   const claim = claimToCheck(context);
   const { id = '', proposal } = claim?.plan ?? {};

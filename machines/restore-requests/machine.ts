@@ -24,21 +24,20 @@ const chart = chartSetup({
 });
 
 /**
- * The region that watches for an order to take this cluster back to a snapshot. Gossip can only
- * claim that there is one: the cluster itself is asked for the order before this node stops tending
- * its etcd. A node that is bound by such a plan runs and tends its etcd until the plan asks
- * something of it.
+ * Gossip can only claim that a rollback was requested, so this node confirms that with the cluster
+ * before it stops managing its etcd. A node that is bound by a rollback plan keeps managing etcd
+ * until the plan needs it to act.
  */
 const active = chart.createStateConfig({
-  description: 'Whether the cluster is to go back: on its own word, never on that of gossip (S2).',
+  description: 'Watches for rollbacks. Trusts only the cluster, never gossip alone (S2).',
   initial: 'choosing',
   states: {
     choosing: {
-      description: 'Did a step of going back fail just now?',
+      description: 'Checks whether a rollback step has just failed.',
       always: [{ guard: 'restoreHasFailed', target: 'pausing' }, { target: 'heeding' }],
     },
     heeding: {
-      description: 'Nobody asks anything of this node, as far as the cluster knows.',
+      description: 'No confirmed rollback needs this node.',
       always: [
         {
           guard: 'isCalledBack',
@@ -51,7 +50,7 @@ const active = chart.createStateConfig({
       ],
     },
     clearing: {
-      description: 'What was fetched and restored for it would only fill the disk of the database.',
+      description: 'Deletes the data staged for a cancelled rollback, to free disk space.',
       invoke: {
         id: 'discardStaged',
         src: 'discardStaged',
@@ -64,7 +63,7 @@ const active = chart.createStateConfig({
       },
     },
     asking: {
-      description: 'A node says that the cluster is to go back: does the cluster say so too?',
+      description: 'A peer announces a rollback. Asks the cluster to confirm it.',
       invoke: {
         id: 'askForOrder',
         src: 'vouchForOrder',
@@ -82,7 +81,7 @@ const active = chart.createStateConfig({
       },
     },
     pausing: {
-      description: 'It does not, or a step failed: all is looked at again, after growing pauses.',
+      description: 'The rollback was not confirmed, or a step failed. Retries with back-off.',
       always: { guard: 'claimsAreOver', target: 'heeding', actions: 'forgetClaims' },
       after: { claimRetry: { target: 'heeding' } },
     },

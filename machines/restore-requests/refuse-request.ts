@@ -29,12 +29,12 @@ const notSettled = 'this node is no settled voter of a cluster with quorum';
 
 const allMustRun = 'to go back, every one of them must';
 
-/** Tells whether a refusal is one that also occurs for a few seconds after nodes have started. */
+/** Some refusals also occur for a few seconds after the nodes have started. */
 export function mayPassAfterStart(refusal: string): boolean {
   return refusal === notSettled || refusal.endsWith(allMustRun);
 }
 
-/** Returns a sentence on why an operator's order cannot be carried out now; null when it can. */
+/** Returns why an operator's request cannot be carried out now, or null if it can. */
 export function refuseOrder(context: RequestView, order: RestoreOrder): string | null {
   if (order.kind === 'callOff') return refuseCallingOff(context, order);
   const { plan, lineage } = context.identity;
@@ -51,8 +51,8 @@ export function refuseOrder(context: RequestView, order: RestoreOrder): string |
 }
 
 /**
- * Only the coordinator can have committed; while it is alive, it is the one to ask. Until it has,
- * it takes its own order back.
+ * Only the coordinator can have committed, so a cancellation must go to it while it is alive.
+ * Before the commit, it can cancel its own request.
  */
 function refuseCallingOff(context: RequestView, order: RestoreOrder): string | null {
   const { identity, peers } = context;
@@ -134,7 +134,7 @@ function refuseCopying(context: RequestView, mates: readonly Peer[]): string | n
   if (context.identity.wantedSettings !== undefined) {
     return 'an earlier order for the etcd of all members is still carried out';
   }
-  // S2: whoever frees space takes alarms back, and one of them is to shut clients out.
+  // Freeing space disarms alarms, including the one that blocks writes for a restore (S2).
   if (writesAreRefused(context)) return 'the database is full: first there must be room in it';
   const unable = mates.filter(({ copiesKeys }) => copiesKeys !== true).map(({ name }) => name);
   return unable.length === 0
@@ -155,7 +155,7 @@ function refuseRebuilding(context: RequestView, order: RestoreOrder): string | n
   return `${running.map(({ name }) => name).join(', ')} says that the cluster has quorum`;
 }
 
-/** S15: nobody gives up writes of this node that he was not shown. */
+/** An operator can only discard writes of this node that they were shown (S15). */
 function refuseUnseenWrites(context: RequestView, { ownRevision }: RestoreOrder): string | null {
   if (ownRevision === undefined || context.data.kind === 'none') return null;
   const revision = recoverableRevision(context);

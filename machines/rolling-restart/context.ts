@@ -25,7 +25,7 @@ export const restartContext = defineContext({
   keeps: {
     /** The mark of the requested settings before which a snapshot was taken. */
     securedSettings: null as string | null,
-    /** The number of attempts in a row to take that snapshot that failed. */
+    /** The number of consecutive failed attempts to take that snapshot. */
     failedSnapshots: 0,
   },
   reads: [...settingsView, 'certificates', 'pid'],

@@ -22,15 +22,15 @@ export function certificatesGoFirst(context: RestartContext): boolean {
   return rotationHasWork(context) || renewalIsDue(context);
 }
 
-/** etcd takes up other authorities, and settings that all members share, only at its start. */
+/** etcd loads new CAs and cluster-wide settings only when it starts. */
 export function restartIsDue(context: RestartContext): boolean {
   return isSettled(context) && (etcdHasOutdatedCas(context) || settingsAreDue(context));
 }
 
 /**
- * Our e2d sees no quorum, and etcd trusts other authorities than its files name: a restart may be
- * all that it needs. Files that refuse the other nodes would cut etcd off instead: it may refuse
- * e2d alone, and still have its vote.
+ * e2d sees no quorum, and etcd trusts other CAs than those in its files, so a restart may be
+ * enough. This is false if the files would reject the other nodes: etcd may be rejecting only e2d
+ * and still be voting, and a restart would cut it off.
  */
 export function etcdMayBeCutOff(context: RestartContext): boolean {
   const refusesOthers = context.certificates.reading?.refusesOthers === true;
@@ -53,12 +53,12 @@ export function lockIsGranted(_: RestartContext, outcome: TurnOutcome): boolean 
   return outcome.kind === 'granted';
 }
 
-/** Another version of etcd is ordered, and its programs are not here yet. */
+/** Another etcd version is requested, and this node does not have its binaries yet. */
 export function binaryIsMissing(context: RestartContext): boolean {
   return isSettled(context) && versionToFetch(context) !== null;
 }
 
-/** The first member is about to get another version, and the store has no snapshot of before. */
+/** The first member is about to change version, and no snapshot was taken for that yet. */
 export function upgradeNeedsSnapshot(context: RestartContext): boolean {
   const { settings, securedSettings } = context;
   if (settings.snapshots === null || !versionChanges(context)) return false;
@@ -66,7 +66,7 @@ export function upgradeNeedsSnapshot(context: RestartContext): boolean {
   return restartIsDue(context) && noneRunsAsRequested(context);
 }
 
-/** An earlier minor version is next here: etcd has to take the data there before it can start. */
+/** This member is next to run an earlier minor version, so etcd must downgrade the data first. */
 export function dataNeedsDowngrade(context: RestartContext): boolean {
   return isSettled(context) && settingsAreDue(context) && versionGoesDown(context);
 }
@@ -79,12 +79,12 @@ export function restartedEtcdIsDown(context: RestartContext): boolean {
   return !restartedEtcdServes(context);
 }
 
-/** Another version serves here: it is watched for a while before the next member gets it. */
+/** The new version serves here. It is watched for a while before the next member restarts. */
 export function newVersionHasServed(context: RestartContext): boolean {
   return versionChanges(context) && restartedEtcdServes(context);
 }
 
-/** All members run the very version ordered: nobody waits for the end of this turn. */
+/** All members run exactly the requested version, so none is waiting for the restart lock. */
 export function noMemberIsNext(context: RestartContext): boolean {
   const { version } = settingsOrdered(context.identity);
   return allRunAsRequested(context) && requestedVersion(context) === version;
@@ -95,8 +95,8 @@ export function lockIsLost({ restart: { turn } }: RestartContext): boolean {
 }
 
 /**
- * etcd has served again since it was restarted. Earlier probes do not count: they were forgotten
- * when it ended.
+ * etcd has served since its restart. Earlier probes do not count, because they were cleared when it
+ * stopped.
  */
 export function restartedEtcdServes(context: RestartContext): boolean {
   return context.restart.turn?.isUsed === true && quorumIsHeld(context);

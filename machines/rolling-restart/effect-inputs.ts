@@ -27,8 +27,8 @@ export function binaryRequest(context: RestartContext): EffectInput<'fetchEtcd'>
 }
 
 /**
- * Asks for the etcd that all keys are to be copied for. The cluster holds the order for it as one
- * to go back: gossip alone makes no node work.
+ * Requests the etcd version that all keys are to be copied for. As for a rollback, the cluster must
+ * confirm the request, so that gossip alone cannot make a node do work.
  */
 export function fetchForCopy(
   { identity }: Pick<NodeContext, 'identity'>,
@@ -53,7 +53,7 @@ export function storageRequest(context: RestartContext): EffectInput<'lowerStora
   };
 }
 
-/** Asks for a turn through our own etcd: a node that cannot reach that one gets no turn. */
+/** Requests the restart lock through this node's etcd. A node that cannot reach it gets no lock. */
 export function lockRequest(context: RestartContext): EffectInput<'takeTurn'> {
   const { flags, version } = nextSettings(context.identity);
   const settings = {

@@ -86,12 +86,11 @@ const chart = chartSetup({
 
 /** etcd reads its CAs, its flags and its binary only when it starts. */
 const active = chart.createStateConfig({
-  description: 'Restarts this member when it is its turn, one member at a time (S14).',
+  description: 'Restarts this member while it holds the restart lock (S14).',
   initial: 'resuming',
   states: {
     resuming: {
-      description:
-        'Did etcd end in the middle of its turn? The next member waits for the end of that.',
+      description: 'Checks whether etcd exited while this node held the restart lock.',
       always: [
         { guard: 'etcdWasStopped', target: 'restarting', meta: { rule: 'S14' } },
         { target: 'watching' },
@@ -111,8 +110,7 @@ const active = chart.createStateConfig({
       ],
     },
     cutOff: {
-      description:
-        'etcd has no quorum, and trusts others than its files name: nobody can grant it a turn.',
+      description: 'etcd has no quorum and trusts outdated CAs. Will restart without the lock.',
       tags: ['danger'],
       always: { guard: 'etcdIsNotCutOff', target: 'watching' },
       after: {
@@ -120,7 +118,7 @@ const active = chart.createStateConfig({
       },
     },
     fetching: {
-      description: 'Another version of etcd is ordered: every member gets it before one restarts.',
+      description: 'Downloads the requested etcd version. All nodes need it before any restarts.',
       invoke: {
         id: 'fetchEtcd',
         src: 'fetchEtcd',
@@ -136,7 +134,7 @@ const active = chart.createStateConfig({
       },
     },
     securing: {
-      description: 'A snapshot before the first member gets another version of etcd.',
+      description: 'Takes a snapshot before the first member changes version.',
       invoke: {
         id: 'secureBeforeUpgrade',
         src: 'takeSnapshot',
@@ -153,8 +151,8 @@ const active = chart.createStateConfig({
       },
     },
     lowering: {
-      description: 'etcd takes its data to an earlier version, whose programs can then go on.',
-      // Otherwise it would begin that way again after it was called off.
+      description: 'etcd downgrades its data, so that the earlier version can read it.',
+      // Otherwise the downgrade would start again after it was cancelled.
       always: { guard: 'downgradeIsCancelled', target: 'watching' },
       invoke: {
         id: 'lowerStorage',
@@ -168,7 +166,7 @@ const active = chart.createStateConfig({
       },
     },
     asking: {
-      description: 'Asks the cluster for its turn to restart etcd, under the lock on membership.',
+      description: 'Requests the restart lock.',
       invoke: {
         id: 'takeTurn',
         src: 'takeTurn',
@@ -193,7 +191,7 @@ const active = chart.createStateConfig({
       },
     },
     restarting: {
-      description: 'It is this node’s turn: etcd hands over, ends and starts, and serves again.',
+      description: 'Transfers leadership, restarts etcd, and waits until it serves again.',
       always: [
         { guard: 'lockIsLost', target: 'pausing' },
         { guard: 'stoppedWithoutLock', target: 'watching' },
@@ -203,7 +201,7 @@ const active = chart.createStateConfig({
       after: { turnDeadline: { target: 'pausing' } },
     },
     proving: {
-      description: 'Another version of etcd serves: the next member waits to see that it goes on.',
+      description: 'Checks that the new version keeps serving before the next member restarts.',
       always: [
         { guard: 'restartedEtcdIsDown', target: 'restarting' },
         { guard: 'noMemberIsNext', target: 'yielding' },
@@ -211,7 +209,7 @@ const active = chart.createStateConfig({
       after: { trial: { target: 'yielding' } },
     },
     yielding: {
-      description: 'The next node may have its turn.',
+      description: 'Releases the restart lock for the next node.',
       invoke: {
         id: 'yieldTurn',
         src: 'yieldTurn',
@@ -224,7 +222,8 @@ const active = chart.createStateConfig({
       },
     },
     pausing: {
-      description: 'Another node has its turn, a rule forbids it for now, or it failed.',
+      description:
+        'The lock is busy, a safety rule forbids the restart, or a step failed. Retries.',
       after: { certificateRetry: { target: 'watching' } },
     },
   },

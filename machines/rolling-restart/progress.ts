@@ -10,22 +10,22 @@ import type { Fallback } from './fallback.ts';
 import { describeFallback, withdrawalAdvice, withFullStop } from './fallback.ts';
 import { markOf, nextSettings, unmarked } from './next-settings.ts';
 
-/** The mark of the settings that are ordered for our member now. */
+/** The mark of the settings that are currently requested for this member. */
 export function requestedMark({ identity }: Pick<NodeContext, 'identity'>): string {
   return markOf(nextSettings(identity), identity.memberId);
 }
 
-/** Tells whether etcd did not start here with the settings that are ordered now. */
+/** etcd failed to start on this node with the currently requested settings. */
 export function refusesSettings(context: SettingsView): boolean {
   return context.refusedSettings !== null && context.refusedSettings === requestedMark(context);
 }
 
-/** A download can fail by chance, so it counts as a blocker only after this many attempts. */
+/** A download can fail transiently, so it counts as a blocker only after this many attempts. */
 const downloadAttempts = 3;
 
 /**
- * S27: returns why the preflight keeps this node from restarting with the requested settings, in
- * words that follow "etcd on NAME". Returns null if it does not.
+ * Returns why the preflight blocks a restart with the requested settings, or null (S27). The text
+ * follows "etcd on NAME".
  */
 function ownBlocker(context: SettingsView): string | null {
   const { settingsBlocker, refusedSettings } = context;
@@ -45,8 +45,8 @@ function ownFallback(context: SettingsView): Fallback | null {
 }
 
 /**
- * The settings for our etcd's next start: those ordered or, where it refused them, or another
- * version is still to be fetched for its turn, those of before.
+ * Returns the settings for etcd's next start. These are the requested ones, or the previous ones if
+ * etcd rejected those or the new version still has to be downloaded.
  */
 function ownSettings(context: SettingsView): EtcdSettings {
   const { identity, fetchedEtcd, etcdVersion } = context;
@@ -59,13 +59,13 @@ function ownSettings(context: SettingsView): EtcdSettings {
   return nextSettings(refusesSettings(context) || !isDue ? reached : identity);
 }
 
-/** S23: tells whether an earlier minor version is ordered, to which etcd takes its data first. */
+/** An earlier minor version is requested, so etcd must downgrade its data first (S23). */
 export function versionGoesDown({ identity }: Pick<NodeContext, 'identity'>): boolean {
   const [from, to] = [identity.settings?.version, requestedVersion({ identity })];
   return from !== undefined && to !== null && hasDowngrade(from, to);
 }
 
-/** S23: an earlier version starts only in a turn: before it, the data is made that of it. */
+/** An earlier version may only start under the restart lock, after the data is downgraded (S23). */
 function waitsForStorage(context: SettingsView): boolean {
   const { etcdVersion, restart } = context;
   const { turn } = restart;
@@ -74,13 +74,13 @@ function waitsForStorage(context: SettingsView): boolean {
   return !isLowered || turn === null || turn.leaseId === null || !turn.isUsed;
 }
 
-/** The minor version that is ordered now, such as `3.5`; empty for none. */
+/** Returns the requested minor version, such as `3.5`, or an empty string. */
 export function requestedMinor(context: Pick<NodeContext, 'identity'>): string {
   const version = requestedVersion(context);
   return version === null ? '' : minorOf(version);
 }
 
-/** The settings for a launch of etcd, with their mark; none where there are none. */
+/** Returns the settings for a launch of etcd and their mark, if there are any. */
 export function settingsOfLaunch(
   context: SettingsView,
 ): Pick<EtcdLaunch, 'settings' | 'isVersionChange' | 'fallback'> {
@@ -98,21 +98,21 @@ export function settingsOfLaunch(
 }
 
 /**
- * Tells whether our etcd is the next to restart with other settings. The leader is the last one, so
- * that only one hand-over is needed. Nobody goes on once etcd has refused them on one of the nodes.
+ * This member is the next to restart with new settings. The leader goes last, so that leadership
+ * moves only once. The rolling restart stops if etcd rejects the settings on any node.
  */
 export function settingsAreDue(context: SettingsView): boolean {
   const { startedWith, identity, observation } = context;
-  // Nearly always nothing is ordered, and this is asked at every step of the chart.
+  // This runs at every step of the chart, and almost always nothing is requested.
   if (startedWith === requestedMark(context) || refusesSettings(context)) return false;
   if (cannotRun(nextSettings(identity), context)) return false;
-  // A member that came while nothing was ordered has nobody to wait for.
+  // A member that joined while nothing was requested does not have to wait for the others.
   if (identity.wantedSettings === undefined) return true;
   const members = observation?.members ?? [];
   if (members.some((member) => isRefusedBy(member, context))) return false;
   if (withoutBinary(members, context).length > 0) return false;
-  // Nobody gets a turn while another member is away, or joins (S14), and who asks in vain asks less
-  // often.
+  // The lock is denied while another member is down or joining (S14), and each denial lengthens the
+  // back-off.
   const healthy = healthyVoters(members, observation?.statuses ?? {});
   if (healthy.length < members.length) return false;
   const leaderId = ownStatus(context)?.leaderId;
@@ -124,7 +124,7 @@ export function settingsAreDue(context: SettingsView): boolean {
   return next?.id === identity.memberId;
 }
 
-/** S23: never is an etcd ended for a version that cannot go on with its data. */
+/** etcd is never stopped for a version that cannot read its data (S23). */
 function cannotRun({ version }: EtcdSettings, context: SettingsView): boolean {
   const running = ownStatus(context)?.version;
   if (version === undefined || running === undefined || versionGoesDown(context)) return false;
@@ -134,20 +134,20 @@ function cannotRun({ version }: EtcdSettings, context: SettingsView): boolean {
   return misfitOfMember(version, running, all) !== null;
 }
 
-/** The version of etcd that every member is to have now by an order; null where none is named. */
+/** Returns the etcd version that is requested for all members, or null. */
 export function requestedVersion({ identity }: Pick<NodeContext, 'identity'>): string | null {
   return identity.wantedSettings === undefined ? null : (nextSettings(identity).version ?? null);
 }
 
-/** Tells whether that is another one than before. */
+/** The requested version differs from the previous one. */
 export function versionChanges(context: Pick<NodeContext, 'identity'>): boolean {
   const version = requestedVersion(context);
   return version !== null && version !== context.identity.settings?.version;
 }
 
 /**
- * Tells whether a member with this version needs other programs for what is ordered. Where no other
- * version is, any patch level of the same minor version will do, as at every start.
+ * A member with this version needs different binaries for the request. Unless the request changes
+ * the version, any patch release of the same minor version is enough, as at every start.
  */
 function lacksBinary(running: string | undefined, context: SettingsView): boolean {
   const version = requestedVersion(context);
@@ -155,15 +155,16 @@ function lacksBinary(running: string | undefined, context: SettingsView): boolea
   return versionChanges(context) || running === undefined || minorOf(running) !== minorOf(version);
 }
 
-/** Another version of etcd is ordered, and its programs are not here yet. */
+/** Another etcd version is requested, and this node does not have its binaries yet. */
 export function etcdIsMissing(context: SettingsView): boolean {
   const isFetched = context.fetchedEtcd === requestedVersion(context);
   return !isFetched && lacksBinary(ownStatus(context)?.version, context);
 }
 
 /**
- * The version of etcd that all keys are to be copied for, by an order to this node or to a peer
- * that has it by now; null for none. With a plan for it the programs are everywhere.
+ * Returns the etcd version that all keys are to be copied for, or null. The request was made on
+ * this node, or on a peer that has the version by now. Once there is a plan, all nodes have the
+ * binaries.
  */
 export function versionToCopyFor({
   order,
@@ -182,7 +183,7 @@ export function versionToCopyFor({
   return orderer?.etcdFetched ?? null;
 }
 
-/** The version of etcd that is to be fetched now; null for none. */
+/** Returns the etcd version to download now, or null. */
 export function versionToFetch(context: SettingsView): string | null {
   if (etcdIsMissing(context)) return requestedVersion(context);
   if (context.identity.wantedSettings !== undefined) return null;
@@ -190,7 +191,10 @@ export function versionToFetch(context: SettingsView): string | null {
   return copied === context.fetchedEtcd ? null : copied;
 }
 
-/** S23: the members without the programs of the version ordered, before which nobody restarts. */
+/**
+ * Returns the members that lack the requested binaries. No member restarts until all have them
+ * (S23).
+ */
 function withoutBinary(members: readonly Member[], context: SettingsView): readonly Member[] {
   const version = requestedVersion(context);
   return members
@@ -202,12 +206,12 @@ function withoutBinary(members: readonly Member[], context: SettingsView): reado
     });
 }
 
-/** Tells whether nobody runs with what is ordered yet: a snapshot comes before another version. */
+/** No member runs the requested settings yet. That is when a version change takes its snapshot. */
 export function noneRunsAsRequested(context: SettingsView): boolean {
   return !context.observation?.members.some((member) => runsAsRequested(member, context));
 }
 
-/** Tells whether an e2d is beside a member: nobody waits for one that nobody would restart. */
+/** The member has an e2d. A member without one is never restarted, so no node waits for it. */
 function isManaged(member: Member, { identity, peers }: ClusterView): boolean {
   return (
     member.id === identity.memberId ||
@@ -215,7 +219,7 @@ function isManaged(member: Member, { identity, peers }: ClusterView): boolean {
   );
 }
 
-/** Tells whether a member's etcd does not start with what is ordered, by its own node's word. */
+/** The member's node reports that etcd does not start with the requested settings. */
 function isRefusedBy(member: Member, context: SettingsView): boolean {
   const { identity, peers } = context;
   if (member.id === identity.memberId) {
@@ -225,7 +229,7 @@ function isRefusedBy(member: Member, context: SettingsView): boolean {
   return told === markOf(nextSettings(identity), member.id);
 }
 
-/** Tells whether a member runs with the settings that are ordered now, by its own node's word. */
+/** The member's node reports that it runs with the requested settings. */
 function runsAsRequested(
   member: Member,
   { identity, startedWith, peers }: ClusterView<'startedWith'>,
@@ -235,7 +239,6 @@ function runsAsRequested(
   return told === markOf(nextSettings(identity), member.id);
 }
 
-/** Tells whether every member runs with the settings that are ordered now. */
 export function allRunAsRequested(context: ClusterView<'startedWith'>): boolean {
   const { identity, observation } = context;
   if (identity.wantedSettings === undefined || observation === null) return false;
@@ -248,9 +251,9 @@ type AnnouncedSettings = Pick<
 >;
 
 /**
- * The settings of our etcd as the others are to know them: only while an order is carried out, and
- * once our turn is over, if another member waits for that: it then asks for its own, and not in
- * vain.
+ * Returns the settings to announce, and only during a rolling restart. If another member is
+ * waiting, they are announced after this node has released the lock, so that its request for the
+ * lock succeeds.
  */
 export function announcedSettings(context: SettingsView): AnnouncedSettings {
   const { identity, startedWith, hasServed, fetchedEtcd, restart } = context;
@@ -286,7 +289,7 @@ function fallbackMessages(context: SettingsView): readonly string[] {
   return all.map((message) => withFullStop(`etcd on ${message}`));
 }
 
-/** The progress of the restarts that an operator's order asks for; null where there is none. */
+/** Returns the progress of the rolling restart that an operator requested, or null. */
 export function restartsUnderWay(context: SettingsView): RestartReport | null {
   const { identity, observation } = context;
   if (identity.wantedSettings === undefined) return null;

@@ -44,7 +44,7 @@ export function recordEtcdStopped(context: RestartContext): RestartUpdate {
   return withRestart(context, { turn: turn && { ...turn, isUsed: true } });
 }
 
-/** What blocked an earlier request says nothing about the next one. */
+/** The blocker of an earlier request does not apply to the next one. */
 export function forgetRequestError(context: RestartContext): RestartUpdate {
   const { fault } = context.restart;
   return {

@@ -28,8 +28,8 @@ export const shutdownContext = defineContext({
 type ShutdownContext = ContextOf<typeof shutdownContext>;
 
 /**
- * The cluster loses its quorum once the etcd of this node is stopped: no snapshot can be taken from
- * then on. Nobody counts on members whose e2d is being stopped, too.
+ * Stopping this node's etcd leaves the cluster without quorum, and no snapshot can be taken after
+ * that. Members whose e2d is also stopping do not count.
  */
 export function stopEndsQuorum(context: ClusterView): boolean {
   const { settings, observation, peers } = context;
@@ -46,12 +46,12 @@ export function etcdIsKeptOnExit({ settings }: ShutdownContext): boolean {
   return settings.keepEtcdOnExit;
 }
 
-/** S25: whoever started this node so ordered its departure. */
+/** Starting the node with this setting counts as a request to remove its member (S25). */
 export function memberLeavesOnExit({ settings }: ShutdownContext): boolean {
   return settings.leavesOnExit === true;
 }
 
-/** A plan's launch is being written to disk, and may be there already; etcd was not started. */
+/** A plan's launch is being written to disk and may already be there, but etcd has not started. */
 export function launchIsBeingPinned(context: ShutdownContext): boolean {
   const { identity, planStep } = context;
   const isBound = identity.plan !== null && identity.plan.stage !== 'launched';
@@ -72,7 +72,7 @@ export function nothingIsWritten(_: ShutdownContext, { data }: HostSurvey): bool
  */
 export function changesNeedFlush(context: ShutdownContext): boolean {
   const { lineage, plan } = context.identity;
-  // During a restore, etcd may already belong to another lineage than the identity says.
+  // During a restore, etcd may already belong to a different lineage than the identity names.
   const isMember = context.hasServed && lineage !== null && plan === null;
   return context.changes?.followed !== undefined || (isMember && changesAreWanted(context));
 }
@@ -95,8 +95,8 @@ export function departureRequest({ identity }: ShutdownContext): EffectInput<'le
 }
 
 /**
- * S29: a member reports its stop only if its etcd served until now, and if every other node of the
- * cluster would claim the shutdown record before it starts again.
+ * A member reports its stop only if its etcd served until now, and if every other node of the
+ * cluster would claim the shutdown record before it starts again (S29).
  */
 export function stopIsToBeReported(context: ShutdownContext): boolean {
   const { settings, identity, pid, hasServed } = context;

@@ -64,19 +64,19 @@ const chart = chartSetup({
 });
 
 /**
- * The states that take back a first launch that wrote nothing. Without them, the node would take
- * itself at its next start for one that lost its disk (S8).
+ * Undoes a first launch that wrote nothing. Otherwise the node would conclude at its next start
+ * that it has lost its disk (S8).
  */
 function takingBack<Next extends '#shutdown.active.done' | '#shutdown.active.leavingGossip'>(
   next: Next,
 ) {
   return chart.createStateConfig({
-    description: 'Nobody heard from a first launch: if it left no data, it is taken back (S7).',
+    description: 'Undoes a first launch that never answered, if it left no data (S7).',
     initial: 'looking',
     after: { leaveDeadline: { target: next } },
     states: {
       looking: {
-        description: 'Did etcd write anything?',
+        description: 'Checks whether etcd wrote any data.',
         invoke: { id: 'surveyHost', src: 'surveyHost', input: null, onError: { target: next } },
         on: {
           'host.surveyed': [
@@ -90,7 +90,7 @@ function takingBack<Next extends '#shutdown.active.done' | '#shutdown.active.lea
         },
       },
       writing: {
-        description: 'The plan is still to be launched: that is written down.',
+        description: 'Records that the plan has not been launched yet.',
         invoke: {
           id: 'takeLaunchBack',
           src: 'writeIdentity',
@@ -113,16 +113,16 @@ const stopAnyway = {
 } as const;
 
 /**
- * An orderly end: leadership is handed over, etcd stopped, gossip left; each step is bounded. Where
- * quorum ends with it, a last snapshot comes first; where changes were followed, their last do.
+ * A graceful stop transfers leadership, stops etcd and leaves gossip. Before that, it takes a last
+ * snapshot if quorum will be lost, and uploads the last changes of a continuous backup.
  */
 const active = chart.createStateConfig({
-  description: 'An operator asked for an orderly end; every step is bounded in time.',
+  description: 'Stops gracefully at an operator’s request. Every step has a deadline.',
   initial: 'choosing',
   on: { 'operator.hurry.requested': { target: '.hurrying' } },
   states: {
     backingUp: {
-      description: 'Quorum ends with this node: a last snapshot first, while etcd still serves.',
+      description: 'Takes a last snapshot, because the cluster loses quorum when this node stops.',
       invoke: {
         id: 'takeLastSnapshot',
         src: 'takeSnapshot',
@@ -140,7 +140,7 @@ const active = chart.createStateConfig({
       after: { lastSnapshotDeadline: { target: 'choosing', meta: { rule: 'S19' } } },
     },
     choosing: {
-      description: 'Is etcd to be stopped with e2d?',
+      description: 'Checks whether etcd should stop together with e2d.',
       always: [
         { guard: 'launchIsBeingPinned', target: 'stoppingEtcd', meta: { rule: 'S7' } },
         { guard: 'etcdIsKeptOnExit', target: 'leavingGossip', meta: { rule: 'S16' } },
@@ -150,7 +150,7 @@ const active = chart.createStateConfig({
       ],
     },
     storingChanges: {
-      description: 'The changes up to now go into the store: maybe no other node stays to do it.',
+      description: 'Uploads the remaining changes, in case no other node stays to do that.',
       invoke: {
         id: 'storeLastChanges',
         src: 'storeChanges',
@@ -168,7 +168,7 @@ const active = chart.createStateConfig({
       after: { lastChangesDeadline: { target: 'handingOver', meta: { rule: 'S19' } } },
     },
     handingOver: {
-      description: 'If our member leads, another one is asked to take over.',
+      description: 'Transfers leadership to another member, if this member is the leader.',
       invoke: {
         id: 'handOverLeadership',
         src: 'handOverLeadership',
@@ -182,15 +182,14 @@ const active = chart.createStateConfig({
       after: { handOverDeadline: { target: 'staying' } },
     },
     staying: {
-      description: 'Does its member stay in the cluster?',
+      description: 'Checks whether the member should stay in the cluster.',
       always: [
         { guard: 'memberLeavesOnExit', target: 'departing', meta: { rule: 'S25' } },
         { target: 'stoppingEtcd' },
       ],
     },
     departing: {
-      description:
-        'This node was started to leave the cluster whenever it stops: the others see to it.',
+      description: 'Waits for the others to remove this member, which is set to leave on exit.',
       invoke: {
         id: 'leaveCluster',
         src: 'leaveCluster',
@@ -204,7 +203,7 @@ const active = chart.createStateConfig({
       after: { departureDeadline: { target: 'stoppingEtcd' } },
     },
     stoppingEtcd: {
-      description: 'etcd ends by SIGTERM, and by SIGKILL when it takes too long.',
+      description: 'Stops etcd with SIGTERM, and with SIGKILL if that takes too long.',
       invoke: {
         id: 'stopEtcd',
         src: 'stopEtcd',
@@ -245,7 +244,7 @@ const active = chart.createStateConfig({
       after: { stopReportDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
     },
     recordingShutdown: {
-      description: 'No member serves: stores the last writes, and then the shutdown record (S29).',
+      description: 'No member serves. Uploads the last writes, then the shutdown record (S29).',
       invoke: {
         id: 'recordShutdown',
         src: 'recordShutdown',
@@ -257,7 +256,7 @@ const active = chart.createStateConfig({
     },
     takingBack: takingBack('#shutdown.active.leavingGossip'),
     leavingGossip: {
-      description: 'Tells the other nodes that this one leaves of its own will.',
+      description: 'Tells the other nodes that this node is leaving gossip on purpose.',
       invoke: {
         id: 'leaveGossip',
         src: 'leaveGossip',
@@ -272,11 +271,11 @@ const active = chart.createStateConfig({
     },
     done: { description: 'e2d can exit.', type: 'final', entry: 'send path.ended' },
     hurrying: {
-      description: 'A second signal: etcd ends at once, unless it is to be kept.',
+      description: 'A second signal arrived. Kills etcd at once, unless it should keep running.',
       initial: 'choosing',
       states: {
         choosing: {
-          description: 'Is etcd to be stopped with e2d?',
+          description: 'Checks whether etcd should stop together with e2d.',
           always: [
             { guard: 'launchIsBeingPinned', target: 'killingEtcd', meta: { rule: 'S7' } },
             { guard: 'etcdIsKeptOnExit', target: '#shutdown.active.done' },
@@ -284,7 +283,7 @@ const active = chart.createStateConfig({
           ],
         },
         killingEtcd: {
-          description: 'etcd ends by SIGKILL.',
+          description: 'Kills etcd with SIGKILL.',
           invoke: {
             id: 'killEtcd',
             src: 'stopEtcd',
@@ -307,7 +306,7 @@ export const shutdown: Chart = {
   context: shutdownContext,
   machine: chart.createMachine({
     id: 'shutdown',
-    description: 'Stops etcd and e2d in order.',
+    description: 'Stops etcd and e2d gracefully.',
     ...supervised(active),
     on: { 'quorum.ending': { target: '.active.backingUp', meta: { rule: 'S6' } } },
   }),

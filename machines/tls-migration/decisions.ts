@@ -19,14 +19,14 @@ export const migrationContext = defineContext({
 type MigrationContext = ContextOf<typeof migrationContext>;
 type MigrationUpdate = UpdateOf<typeof migrationContext>;
 
-/** Returns the peer URLs to list our member at, at this step of the migration to TLS. */
+/** Returns the peer URLs that this member should have at this step of the TLS migration. */
 export function ownPeerUrls({ settings }: ClusterView): readonly string[] {
   return settings.peerUrls ?? [settings.peerUrl];
 }
 
 /**
- * Returns the state of that migration for the next start. The remembered one stays while our member
- * is a learner, or not listed.
+ * Returns the migration state to save for the next start. The saved state is kept while this member
+ * is a learner or is not listed.
  */
 export function ownListing(context: ClusterView<'tlsListing'>): TlsListing | null {
   const own = ownMember(context);
@@ -39,8 +39,8 @@ export function listingIsNew(context: MigrationContext): boolean {
 }
 
 /**
- * The member list has other schemes for our member than it is configured for. Never true for an
- * adopted etcd that still listens by the flags of an earlier start.
+ * The member list has different URL schemes for this member than its configuration. Never true for
+ * an adopted etcd that still listens with the flags of an earlier start.
  */
 export function schemesAreOutdated(context: MigrationContext): boolean {
   const own = ownMember(context);

@@ -20,22 +20,22 @@ const chart = chartSetup({
 });
 
 /**
- * This node's part of the way from plain HTTP to TLS: the steps themselves are an operator's, who
- * restarts one node after the other with another `--tls-migration`.
+ * This node's part of the migration from HTTP to TLS. An operator drives the steps, by restarting
+ * one node at a time with a different `--tls-migration`.
  */
 const active = chart.createStateConfig({
-  description: 'Has the others look for this member by the schemes that it is configured for.',
+  description: 'Keeps this member’s listed URL schemes in sync with its configuration.',
   initial: 'watching',
   states: {
     watching: {
-      description: 'The member list says nothing new of it.',
+      description: 'The member list needs no update.',
       always: [
         { guard: 'listingIsNew', target: 'remembering' },
         { guard: 'schemesAreOutdated', target: 'relisting', meta: { rule: 'S10' } },
       ],
     },
     remembering: {
-      description: 'Writes down what the next start must know, before anything is changed.',
+      description: 'Saves the migration state for the next start, before anything changes.',
       invoke: {
         id: 'rememberListing',
         src: 'rememberListing',
@@ -51,7 +51,7 @@ const active = chart.createStateConfig({
       },
     },
     relisting: {
-      description: 'Lists this member by other schemes, under the lock on membership.',
+      description: 'Updates this member’s peer URLs, under the membership lock.',
       invoke: {
         id: 'relist',
         src: 'changeMembership',
@@ -68,13 +68,13 @@ const active = chart.createStateConfig({
       },
     },
     relisted: {
-      description: 'The member list is about to say whether it is done; if not, it is tried again.',
-      // A node that is restarted at once for the next step must know that the last one is done.
+      description: 'Waits for the member list to show the new URLs, and retries if it does not.',
+      // A node that restarts at once for the next step must know that this step is complete.
       always: { guard: 'listingIsNew', target: 'remembering' },
       after: { relistRetry: { target: 'watching' } },
     },
     pausing: {
-      description: 'It did not come through; it is tried again.',
+      description: 'The step failed. Retries after a pause.',
       after: { relistRetry: { target: 'watching' } },
     },
   },

@@ -10,7 +10,7 @@ import { backoffMs } from '../../runtime/backoff.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../../runtime/chart-context.ts';
 import { because, type EffectInput, ofDecision } from '../../runtime/effect-input.ts';
 
-/** The three paths that ask the cluster for a change each have a context of this shape. */
+/** Each of the three paths that request a membership change has a context of this shape. */
 export const admissionContext = defineContext({
   publishes: {},
   keeps: { ...noFailedChanges, lastChange: null as ChangeOutcome | null },
@@ -20,20 +20,20 @@ export const admissionContext = defineContext({
 export type AdmissionContext = ContextOf<typeof admissionContext>;
 type AdmissionUpdate = UpdateOf<typeof admissionContext>;
 
-/** No other node that seeks a seat would spread the members better over their zones. */
+/** No other node that wants to join would spread the members better across zones. */
 export function noSpareIsBetterPlaced({ answer, peers, settings }: AdmissionContext): boolean {
   const members = answer.kind === 'answers' ? answer.members : [];
   return spareInFreeZone({ zone: settings.zone, members, peers }) === undefined;
 }
 
-/** True once for each change, however often the change has to be tried again. */
+/** True once for each change, however often the change is retried. */
 export function changeNeedsSnapshot({ settings, failedChanges }: AdmissionContext): boolean {
   return settings.snapshots !== null && failedChanges === 0;
 }
 
 /**
- * The cluster has decided about the member's address. A refusal does not count if this node's etcd
- * runs already: that may be the etcd that the leader has just heard.
+ * The cluster has decided on the member's address. A refusal does not count if this node's etcd is
+ * already running, because the leader may have heard from that very etcd.
  */
 export function addressIsDecided(
   { adoptedPid }: AdmissionContext,
@@ -59,7 +59,10 @@ export function replacementRequest(context: AdmissionContext): EffectInput<'repl
   return { ...learnerRequest(context), memberId: own?.id ?? '' };
 }
 
-/** Asks the other members to list this one here: they do not hear its etcd, or it is not up. */
+/**
+ * Asks the other members to update this member's peer URL, because its own etcd is down or cannot
+ * reach them.
+ */
 export function addressRequest(context: AdmissionContext): EffectInput<'changeMembership'> {
   const memberId = memberOfData(context) ?? '';
   const { peerUrl } = context.settings;
@@ -71,8 +74,8 @@ export function addressRequest(context: AdmissionContext): EffectInput<'changeMe
 }
 
 /**
- * Records the cluster's answer about the data here: the member is now listed at this node, or it
- * lives elsewhere.
+ * Records the cluster's answer: either the member is now listed at this node, or it is running
+ * elsewhere.
  */
 export function addressPinRequest(context: AdmissionContext): EffectInput<'writeIdentity'> {
   const { identity, lastChange } = context;
@@ -109,7 +112,7 @@ export function changeRetryMs(context: AdmissionContext): number {
   return backoffMs(failedChanges, [250, isTooSoon ? 500 : 3_000], context);
 }
 
-/** The etcd of superseded data may still run, and is adopted again between two attempts. */
+/** An etcd with superseded data may still be running, and is adopted again between attempts. */
 export function admissionRetryMs(context: AdmissionContext): number {
   const { decision } = context;
   const isSuperseded = decision?.kind === 'act' && decision.moveAside === 'superseded';

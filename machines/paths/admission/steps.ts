@@ -53,28 +53,28 @@ export const ended = admissionSetup.createStateConfig({
 });
 
 export const retrying = admissionSetup.createStateConfig({
-  description: 'Another change was in flight, or it failed: the facts are gathered anew (S18).',
+  description: 'The change failed, or another was in progress. Decides again after a pause (S18).',
   after: { changeRetry: 'ended' },
 });
 
 export const refused = admissionSetup.createStateConfig({
-  description: 'A rule forbids the change for now; the facts are gathered anew after a pause.',
+  description: 'A safety rule forbids the change for now. Decides again after a pause.',
   after: { refusalRetry: 'ended' },
 });
 
 export const capped = admissionSetup.createStateConfig({
-  description: 'The hour’s cap on such changes is reached: an operator should look (S14).',
+  description: 'The hourly cap on these changes is reached. An operator should investigate (S14).',
   tags: ['danger', 'waitsForOperator'],
   after: { capRetry: 'ended' },
 });
 
 export const beginning = admissionSetup.createStateConfig({
-  description: 'Is there a store for a snapshot to go to first?',
+  description: 'Checks whether a snapshot is needed before the change.',
   always: [{ guard: 'changeNeedsSnapshot', target: 'securing' }, { target: 'requesting' }],
 });
 
 export const securing = admissionSetup.createStateConfig({
-  description: 'A snapshot before the member list changes; without one it goes on (S19).',
+  description: 'Takes a snapshot before the change, which continues even if that fails (S19).',
   invoke: {
     id: 'secureBeforeAdmission',
     src: 'takeSnapshot',
@@ -92,7 +92,7 @@ export const securing = admissionSetup.createStateConfig({
   after: { securingDeadline: { target: 'requesting', meta: { rule: 'S19' } } },
 });
 
-/** The ways in which a request to add a learner can end. `rule` allows the addition. */
+/** The outcomes of a request to add a learner. `rule` is the rule that allows the addition. */
 export function afterRequest<const Rule extends RuleId>(rule: Rule) {
   const actions = withOutput('recordOutcome');
   return {

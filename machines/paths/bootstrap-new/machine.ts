@@ -39,14 +39,14 @@ const chart = chartSetup({
   delays: { planRetry: planRetryMs },
 });
 
-/** bootstrap-new: a two-phase commit over gossip; each step is pinned on disk before it shows. */
+/** A two-phase commit over gossip. Each step is written to disk before it is announced. */
 const active = chart.createStateConfig({
   description: 'Agrees with all required nodes on one plan for a new cluster (S7).',
   initial: 'agreeing',
   on: { 'restoreRequest.accepted': { target: '.agreeing', meta: { rule: 'S7' } } },
   states: {
     agreeing: {
-      description: 'Looks at what the other nodes say of the plan, and takes the next step.',
+      description: 'Reads the other nodes’ view of the plan, and chooses the next step.',
       entry: ['send decision.outdated', 'stepPlan'],
       on: {
         'gossip.changed': {
@@ -84,7 +84,7 @@ const active = chart.createStateConfig({
       after: { planRetry: { target: 'agreeing', reenter: true } },
     },
     pinning: {
-      description: 'Writes the step durably: a promise that a crash could forget is none.',
+      description: 'Writes the step to disk, so that a crash cannot undo this node’s promise.',
       invoke: {
         id: 'writeIdentity',
         src: 'writeIdentity',
@@ -100,7 +100,7 @@ const active = chart.createStateConfig({
       },
     },
     pinned: {
-      description: 'The step counts: etcd is launched, or the next step is looked for.',
+      description: 'The step is saved. Starts etcd, or continues with the next step.',
       always: [
         {
           guard: 'planIsLaunched',

@@ -28,7 +28,7 @@ function runningDataMustMove(context: ClearDataContext): boolean {
   return dataMustMove(context) && !etcdIsNotRunning(context);
 }
 
-/** Returns the reason why data is moved aside, as one word: its folder is then named by it (S3). */
+/** Returns the cause as one word, which becomes part of the moved directory's name (S3). */
 function causeOfMove({ decision }: ClearDataContext): EffectInput<'moveDataAside'>['cause'] {
   return (decision?.kind === 'act' ? decision.moveAside : undefined) ?? 'unreadable';
 }
@@ -56,13 +56,13 @@ const chart = chartSetup({
   delays: { restartBackoff: (context) => backoffMs(context.failedMoves, restartBoundsMs, context) },
 });
 
-/** Between admission and launch: what lies in the data dir is moved aside, never deleted (S3). */
+/** Runs between admission and launch. Old data is moved aside, never deleted (S3). */
 const active = chart.createStateConfig({
-  description: 'Old data is moved aside, now that the cluster has admitted this node (S3).',
+  description: 'Moves old data aside, now that the cluster has admitted this node (S3).',
   initial: 'checking',
   states: {
     checking: {
-      description: 'Is there anything to move?',
+      description: 'Checks whether there is data to move.',
       always: [
         { guard: 'runningDataMustMove', target: 'stoppingOld', meta: { rule: 'S15' } },
         { guard: 'dataMustMove', target: 'movingAside', meta: { rule: 'S3' } },
@@ -70,7 +70,7 @@ const active = chart.createStateConfig({
       ],
     },
     stoppingOld: {
-      description: 'etcd still runs on the data that makes way: it is stopped first.',
+      description: 'Stops the etcd that is still running on the old data.',
       invoke: {
         id: 'stopOldEtcd',
         src: 'stopEtcd',
@@ -86,7 +86,7 @@ const active = chart.createStateConfig({
       },
     },
     movingAside: {
-      description: 'Renames the member folder; it expires later by a rule of its own.',
+      description: 'Renames the member directory. It is deleted later, when it expires.',
       invoke: {
         id: 'moveDataAside',
         src: 'moveDataAside',
@@ -102,7 +102,7 @@ const active = chart.createStateConfig({
       },
     },
     remembering: {
-      description: 'Writes down which member this node is now, before etcd starts as it (S8).',
+      description: 'Records this node’s new member id before etcd starts (S8).',
       invoke: {
         id: 'rememberAdmission',
         src: 'writeIdentity',
@@ -115,9 +115,10 @@ const active = chart.createStateConfig({
       },
     },
     faltering: {
-      description: 'Old data does not make way, or is not written of: it is tried again (S18).',
+      description: 'Moving the data or writing the identity failed. Retries after a pause (S18).',
       tags: ['danger'],
-      // The node is admitted: whoever decided anew would take the old data for somebody else's.
+      // The node is already admitted. A new decision would mistake the old data for another
+      // member's.
       after: { restartBackoff: { target: 'checking' } },
     },
   },

@@ -13,21 +13,20 @@ import {
   securing,
 } from '../admission/steps.ts';
 
-/** join: a learner is added, then etcd starts beside the cluster. */
 const active = admissionSetup.createStateConfig({
   description: 'Asks the cluster to add this node as a learner.',
   tags: ['seeksAdmission'],
   initial: 'deferring',
   states: {
     deferring: {
-      description: 'A spare in a zone without a member goes first, unless it is slow.',
+      description: 'Waits briefly, so that a spare in a zone without a member can join first.',
       always: { guard: 'noSpareIsBetterPlaced', target: 'beginning', meta: { rule: 'S13' } },
       after: { deference: { target: 'beginning', meta: { rule: 'S13' } } },
     },
     beginning,
     securing,
     requesting: {
-      description: 'The change is made under the cluster-wide lock, or refused by a rule.',
+      description: 'Takes the membership lock, checks the safety rules, and adds the learner.',
       invoke: {
         id: 'addLearner',
         src: 'addLearner',

@@ -4,14 +4,15 @@ import { withError, withOutput } from '../../runtime/params.ts';
 import { addressPinRequest, addressRequest, admissionContext } from '../admission/decisions.ts';
 import { admissionSetup, ended, refused, retrying } from '../admission/steps.ts';
 
-/** register-address: the others must find our member here, and nowhere else, before it starts. */
+/** Before etcd starts, the other members must know this member by its new address only. */
 const active = admissionSetup.createStateConfig({
-  description: 'Has the cluster list this node’s member at its new address, before etcd starts.',
+  description: 'Asks the cluster to list this member at its new address, before etcd starts.',
   tags: ['seeksAdmission'],
   initial: 'asking',
   states: {
     asking: {
-      description: 'The leader is asked whether the member lives elsewhere: then this is a copy.',
+      description:
+        'Asks the leader whether the member runs elsewhere, which would make this a copy.',
       invoke: {
         id: 'registerAddress',
         src: 'changeMembership',
@@ -40,7 +41,7 @@ const active = admissionSetup.createStateConfig({
       },
     },
     remembering: {
-      description: 'What the cluster said is written down, and decided on: start, or never.',
+      description: 'Records the cluster’s answer, which determines whether etcd may start.',
       invoke: {
         id: 'rememberAddress',
         src: 'writeIdentity',

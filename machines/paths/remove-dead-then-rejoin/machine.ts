@@ -13,17 +13,15 @@ import {
   securing,
 } from '../admission/steps.ts';
 
-/** remove-dead-then-rejoin: our own dead member makes way for us. */
 const active = admissionSetup.createStateConfig({
-  description:
-    'Has this node’s dead member removed, and this node added as a learner in its place.',
+  description: 'Removes this node’s dead member, and adds the node again as a learner.',
   tags: ['seeksAdmission'],
   initial: 'beginning',
   states: {
     beginning,
     securing,
     requesting: {
-      description: 'Both changes are made under one lock, each checked by S11 to S14.',
+      description: 'Makes both changes under one lock, and checks each against S11 to S14.',
       invoke: {
         id: 'replaceMember',
         src: 'replaceMember',

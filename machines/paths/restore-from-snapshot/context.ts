@@ -5,13 +5,13 @@ import { planView } from '../plan-steps.ts';
 
 interface Private {
   readonly planStep: PlanStep | null;
-  /** True once this node has tried to fetch what the coordinator is likely to choose. */
+  /** True once this node has tried to download the coordinator's likely choice. */
   readonly hasFetched: boolean;
-  /** The plan whose snapshot is restored beside the data dir, ready to take its place. */
+  /** The plan whose snapshot is restored next to the data directory, ready to be installed. */
   readonly stagedPlan: string | null;
   /**
-   * The plan that nothing speaks against just before its commit (S2): the cluster that goes back
-   * has a last snapshot, or the lost one is still lost.
+   * The plan that has passed the last check before its commit (S2). For a rollback, a final
+   * snapshot exists. For a lost cluster, it is still lost.
    */
   readonly securedPlan: string | null;
 }

@@ -8,12 +8,12 @@ import type { RestoreContext } from './context.ts';
 
 const noPlan: BootstrapPlan = { id: '', coordinator: '', members: [] };
 
-/** Returns the plan of the next step; if that has none, the pinned one. */
+/** Returns the plan of the next step, or the saved plan if that step has none. */
 function planOf({ planStep, identity }: RestoreContext): BootstrapPlan {
   return planStep !== null && 'plan' in planStep ? planStep.plan : (identity.plan?.plan ?? noPlan);
 }
 
-/** Drops a launched plan: it binds no node whose data is gone, and a new plan is made. */
+/** Drops a launched plan. It does not bind a node whose data is gone, so a new plan is made. */
 export function dropPlanRequest({ identity }: RestoreContext): EffectInput<'writeIdentity'> {
   return {
     identity: { ...identity, plan: null },

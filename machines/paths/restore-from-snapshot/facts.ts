@@ -1,6 +1,6 @@
 import type { PinnedSnapshot } from '../../facts.ts';
 
-/** A node's claim that our cluster is to go back, which the cluster did not confirm (S2). */
+/** A rollback that a node announced and the cluster did not confirm (S2). */
 export interface RefusedClaim {
   readonly planId: string;
   readonly name: string;
@@ -9,16 +9,16 @@ export interface RefusedClaim {
 
 /** What the charts that take part in a restore publish. */
 export interface RestoreFacts {
-  /** The snapshot that this node, as a coordinator, has chosen and found to be sound (S4). */
+  /** The snapshot that this node has chosen and validated as the coordinator (S4). */
   readonly choice: PinnedSnapshot | null;
-  /** The newest snapshot that this node then found to be sound; the coordinator asks for it. */
+  /** The newest snapshot that this node found to be valid. The coordinator needs it. */
   readonly fit: string | null;
-  /** The plan to go back whose order the running cluster itself confirmed (S2). */
+  /** The rollback plan that the running cluster has confirmed (S2). */
   readonly vouchedPlan: string | null;
-  /** The number of failed steps of a restore, in a row. */
+  /** The number of consecutive failed restore steps. */
   readonly failedRestores: number;
-  /** The latest claims in gossip that our cluster did not confirm, oldest first. */
+  /** The latest rollbacks in gossip that the cluster did not confirm, oldest first. */
   readonly refusedClaims: readonly RefusedClaim[];
-  /** True once the data of before a restore could not be put back. */
+  /** True if the data from before a restore could not be put back. */
   readonly wayBackIsGone: boolean;
 }

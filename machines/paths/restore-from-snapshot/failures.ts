@@ -2,14 +2,14 @@ import type { NodeEvent } from '../../node/events.ts';
 import { withError } from '../../runtime/params.ts';
 import type { RestoreContext } from './context.ts';
 
-/** The transition after a failed step: nothing has moved. */
+/** Handles a failed step before any data was moved. */
 export const onFailed = {
   target: 'faltering',
   actions: withError('recordRestoreError'),
   meta: { rule: 'S4' },
 } as const;
 
-/** The transition when etcd ends before the cluster went back: it is started again first. */
+/** If etcd exits before the rollback, it is restarted first. */
 const onEtcdEnded = {
   target: 'faltering',
   actions: [
@@ -25,7 +25,7 @@ const onEtcdEnded = {
   meta: { rule: 'S4' },
 } as const;
 
-/** The cluster that is to go back serves until all are ready, which may take hours. */
+/** The cluster keeps serving until all nodes are ready to roll back, which may take hours. */
 export const watchServingEtcd = {
   id: 'watchServingEtcd',
   src: 'watchEtcd',
@@ -37,17 +37,14 @@ export const watchServingEtcd = {
   },
 } as const;
 
-/** What the end of the etcd leads to that serves until the cluster goes back. */
+/** Handles an exit of the etcd that serves until the rollback. */
 export const whenEtcdEnds = [
   { guard: 'etcdIsNotNeeded' },
   { guard: 'proposalStands', ...onEtcdEnded, target: 'withdrawing' },
   onEtcdEnded,
 ] as const;
 
-/**
- * The transition after a failure of a committed plan: the failed step is done again, and nothing
- * else may be (S4).
- */
+/** Once a plan is committed, the only allowed response to a failure is to repeat the step (S4). */
 export const onCommittedFailed = {
   target: 'faltering',
   actions: [withError('recordRestoreError'), 'send restore.installFailed'],

@@ -20,14 +20,13 @@ import { onCommittedFailed, onFailed, watchServingEtcd, whenEtcdEnds } from './f
 import { restoreSetup } from './setup.ts';
 
 /**
- * restore-from-snapshot: a two-phase commit over gossip, as for a new cluster. The coordinator
- * tells its proposal before it restores the snapshot, so that all nodes restore it at the same
- * time. Another node acknowledges, and the coordinator commits, only once the pinned snapshot is
- * restored beside its own data dir; until the commit nothing moves.
+ * A two-phase commit over gossip, as for a new cluster. The coordinator announces its proposal
+ * before it restores the snapshot, so that all nodes restore in parallel. A node acknowledges, and
+ * the coordinator commits, only after it has restored the snapshot next to its data directory. No
+ * data is moved before the commit.
  */
 const active = restoreSetup.createStateConfig({
-  description:
-    'Brings one pinned snapshot back on every node of a plan; a failure leaves all as it was (S4).',
+  description: 'Restores the same snapshot on all nodes. Nothing changes before all agree (S4).',
   initial: 'beginning',
   on: {
     'restoreRequest.accepted': {
@@ -38,7 +37,7 @@ const active = restoreSetup.createStateConfig({
   },
   states: {
     beginning: {
-      description: 'Is there a running cluster to be secured first?',
+      description: 'Checks whether a running cluster must be backed up first.',
       always: [
         { guard: 'planIsLaunched', target: 'forgetting', meta: { rule: 'S4' } },
         { guard: 'copyLacksEtcd', target: 'equipping', meta: { rule: 'S2' } },
@@ -47,7 +46,7 @@ const active = restoreSetup.createStateConfig({
       ],
     },
     forgetting: {
-      description: 'The plan that this node launched came true, and what it made is lost.',
+      description: 'Drops a completed plan, because the cluster that it created is lost.',
       invoke: {
         id: 'forgetPlan',
         src: 'writeIdentity',
@@ -60,7 +59,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     equipping: {
-      description: 'Every node gets the etcd that all keys are to be copied for; clients write on.',
+      description: 'Each node downloads the etcd version to copy the keys for. Writes continue.',
       invoke: [
         watchServingEtcd,
         {
@@ -83,7 +82,8 @@ const active = restoreSetup.createStateConfig({
     },
     securing: {
       description:
-        'A fresh snapshot of what is about to be left behind, at first and once all are ready; without one, no way back.',
+        'Takes a snapshot of the data to be discarded, at the start and before the commit. A ' +
+        'rollback requires it.',
       tags: ['danger'],
       invoke: {
         id: 'secureBeforeRestore',
@@ -96,7 +96,7 @@ const active = restoreSetup.createStateConfig({
         onError: onFailed,
       },
       on: {
-        // The cluster has written on meanwhile: the last snapshot has to be a late one.
+        // The cluster accepted writes during the stall, so the final snapshot must be taken again.
         'loop.delayed': {
           guard: withField('processWasStalled', 'delayMs'),
           target: 'securing',
@@ -106,7 +106,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     agreeing: {
-      description: 'Looks at what the other nodes say of the plan, and takes the next step.',
+      description: 'Reads the other nodes’ view of the plan, and chooses the next step.',
       entry: ['send decision.outdated', 'stepPlan'],
       invoke: watchServingEtcd,
       on: {
@@ -164,7 +164,7 @@ const active = restoreSetup.createStateConfig({
       after: { planRetry: { target: 'agreeing', reenter: true, actions: 'fetchAgainIfUnusable' } },
     },
     choosing: {
-      description: 'Fetches the newest snapshot that can be opened; the others are told why not.',
+      description: 'Downloads the newest valid snapshot, and reports why newer ones were skipped.',
       invoke: [
         watchServingEtcd,
         {
@@ -182,7 +182,7 @@ const active = restoreSetup.createStateConfig({
       on: { 'etcd.exited': whenEtcdEnds },
     },
     fetchingAhead: {
-      description: 'Fetches what the coordinator is likely to choose; it decides nothing.',
+      description: 'Downloads in advance the snapshot that the coordinator is likely to choose.',
       invoke: {
         id: 'fetchAhead',
         src: 'fetchAhead',
@@ -201,7 +201,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     staging: {
-      description: 'Restores the plan’s very snapshot beside the data dir, and opens the result.',
+      description: 'Restores the plan’s snapshot next to the data directory, and checks it.',
       invoke: [
         watchServingEtcd,
         {
@@ -226,8 +226,7 @@ const active = restoreSetup.createStateConfig({
       on: { 'etcd.exited': whenEtcdEnds },
     },
     withdrawing: {
-      description:
-        'What this node proposed cannot be restored, here or elsewhere: the others are let go.',
+      description: 'Withdraws this node’s proposal, because a node cannot restore it.',
       tags: ['danger'],
       invoke: {
         id: 'withdrawProposal',
@@ -241,7 +240,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     vouching: {
-      description: 'A cluster that goes back must itself hold the order to do so.',
+      description: 'Confirms the rollback request with the running cluster.',
       invoke: {
         id: 'vouchForOrder',
         src: 'vouchForOrder',
@@ -255,7 +254,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     pinning: {
-      description: 'Writes the step durably: a promise that a crash could forget is none.',
+      description: 'Writes the step to disk, so that a crash cannot undo this node’s promise.',
       invoke: {
         id: 'pinRestore',
         src: 'writeIdentity',
@@ -268,7 +267,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     pinned: {
-      description: 'The step counts: what was staged is installed, or the next step looked for.',
+      description: 'The step is saved. Installs the staged data, or continues with the next step.',
       always: [
         { guard: 'replacedEtcdMayRun', target: 'shuttingOut', meta: { rule: 'S4' } },
         { guard: 'planIsLaunched', target: 'installing', meta: { rule: 'S4' } },
@@ -277,12 +276,11 @@ const active = restoreSetup.createStateConfig({
       ],
     },
     heralding: {
-      description:
-        'Nobody has to agree to a rebuild: gossip has time to show another one, of two orders at a time.',
+      description: 'A rebuild needs no agreement. Waits for gossip to show any competing rebuild.',
       after: { hearsay: { target: 'confirming' } },
     },
     confirming: {
-      description: 'Is the cluster still lost? Its machines, or a network, may be back by now.',
+      description: 'Checks that the cluster is still lost. Its machines may have returned.',
       invoke: {
         id: 'confirmLoss',
         src: 'confirmLoss',
@@ -300,7 +298,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     shuttingOut: {
-      description: 'etcd of the cluster that goes back is stopped: it serves nobody any more.',
+      description: 'Stops etcd, so that the old cluster serves no more clients.',
       invoke: {
         id: 'stopReplacedEtcd',
         src: 'stopEtcd',
@@ -313,7 +311,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     installing: {
-      description: 'What lies in the data dir is moved aside, and the restored data into place.',
+      description: 'Moves the old data aside, and moves the restored data into its place.',
       invoke: {
         id: 'installSnapshot',
         src: 'installSnapshot',
@@ -336,7 +334,7 @@ const active = restoreSetup.createStateConfig({
       },
     },
     faltering: {
-      description: 'A step failed: all is looked at anew after a pause.',
+      description: 'A step failed. Checks everything again after a pause.',
       tags: ['danger'],
       after: {
         restoreRetry: { target: '#restore-from-snapshot.inactive', actions: 'send path.ended' },

@@ -9,7 +9,8 @@ import type { RestoreContext, RestoreUpdate } from './context.ts';
 export function stepPlan(context: RestoreContext): RestoreUpdate {
   const { choice, hasFetched, order } = context;
   const update = nextPlanStep(context, { choice, hasFetched, order });
-  // S2: the cluster keeps taking writes while this node waits, so it needs another last snapshot.
+  // The cluster keeps accepting writes while this node waits, so it needs a new final snapshot
+  // (S2).
   return update.planStep.kind === 'wait' ? { ...update, securedPlan: null } : update;
 }
 
@@ -19,8 +20,8 @@ export function restoreIsOver(context: RestoreContext): boolean {
 }
 
 /**
- * A node has died or left since the order to go back: this node tends the cluster again, and a
- * person has to repeat the order.
+ * A node has died or left since the rollback was requested. This node resumes its normal duties,
+ * and an operator has to repeat the request.
  */
 function rollbackLostANode({ order, planStep, identity, peers }: RestoreContext): boolean {
   const isGone = ({ liveness, lineage }: Peer) =>
@@ -29,35 +30,35 @@ function rollbackLostANode({ order, planStep, identity, peers }: RestoreContext)
 }
 
 /**
- * The etcd to be replaced may still run. One that is just being started is not known yet, and would
- * come up on the data that is moved aside.
+ * The etcd to be replaced may still be running. One that is just starting is not known yet, and
+ * would come up on the data that is being moved aside.
  */
 export function replacedEtcdMayRun(context: RestoreContext): boolean {
   const isToGoBack = context.identity.plan?.plan.snapshot?.replaces !== undefined;
   return planIsLaunched(context) && (isToGoBack || !etcdIsNotRunning(context));
 }
 
-/** S15: this node alone has proposed a rebuild, and has only just told the others. */
+/** This node has proposed a rebuild on its own, and has only just announced it (S15). */
 export function rebuildIsProposed({ identity: { plan, requiredSize } }: RestoreContext): boolean {
   const isRebuild = plan?.plan.snapshot?.isRebuild === true;
   return isRebuild && plan.stage === 'acknowledged' && requiredSize > 1;
 }
 
-/** S2: the cluster has written on since the copy was made that was to take its place. */
+/** The cluster has accepted writes since the copy that was to replace it was made (S2). */
 export function rebuildIsOutdated({ identity }: RestoreContext, { code }: Fault): boolean {
   const { isRebuild, copy } = identity.plan?.plan.snapshot ?? {};
   return (isRebuild === true || copy !== undefined) && code === 'E2D_DATA_AT_STAKE';
 }
 
-/** The plan has a cluster of several members leave its lineage, on an operator's word. */
+/** The plan rolls back a cluster of several members at an operator's request. */
 function goesBack({ identity, planStep }: RestoreContext): boolean {
   const plan = planStep !== null && 'plan' in planStep ? planStep.plan : identity.plan?.plan;
   return plan?.snapshot?.replaces !== undefined && plan.members.length > 1;
 }
 
 /**
- * The cluster must confirm an order to go back before anything is fetched for it: a claim in gossip
- * alone makes no node work.
+ * The cluster must confirm a rollback before anything is downloaded, so that a claim in gossip
+ * alone cannot make a node do work.
  */
 export function rollbackNeedsConfirmation(context: RestoreContext): boolean {
   const { planStep, vouchedPlan } = context;
@@ -69,7 +70,10 @@ export function rollbackIsRequested({ order, identity }: RestoreContext): boolea
   return order?.kind === 'goBack' && identity.plan === null;
 }
 
-/** S2: clients would be shut out while a node finds that it cannot get the other etcd. */
+/**
+ * Without this check, writes could be blocked before a node finds that it cannot get the other etcd
+ * version (S2).
+ */
 export function copyLacksEtcd(context: RestoreContext): boolean {
   return rollbackIsRequested(context) && withoutEtcdForCopy(context).length > 0;
 }
@@ -79,16 +83,16 @@ export function copyHasEtcd(context: RestoreContext): boolean {
 }
 
 /**
- * An etcd that ends is not started again where its cluster has lost quorum and is rebuilt, nor once
- * the plan that it makes way for is committed.
+ * etcd is not restarted if its cluster has lost quorum and is being rebuilt, or once the plan that
+ * replaces it is committed.
  */
 export function etcdIsNotNeeded({ order, planStep }: RestoreContext): boolean {
   return order?.kind === 'rebuild' || planStep?.kind === 'launch';
 }
 
 /**
- * A plan to go back needs a fresh snapshot before its commit. The other nodes may have become ready
- * only hours after the order, and what was written since must not be lost.
+ * A rollback needs a fresh snapshot before its commit. The other nodes may be ready only hours
+ * after the request, and the writes since then must not be lost.
  */
 export function commitNeedsSnapshot({ order, planStep, securedPlan }: RestoreContext): boolean {
   const isCommit = planStep?.kind === 'commit' && order?.kind === 'goBack';
@@ -96,8 +100,8 @@ export function commitNeedsSnapshot({ order, planStep, securedPlan }: RestoreCon
 }
 
 /**
- * S2: members of the lost cluster may have come back while its snapshot was fetched and restored,
- * which can take hours. Who ordered the restore gave up what they have.
+ * Members of the lost cluster may have returned during the download and restore, which can take
+ * hours (S2). An operator who requested the restore has already given up their data.
  */
 export function lossIsUnconfirmed({ planStep, securedPlan }: RestoreContext): boolean {
   if (planStep?.kind !== 'commit' || planStep.plan.id === securedPlan) return false;
@@ -110,21 +114,21 @@ export function plannedSnapshotIsStaged({ planStep, stagedPlan }: RestoreContext
 }
 
 /**
- * This node's own proposal is told before its snapshot is restored here, so that all nodes restore
- * it at the same time.
+ * This node announces its proposal before it restores the snapshot, so that all nodes restore in
+ * parallel.
  */
 export function proposalIsOwn({ planStep, identity }: RestoreContext): boolean {
   return planStep?.kind === 'acknowledge' && planStep.plan.coordinator === identity.nodeId;
 }
 
-/** This node told its proposal, and has not committed it. */
+/** This node has announced its proposal, but has not committed it. */
 export function proposalStands({ identity: { plan, nodeId } }: RestoreContext): boolean {
   return plan?.stage === 'acknowledged' && plan.plan.coordinator === nodeId;
 }
 
 /**
  * The plan's snapshot must be staged before the coordinator's commit, and before any launch. After
- * a restart this node does not know that it is ready, and stages it anew.
+ * a restart, this node no longer knows that it was staged, and stages it again.
  */
 export function boundSnapshotIsNotStaged(context: RestoreContext): boolean {
   const { identity, planStep, stagedPlan } = context;
@@ -132,12 +136,15 @@ export function boundSnapshotIsNotStaged(context: RestoreContext): boolean {
   return isDue && identity.plan?.plan.id !== stagedPlan;
 }
 
-/** S2: an order that waits for a node which cannot follow would be carried out hours later. */
+/**
+ * If a rollback waited for a node that cannot take part, it could run unexpectedly hours later
+ * (S2).
+ */
 export function othersCannotRollBack(context: RestoreContext): boolean {
   return proposalStands(context) && unableToGoBack(context).length > 0;
 }
 
-/** This node has done its part in going back: what it waits for may take long, or never come. */
+/** This node has done its part of the rollback. The others may take long, or never finish. */
 export function rollbackWaitsForOthers({ identity, planStep, data }: RestoreContext): boolean {
   return isBoundToGoBack(identity) && planStep?.kind === 'wait' && data.kind === 'readable';
 }

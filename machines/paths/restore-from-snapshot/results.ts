@@ -4,7 +4,7 @@ import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claim
 import type { RestoreContext, RestoreUpdate } from './context.ts';
 import { nothingPrepared } from './context.ts';
 
-/** Takes the chosen snapshot, with what the operator gives up for it: the plan has both. */
+/** Records the chosen snapshot and what the operator agreed to discard. The plan contains both. */
 export function recordChoice({ order }: RestoreContext, choice: PinnedSnapshot): RestoreUpdate {
   return { choice: { ...choice, ...approvalOf(order) }, failedRestores: 0 };
 }
@@ -21,7 +21,7 @@ function approvalOf(order: RestoreOrder | null): Partial<PinnedSnapshot> {
   };
 }
 
-/** Nothing has moved, and the next attempt starts from the beginning. */
+/** No data was moved, so the next attempt starts from the beginning. */
 export function recordRestoreError(context: RestoreContext, fault: Fault): RestoreUpdate {
   return {
     error: fault,
@@ -35,14 +35,14 @@ export function recordRestoreError(context: RestoreContext, fault: Fault): Resto
   };
 }
 
-/** S2: the order ends here, and why is told: nobody is to find it carried out hours later. */
+/** Ends the request and reports why, so that it cannot run unexpectedly hours later (S2). */
 export function failForOtherNodes(context: RestoreContext): RestoreUpdate {
   const names = unableToGoBack(context).map(({ name }) => name);
   const text = `${names.join(' and ')} cannot get the snapshot ready: "e2d status" there says why`;
   return recordRestoreError(context, { code: 'E2D_RESTORE_FAILED', message: text });
 }
 
-/** The order ends here: clients were not shut out for it yet. */
+/** Ends the request. Writes have not been blocked yet. */
 export function failForMissingBinary(context: RestoreContext): RestoreUpdate {
   const names = withoutEtcdForCopy(context).join(' and ');
   const text = `${names} cannot get etcd ${context.order?.etcdVersion}: "e2d status" there says why`;
@@ -82,7 +82,7 @@ export function recordUsableSnapshot(_: RestoreContext, fit: string | null): Res
   return { fit };
 }
 
-/** Has a node without a sound snapshot look again: the coordinator may need a second opinion. */
+/** A node without a valid snapshot checks again, because the coordinator may need its result. */
 export function fetchAgainIfUnusable({ fit }: RestoreContext): RestoreUpdate {
   return { hasFetched: fit !== null };
 }

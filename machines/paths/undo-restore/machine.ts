@@ -28,17 +28,17 @@ const reason = because(
 );
 
 /**
- * An order to go back was cut short after this node had carried it out, and before others had: the
- * cluster is in two parts, neither of which has a quorum. What was restored here has never served.
- * Or a cluster had quorum again while it was being rebuilt, and its data is still in place. Or a
- * restored cluster lost all other disks before it served: then this node has no data again, either.
+ * This path covers three cases. A rollback was interrupted after this node completed it but before
+ * the others did, so that neither part has quorum and the restored data has never served. Or a
+ * cluster regained quorum during a rebuild, and its data is still in place. Or a restored cluster
+ * lost all other disks before it served, in which case this node ends up without data again.
  */
 const active = chart.createStateConfig({
-  description: 'Takes the data of before a restore again, which the others have gone on with.',
+  description: 'Returns to the data from before the restore, which the other nodes still use.',
   initial: 'ending',
   states: {
     ending: {
-      description: 'The etcd of the restored data ends: it has never had a quorum.',
+      description: 'Stops the etcd that runs on the restored data. It never had quorum.',
       invoke: {
         id: 'endUnfollowedEtcd',
         src: 'stopEtcd',
@@ -51,7 +51,7 @@ const active = chart.createStateConfig({
       },
     },
     moving: {
-      description: 'The restored data is moved aside, and the data of before into its place.',
+      description: 'Moves the restored data aside, and moves the previous data back.',
       invoke: {
         id: 'takeDataBack',
         src: 'takeDataBack',

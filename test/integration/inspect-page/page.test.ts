@@ -21,7 +21,7 @@ describe('the live node', () => {
     ]);
     expect(await text('decision')).toMatch(/^S9\s*this node has its data, so it restarts from it/);
     expect(await text('summary')).toContain('restart-existing');
-    expect(await text('tree')).toContain('Starts etcd in a session of its own');
+    expect(await text('tree')).toContain('Starts etcd in its own session');
     expect(await text('actors')).toMatch(/launch etcd\s*S9: /);
     expect(opened().complaints).toEqual([]);
   });
