@@ -1,7 +1,7 @@
 import type { StoreReading } from '../backup/snapshot-facts.ts';
 import type { RestoreOrder } from '../facts.ts';
 import type { SupervisorContext, SupervisorUpdate } from '../node/context.ts';
-import { makeDecision } from '../node/decision.ts';
+import { makeDecision } from '../node/current-decision.ts';
 import { recordBackupStore } from '../node/disks.ts';
 import { acceptRequest } from '../node/restore-request.ts';
 import { refuseOrder } from '../restore-requests/refuse-request.ts';

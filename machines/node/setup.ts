@@ -32,7 +32,7 @@ import {
   removalIsUnconfirmed,
   storesAreCompared,
   storesAreNoLongerCompared,
-} from './decision.ts';
+} from './current-decision.ts';
 import {
   diskIsInTrouble,
   forgetClusterAndStore,

@@ -1,5 +1,5 @@
 import type { PlanStep } from '../../lifecycle/plan.ts';
-import { decidedTo } from '../../node/decision.ts';
+import { decidedTo } from '../../node/current-decision.ts';
 import type { ContextOf } from '../../runtime/chart-context.ts';
 import { defineContext } from '../../runtime/chart-context.ts';
 import type { Chart } from '../../runtime/chart-setup.ts';

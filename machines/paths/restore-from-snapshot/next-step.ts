@@ -1,7 +1,7 @@
 import type { Fault, Peer } from '../../facts.ts';
 import { isBoundToGoBack } from '../../lifecycle/going-back.ts';
 import { etcdIsNotRunning } from '../../member/status.ts';
-import { decidedTo } from '../../node/decision.ts';
+import { decidedTo } from '../../node/current-decision.ts';
 import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
 import { nextPlanStep, planIsLaunched } from '../plan-steps.ts';
 import type { RestoreContext, RestoreUpdate } from './context.ts';
