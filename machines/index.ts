@@ -4,8 +4,7 @@ import { children } from './node/children.ts';
 import { node } from './node/machine.ts';
 import type { NodeSettings } from './node/settings.ts';
 import type { AnyContextDefinition } from './runtime/chart-context.ts';
-import type { Chart } from './runtime/chart-setup.ts';
-import { mapValues } from './runtime/chart-setup.ts';
+import { type Chart, mapValues } from './runtime/chart-setup.ts';
 
 /** The supervisor comes first, and the others in the order in which they react to a change. */
 const all = { node, ...children };

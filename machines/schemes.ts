@@ -18,7 +18,7 @@ export function schemeOf(url: string): string {
 }
 
 /** The options that make a node listen over TLS. */
-export const tlsOptions = '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key';
+const tlsOptions = '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key';
 
 /**
  * S28: returns the remedy for nodes that listen for members over plain HTTP. A node at the step

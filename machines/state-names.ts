@@ -1,6 +1,5 @@
 import type { StateValue } from 'xstate';
-import type { ChartName } from './index.ts';
-import { charts } from './index.ts';
+import { type ChartName, charts } from './index.ts';
 
 /**
  * Programs read the state in `status --json`, in the `e2d_state` metric and in event logs, so its

@@ -1,7 +1,5 @@
-import type { ClusterView } from '../context.ts';
-import { clusterView } from '../context.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
+import { type ClusterView, clusterView } from '../context.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { noBackup } from './facts.ts';
 
 export const backupContext = defineContext({

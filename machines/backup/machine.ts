@@ -1,5 +1,4 @@
-import type { Chart } from '../runtime/chart-setup.ts';
-import { supervised } from '../runtime/chart-setup.ts';
+import { type Chart, supervised } from '../runtime/chart-setup.ts';
 import { withData } from '../runtime/params.ts';
 import { changeLogRegion } from './change-log-region.ts';
 import { backupContext } from './context.ts';

@@ -1,6 +1,5 @@
 import type { Fault } from '../facts.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { changeLogEndsSoon } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
 import { snapshotsAreOurs } from './responsibility.ts';

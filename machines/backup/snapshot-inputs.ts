@@ -1,8 +1,7 @@
 import type { ClusterView, NodeContext } from '../context.ts';
 import { clusterToJoin, otherEndpoints } from '../membership/change-inputs.ts';
 import { isListedAt, runsWithQuorum } from '../quorum.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 export function snapshotRequest(
   context: ClusterView<'path' | 'backup'>,

@@ -2,8 +2,7 @@ import type { Fault } from '../facts.ts';
 import { ownStatus } from '../member/status.ts';
 import { electorateOf } from '../quorum.ts';
 import { backoffMs } from '../runtime/backoff.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import {
   changesAreWanted,
   changesSuffice,
@@ -11,8 +10,7 @@ import {
   whyToReplace,
 } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
-import type { SnapshotFacts } from './facts.ts';
-import { noBackup } from './facts.ts';
+import { noBackup, type SnapshotFacts } from './facts.ts';
 import type { FollowedChanges, PruneResult, TakenSnapshot } from './snapshot-facts.ts';
 import { snapshotRequest } from './snapshot-inputs.ts';
 

@@ -1,8 +1,6 @@
 import type { Fault } from '../facts.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { CertificateFacts, CertificateReading, RotationWork } from './facts.ts';
 
 export const certificatesContext = defineContext({

@@ -35,7 +35,7 @@ export interface CertificateFacts {
   };
 }
 
-export interface CertificateFault extends Fault {
+interface CertificateFault extends Fault {
   /** Set if the failure was in a CA rotation step rather than in a renewal. */
   readonly work?: 'rotation';
 }

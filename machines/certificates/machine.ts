@@ -1,5 +1,4 @@
-import type { Chart } from '../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { onObserverBroken, withError, withField } from '../runtime/params.ts';
 import {
   certificatesContext,

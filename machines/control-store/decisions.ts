@@ -3,10 +3,8 @@ import { ancestorsOf } from '../lifecycle/ancestry.ts';
 import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
 import { message } from '../messages.ts';
 import { refuseOrder, requestView } from '../restore-requests/refuse-request.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { ControlReading } from './control-files.ts';
 import { judgeControl, nothingToDo } from './next-step.ts';
 

@@ -1,6 +1,5 @@
 import { clusterView } from '../context.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 
 export const defragContext = defineContext({
   publishes: { space: null, defragmentation: undefined },

@@ -4,13 +4,10 @@ import { changeRequest } from '../membership/change-inputs.ts';
 import { ownDueRemoval } from '../membership/due-removal.ts';
 import { servingVoters } from '../membership/signs-of-life.ts';
 import { healthyVoters, votersOf } from '../quorum.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { DefragContext, DefragUpdate } from './context.ts';
-import type { MemberDatabase } from './defragmentation.ts';
-import { databaseUse, hasGained, isFragmented } from './defragmentation.ts';
-import type { DefragmentationOutcome, SpaceOutcome } from './outcomes.ts';
-import { isTemporary } from './outcomes.ts';
+import { databaseUse, hasGained, isFragmented, type MemberDatabase } from './defragmentation.ts';
+import { type DefragmentationOutcome, isTemporary, type SpaceOutcome } from './outcomes.ts';
 import { clientsAreShutOut, writesAreRefused } from './quota.ts';
 
 /**

@@ -1,7 +1,6 @@
 import { gossipDelayMs } from '../node/settings.ts';
 import { backoffMs } from '../runtime/backoff.ts';
-import type { Chart } from '../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { withError, withOutput } from '../runtime/params.ts';
 import { defragContext } from './context.ts';
 import {

@@ -1,11 +1,10 @@
 import { clusterView } from '../context.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
-import { isResponsibleNode, rivalsAreAlive } from '../member/status.ts';
+import { rivalsAreAlive } from '../member/other-clusters.ts';
+import { isResponsibleNode } from '../member/status.ts';
 import { healthyVoters, votersOf } from '../quorum.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { ClientEndpoint } from './facts.ts';
 
 export const endpointsContext = defineContext({

@@ -21,7 +21,7 @@ export function decideAdmission(facts: LifecycleFacts, answer: Answering): Decis
 }
 
 /** A member is listed at this node's address, and its data is not here. */
-export function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member): Decision {
+function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member): Decision {
   const cited = cite(facts, { memberId: entry.id, members: answer.members.length });
   const node = nodeWithDataOf(entry, facts.peers);
   if (node !== undefined && !isSameAddress(node.peerUrl, facts.identity.peerUrl)) {

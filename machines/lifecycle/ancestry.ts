@@ -66,7 +66,7 @@ export interface Descent {
   readonly isHeir?: true;
 }
 
-export function kinMark(lineage: string): string {
+function kinMark(lineage: string): string {
   return digestOf(lineage).slice(-8);
 }
 

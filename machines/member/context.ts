@@ -1,6 +1,5 @@
 import { unmarked } from '../rolling-restart/next-settings.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 
 interface Private {
   /** Since when this learner has continuously been within the allowed lag. */

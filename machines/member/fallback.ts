@@ -1,7 +1,6 @@
 import type { EtcdExitKind } from '../exit-facts.ts';
 import type { Fault } from '../facts.ts';
-import type { Messages } from '../messages.ts';
-import { message } from '../messages.ts';
+import { type Messages, message } from '../messages.ts';
 import { nextSettings } from '../rolling-restart/next-settings.ts';
 import { refusesSettings, requestedMark, versionChanges } from '../rolling-restart/progress.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';

@@ -1,6 +1,5 @@
 import { otherEndpoints } from '../membership/change-inputs.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import { recordFallbackServed } from './fallback.ts';
 import { etcdServes } from './status.ts';

@@ -1,5 +1,4 @@
-import type { Chart } from '../runtime/chart-setup.ts';
-import { supervised } from '../runtime/chart-setup.ts';
+import { type Chart, supervised } from '../runtime/chart-setup.ts';
 import { withData, withField } from '../runtime/params.ts';
 import { memberContext } from './context.ts';
 import { etcdRegion } from './etcd-region.ts';

@@ -52,7 +52,9 @@ function withoutForeignAnswers(
   if (!('memberId' in status) || clusterId === null || status.clusterId === clusterId) return probe;
   const fault = {
     code: foreignCluster,
-    message: `the etcd at this node's own address is of cluster ${status.clusterId}, but this node is of cluster ${clusterId}`,
+    message:
+      `the etcd at this node's own address is of cluster ${status.clusterId}, ` +
+      `but this node is of cluster ${clusterId}`,
   };
   return { status: fault, linearizable: fault, serializable: fault, alarms: [] };
 }

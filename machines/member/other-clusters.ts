@@ -1,3 +1,4 @@
+import type { ClusterView } from '../context.ts';
 import type { ClusterAnswer, Member } from '../facts.ts';
 import { areRivalHeirs, comesOfAny } from '../lifecycle/ancestry.ts';
 import { isRebuiltFrom } from '../lifecycle/decide-restore.ts';
@@ -6,11 +7,10 @@ import { successorIn, tookThePlace } from '../lifecycle/rejoin-rebuilt.ts';
 import { heardAnswer } from '../lifecycle/strangers.ts';
 import { rivalsOf } from '../lifecycle/succession.ts';
 import { isBeside, isListedAt } from '../quorum.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext } from './context.ts';
 import { secondDiskSeen } from './own-log.ts';
-import { quorumIsHeld, rivalsAreAlive } from './status.ts';
+import { quorumIsHeld } from './status.ts';
 
 /**
  * The shortest time in which a cluster can be rebuilt from another one. The quorum loss must be
@@ -61,6 +61,14 @@ export function oldClusterNeedsUs(context: MemberContext): boolean {
 export function memberHasSecondDisk(context: MemberContext): boolean {
   const isUnasked = context.probe === null && context.adoptedPid !== null;
   return !isUnasked && !quorumIsHeld(context) && secondDiskSeen(context) !== null;
+}
+
+/**
+ * Nodes of a rival cluster are alive. The member list must be known too, because the rival is
+ * probed at the members' addresses.
+ */
+export function rivalsAreAlive(context: ClusterView): boolean {
+  return context.observation !== null && rivalsOf(context).length > 0;
 }
 
 /**

@@ -1,8 +1,7 @@
 import type { ClusterView } from '../context.ts';
 import type { Peer } from '../facts.ts';
 import { logOf } from '../lifecycle/older-copy.ts';
-import type { SecondDisk } from '../lifecycle/second-disk.ts';
-import { diskOf, secondDisk } from '../lifecycle/second-disk.ts';
+import { diskOf, type SecondDisk, secondDisk } from '../lifecycle/second-disk.ts';
 import { ownStatus, quorumIsHeld } from './status.ts';
 
 type LogView = ClusterView<'data' | 'dataIsSeen' | 'hasServed'>;

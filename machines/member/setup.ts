@@ -59,6 +59,7 @@ import {
   oldClusterNeedsUs,
   peersKeepServing,
   processWasStalled,
+  rivalsAreAlive,
   rivalsAreGone,
   rivalsAreWithstood,
   rivalsWereMissed,
@@ -79,7 +80,6 @@ import {
   isVoter,
   quorumIsHeld,
   quorumIsLost,
-  rivalsAreAlive,
 } from './status.ts';
 
 export const memberSetup = chartSetup({

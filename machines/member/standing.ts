@@ -7,8 +7,7 @@ import { changeRequest } from '../membership/change-inputs.ts';
 import { message } from '../messages.ts';
 import { settledIdentity } from '../node/identities.ts';
 import type { OwnProbe } from '../probe-facts.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext, MemberUpdate } from './context.ts';
 import { hasEnded, ownStatus } from './status.ts';
 

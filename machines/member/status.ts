@@ -1,7 +1,6 @@
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { Identity, Member, MemberStatus, Peer } from '../facts.ts';
 import { isBoundToGoBack } from '../lifecycle/going-back.ts';
-import { rivalsOf } from '../lifecycle/succession.ts';
 import { isSteward } from '../membership/steward.ts';
 import type { SeenPause } from '../pause-facts.ts';
 import { committedIndex, isListedAt, runsWithQuorum } from '../quorum.ts';
@@ -136,14 +135,6 @@ export function isResponsibleNode(context: ClusterView, peers = context.peers): 
   if (observation === null) return leaderId === memberId;
   const own = { name: identity.name, memberId };
   return isSteward({ own, leaderId, members: observation.members, peers });
-}
-
-/**
- * Nodes of a rival cluster are alive. The member list must be known too, because the rival is
- * probed at the members' addresses.
- */
-export function rivalsAreAlive(context: ClusterView): boolean {
-  return context.observation !== null && rivalsOf(context).length > 0;
 }
 
 export function etcdIsNotRunning({

@@ -4,8 +4,7 @@ import { isResponsibleNode, pauseSeen } from '../member/status.ts';
 import type { MembershipChange } from './evidence.ts';
 import type { Seats } from './refuse-vain-removal.ts';
 import { departingMember } from './size.ts';
-import type { KeptMember } from './suspicions.ts';
-import { dueRemoval, keptMember } from './suspicions.ts';
+import { dueRemoval, type KeptMember, keptMember } from './suspicions.ts';
 
 type RemovalView = ClusterView<'suspicions' | 'lastChange'>;
 

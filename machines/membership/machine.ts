@@ -1,7 +1,6 @@
 import { securingDeadlineMs, snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
 import { backoffMs } from '../runtime/backoff.ts';
-import type { Chart } from '../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { because } from '../runtime/effect-input.ts';
 import { withError, withOutput } from '../runtime/params.ts';
 import { capRetryMs, changeIsCapped, recordChange } from './change-results.ts';

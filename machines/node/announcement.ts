@@ -20,7 +20,7 @@ import { announcedSettings } from '../rolling-restart/progress.ts';
 export type Announcement = Omit<Peer, 'liveness'>;
 
 /** The part of a chart snapshot that an announcement is computed from. */
-export interface Announced {
+interface Announced {
   readonly context: NodeContext;
   matches(state: StateValue): boolean;
   hasTag(tag: 'waitsForOperator'): boolean;
@@ -154,7 +154,7 @@ function makesWay({ data, identity, answer }: NodeContext): boolean {
 }
 
 /** Returns the members that were unreachable at this node's last probe. */
-export function unreachableFrom({ observation }: NodeContext): readonly MemberId[] {
+function unreachableFrom({ observation }: NodeContext): readonly MemberId[] {
   if (!observation) return [];
   return observation.members.map(({ id }) => id).filter((id) => !observation.statuses[id]);
 }

@@ -1,6 +1,5 @@
 import type { Identity } from '../facts.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import type { NodeSettings } from './settings.ts';
 
 const blankIdentity: Identity = {

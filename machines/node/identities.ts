@@ -5,8 +5,7 @@ import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import type { Seeker } from '../lifecycle/choose-cluster.ts';
 import { isBoundToGoBack } from '../lifecycle/going-back.ts';
 import { ownStatus } from '../member/status.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 /**
  * Returns the members of the cluster to be restored. They are probed from the first step, because

@@ -1,14 +1,13 @@
 import type { NodeContext } from '../context.ts';
 import { silentSince, takeoverOf } from '../lifecycle/clean-shutdown.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import { formerMembersIn } from './identities.ts';
 import type { Prepared } from './prepared.ts';
 
 /** Returns the members that the decision says a restore is waiting for, or null. */
-export function membersMissed({ decision }: Pick<NodeContext, 'decision'>): string | null {
+function membersMissed({ decision }: Pick<NodeContext, 'decision'>): string | null {
   const missed = decision?.facts['membersMissed'];
   return typeof missed === 'string' ? missed : null;
 }

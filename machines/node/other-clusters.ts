@@ -4,15 +4,14 @@ import { rivalIn, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
 import { heardAnswer } from '../lifecycle/strangers.ts';
 import { fitsSize } from '../membership/size.ts';
 import { memberName } from '../quorum.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 
 /**
  * Returns the other nodes' cluster, from its own answer or from gossip, or null. A cluster that
  * never had this node's configured size is ignored.
  */
-export function clusterBeside({ answer, peers, identity }: SupervisorContext): KnownCluster | null {
+function clusterBeside({ answer, peers, identity }: SupervisorContext): KnownCluster | null {
   const { requiredSize } = identity;
   if (answer.kind === 'answers') {
     const { clusterId, members, record } = answer;
@@ -110,7 +109,8 @@ export function yieldRequest(context: SupervisorContext): EffectInput<'stopEtcd'
     graceMs: settings.stopGraceMs,
     ...because(
       'S15',
-      `cluster ${successor} was restored from lineage ${identity.lineage} while this one did not serve, and takes writes`,
+      `cluster ${successor} was restored from lineage ${identity.lineage} ` +
+        `while this one did not serve, and takes writes`,
     ),
   };
 }

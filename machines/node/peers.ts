@@ -4,10 +4,8 @@ import type { GossipKeyReading } from '../gossip-key-facts.ts';
 import { withLaterOrders } from '../lifecycle/cluster-record.ts';
 import { lostMemberOf } from '../lifecycle/lifecycle-facts.ts';
 import { belongingOf, isStranger } from '../lifecycle/strangers.ts';
-import type { Message } from '../messages.ts';
-import { message } from '../messages.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { type Message, message } from '../messages.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';
 import type { NodeEvent } from './events.ts';
 

@@ -2,13 +2,11 @@ import type { NodeContext } from '../context.ts';
 import type { BootstrapPlan, EtcdLaunch, Identity } from '../facts.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
 import { believed } from '../lifecycle/going-back.ts';
-import type { PlanStep } from '../lifecycle/plan.ts';
-import { initialClusterOf, planStep } from '../lifecycle/plan.ts';
+import { initialClusterOf, type PlanStep, planStep } from '../lifecycle/plan.ts';
 import { message } from '../messages.ts';
 import { formerMembersIn, ofLineage } from '../node/identities.ts';
 import { settingsAnew } from '../rolling-restart/next-settings.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 /** The facts shared by the two paths that agree on a plan with the other nodes. */
 export const planView = [
@@ -22,7 +20,7 @@ export const planView = [
   'storeOrigin',
 ] as const;
 
-export interface PlanContext extends Pick<NodeContext, (typeof planView)[number]> {
+interface PlanContext extends Pick<NodeContext, (typeof planView)[number]> {
   readonly planStep: PlanStep | null;
 }
 

@@ -3,10 +3,8 @@ import type { Fault, Peer } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
 import { quorumIsHeld } from '../member/status.ts';
 import { backoffMs } from '../runtime/backoff.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { claimantOf } from './claims.ts';
 
 export const requestsContext = defineContext({

@@ -1,6 +1,5 @@
 import { isCalledBack } from '../lifecycle/going-back.ts';
-import type { Chart } from '../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { withError } from '../runtime/params.ts';
 import {
   claimIsUnchecked,

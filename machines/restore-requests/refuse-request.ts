@@ -1,6 +1,5 @@
 import { isOwnData } from '../backup/snapshot-id.ts';
-import type { NodeContext } from '../context.ts';
-import { clusterView } from '../context.ts';
+import { clusterView, type NodeContext } from '../context.ts';
 import { writesAreRefused } from '../defrag/quota.ts';
 import type { Peer, RestoreOrder } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/going-back.ts';
@@ -94,7 +93,10 @@ function refuseApproval(
   const isNamed = order.snapshotId !== null;
   const isAuto = store === 'snapshot' && settings.restorePolicy === 'auto';
   if (isAuto && decision?.kind !== 'ask' && decision?.rule !== 'S29' && !isNamed) {
-    return 'the restore policy is auto: as soon as all nodes are here, the newest snapshot is restored';
+    return (
+      'the restore policy is auto: as soon as all nodes are here, ' +
+      'the newest snapshot is restored'
+    );
   }
   if (store === 'snapshot' || store === 'ambiguous') return null;
   if ((store === 'unreadable' || store === 'inDoubt') && isNamed) return null;
@@ -112,7 +114,10 @@ function refuseGoingBack(context: RequestView, order: RestoreOrder): string | nu
   const listed = votersOf(context.observation?.members ?? []).length;
   if (identity.wantedSize !== undefined || listed > requiredSize) {
     const way = `"e2d cluster set --size ${requiredSize}" calls that off`;
-    return `the cluster has ${listed} voters on its way from ${requiredSize} to ${seatsOf(identity)}: wait for the end, or ${way}`;
+    return (
+      `the cluster has ${listed} voters on its way from ${requiredSize} ` +
+      `to ${seatsOf(identity)}: wait for the end, or ${way}`
+    );
   }
   const mates = peers.filter(
     ({ liveness, lineage, status }) =>
@@ -160,10 +165,16 @@ function refuseUnseenWrites(context: RequestView, { ownRevision }: RestoreOrder)
   if (ownRevision === undefined || context.data.kind === 'none') return null;
   const revision = recoverableRevision(context);
   if (revision === undefined) {
-    return 'how far the data of this node has come is not known now, and it may have more than was shown';
+    return (
+      'how far the data of this node has come is not known now, ' +
+      'and it may have more than was shown'
+    );
   }
   if (revision <= ownRevision) return null;
-  return `the data of this node has come to revision ${revision}, and you were shown ${ownRevision}: run "e2d recover" again`;
+  return (
+    `the data of this node has come to revision ${revision}, ` +
+    `and you were shown ${ownRevision}: run "e2d recover" again`
+  );
 }
 
 /** Returns 0 only if a completed check found nothing readable, and undefined if it is unknown. */

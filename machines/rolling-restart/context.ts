@@ -1,12 +1,9 @@
-import type { NodeContext } from '../context.ts';
-import { clusterView } from '../context.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
-import type { RestartFacts } from './facts.ts';
-import { noRestart } from './facts.ts';
+import { clusterView, type NodeContext } from '../context.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
+import { noRestart, type RestartFacts } from './facts.ts';
 
 /** The facts that say which settings this node's etcd runs with, and which it gets next. */
-export const settingsView = [
+const settingsView = [
   ...clusterView,
   'data',
   'order',

@@ -1,8 +1,7 @@
 import { etcdHasOutdatedCas } from '../certificates/decisions.ts';
 import type { NodeContext } from '../context.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { minorOf } from '../versions/fit.ts';
 import type { RestartContext } from './context.ts';
 import { nextSettings } from './next-settings.ts';
@@ -88,14 +87,16 @@ export function restartStopRequest(
   const { turn } = restart;
   const untilMs = turn === null ? 0 : turn.untilMs;
   const isAlone = turn !== null && turn.leaseId === null;
+  const cause = etcdHasOutdatedCas(context) ? 'with other authorities' : 'by an operator’s order';
   return {
     graceMs: settings.stopGraceMs,
     ...(untilMs === null ? {} : { untilMs }),
     ...because(
       'S14',
       isAlone
-        ? 'etcd has no quorum, and trusts other authorities than its files name: nobody can grant a turn, and writes pause until most members have restarted'
-        : `it is the turn of this node to restart etcd ${etcdHasOutdatedCas(context) ? 'with other authorities' : 'by an operator’s order'}`,
+        ? 'etcd has no quorum, and trusts other authorities than its files name: ' +
+            'nobody can grant a turn, and writes pause until most members have restarted'
+        : `it is the turn of this node to restart etcd ${cause}`,
     ),
   };
 }

@@ -1,6 +1,5 @@
 import { snapshotBeforeChange } from '../backup/snapshot-inputs.ts';
-import type { Chart } from '../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { withData, withError, withOutput } from '../runtime/params.ts';
 import { restartContext } from './context.ts';
 import {

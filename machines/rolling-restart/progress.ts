@@ -6,8 +6,7 @@ import { healthyVoters, isBeside, memberName } from '../quorum.ts';
 import type { RestartReport } from '../status-report.ts';
 import { hasDowngrade, minorOf, misfitOfMember } from '../versions/fit.ts';
 import type { SettingsView } from './context.ts';
-import type { Fallback } from './fallback.ts';
-import { describeFallback, withdrawalAdvice, withFullStop } from './fallback.ts';
+import { describeFallback, type Fallback, withdrawalAdvice, withFullStop } from './fallback.ts';
 import { markOf, nextSettings, unmarked } from './next-settings.ts';
 
 /** The mark of the settings that are currently requested for this member. */
@@ -156,7 +155,7 @@ function lacksBinary(running: string | undefined, context: SettingsView): boolea
 }
 
 /** Another etcd version is requested, and this node does not have its binaries yet. */
-export function etcdIsMissing(context: SettingsView): boolean {
+function etcdIsMissing(context: SettingsView): boolean {
   const isFetched = context.fetchedEtcd === requestedVersion(context);
   return !isFetched && lacksBinary(ownStatus(context)?.version, context);
 }

@@ -1,7 +1,7 @@
 import type { AnyMachineSnapshot, StateValue } from 'xstate';
 import type { NodeContext } from '../context.ts';
-import type { ChartName } from '../index.ts';
 import {
+  type ChartName,
   chartContext,
   chartNames,
   charts,
@@ -12,8 +12,7 @@ import {
 import { noRestart } from '../rolling-restart/facts.ts';
 import { chartState } from '../state-names.ts';
 import { mapValues } from './chart-setup.ts';
-import type { NodeSnapshot } from './snapshot.ts';
-import { nodeSnapshot } from './snapshot.ts';
+import { type NodeSnapshot, nodeSnapshot } from './snapshot.ts';
 
 /** The charts at rest, as plain data: enough to continue a replay from there. */
 export interface Checkpoint {

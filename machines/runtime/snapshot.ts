@@ -1,7 +1,6 @@
 import { type AnyMachineSnapshot, matchesState, type StateValue } from 'xstate';
 import type { NodeContext } from '../context.ts';
-import type { ChartName } from '../index.ts';
-import { chartNames } from '../index.ts';
+import { type ChartName, chartNames } from '../index.ts';
 import { publicState } from '../state-names.ts';
 import type { ChartTag } from './chart-setup.ts';
 

@@ -1,7 +1,7 @@
 import { type AnyEventObject, type AnyMachineSnapshot, initialTransition } from 'xstate';
 import type { NodeContext } from '../context.ts';
-import type { ChartName } from '../index.ts';
 import {
+  type ChartName,
   chartContext,
   chartNames,
   charts,
@@ -13,10 +13,15 @@ import {
 import type { NodeSettings } from '../node/settings.ts';
 import { mapValues } from './chart-setup.ts';
 import { faultOf } from './params.ts';
-import type { Action, StepEffect } from './run-chart.ts';
-import { effectOf, messageOf, runChart } from './run-chart.ts';
-import type { ChartSnapshots, NodeSnapshot } from './snapshot.ts';
-import { isActive, nodeSnapshot, ownerOf, timerState } from './snapshot.ts';
+import { type Action, effectOf, messageOf, runChart, type StepEffect } from './run-chart.ts';
+import {
+  type ChartSnapshots,
+  isActive,
+  type NodeSnapshot,
+  nodeSnapshot,
+  ownerOf,
+  timerState,
+} from './snapshot.ts';
 import { timerNameOf } from './timers.ts';
 
 /** The result of one input: the next state of all charts, and the effects to carry out. */

@@ -2,8 +2,7 @@ import { lastSnapshotRequest } from '../backup/snapshot-inputs.ts';
 import { handOverDeadlineMs } from '../member/launch.ts';
 import { etcdIsNotRunning } from '../member/status.ts';
 import { takenBackRequest } from '../node/identities.ts';
-import type { Chart } from '../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { because } from '../runtime/effect-input.ts';
 import { withError, withField, withOutput } from '../runtime/params.ts';
 import {

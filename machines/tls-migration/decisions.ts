@@ -1,14 +1,10 @@
-import type { ClusterView } from '../context.ts';
-import { clusterView } from '../context.ts';
+import { type ClusterView, clusterView } from '../context.ts';
 import { ownMember, ownStatus, quorumIsHeld } from '../member/status.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
 import { noFailedChanges } from '../membership/change-results.ts';
-import type { ContextOf, UpdateOf } from '../runtime/chart-context.ts';
-import { defineContext } from '../runtime/chart-context.ts';
-import type { EffectInput } from '../runtime/effect-input.ts';
-import { because } from '../runtime/effect-input.ts';
-import type { TlsListing } from './listing.ts';
-import { isListedOtherwise, listingOf } from './listing.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
+import { isListedOtherwise, listingOf, type TlsListing } from './listing.ts';
 
 export const migrationContext = defineContext({
   publishes: { tlsListing: null },
@@ -28,7 +24,7 @@ export function ownPeerUrls({ settings }: ClusterView): readonly string[] {
  * Returns the migration state to save for the next start. The saved state is kept while this member
  * is a learner or is not listed.
  */
-export function ownListing(context: ClusterView<'tlsListing'>): TlsListing | null {
+function ownListing(context: ClusterView<'tlsListing'>): TlsListing | null {
   const own = ownMember(context);
   if (own === undefined || own.learner) return context.tlsListing;
   return listingOf(own, context.observation?.members ?? [], ownPeerUrls(context));

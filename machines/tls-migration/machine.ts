@@ -1,6 +1,5 @@
 import { recordChange, refusalRetryMs } from '../membership/change-results.ts';
-import type { Chart } from '../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../runtime/chart-setup.ts';
+import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { withData, withError, withOutput } from '../runtime/params.ts';
 import {
   listingIsNew,

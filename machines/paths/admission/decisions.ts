@@ -17,7 +17,7 @@ export const admissionContext = defineContext({
   reads: [...clusterView, 'data', 'decision', 'pid', 'adoptedPid'],
 });
 
-export type AdmissionContext = ContextOf<typeof admissionContext>;
+type AdmissionContext = ContextOf<typeof admissionContext>;
 type AdmissionUpdate = UpdateOf<typeof admissionContext>;
 
 /** No other node that wants to join would spread the members better across zones. */

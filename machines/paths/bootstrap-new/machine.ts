@@ -1,9 +1,7 @@
 import type { PlanStep } from '../../lifecycle/plan.ts';
 import { decidedTo } from '../../node/current-decision.ts';
-import type { ContextOf } from '../../runtime/chart-context.ts';
-import { defineContext } from '../../runtime/chart-context.ts';
-import type { Chart } from '../../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../../runtime/chart-setup.ts';
+import { type ContextOf, defineContext } from '../../runtime/chart-context.ts';
+import { type Chart, chartSetup, supervised } from '../../runtime/chart-setup.ts';
 import { withError, withOutput } from '../../runtime/params.ts';
 import {
   launchFromPlan,

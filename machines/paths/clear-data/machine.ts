@@ -3,12 +3,9 @@ import { restartBoundsMs } from '../../member/exits.ts';
 import { etcdIsNotRunning } from '../../member/status.ts';
 import { message } from '../../messages.ts';
 import { backoffMs } from '../../runtime/backoff.ts';
-import type { ContextOf, UpdateOf } from '../../runtime/chart-context.ts';
-import { defineContext } from '../../runtime/chart-context.ts';
-import type { Chart } from '../../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../../runtime/chart-setup.ts';
-import type { EffectInput } from '../../runtime/effect-input.ts';
-import { because, ofDecision } from '../../runtime/effect-input.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../../runtime/chart-context.ts';
+import { type Chart, chartSetup, supervised } from '../../runtime/chart-setup.ts';
+import { because, type EffectInput, ofDecision } from '../../runtime/effect-input.ts';
 import { withError } from '../../runtime/params.ts';
 
 const clearDataContext = defineContext({

@@ -1,5 +1,4 @@
-import type { Chart } from '../../runtime/chart-setup.ts';
-import { supervised } from '../../runtime/chart-setup.ts';
+import { type Chart, supervised } from '../../runtime/chart-setup.ts';
 import { admissionContext, learnerRequest } from '../admission/decisions.ts';
 import {
   admissionSetup,

@@ -1,5 +1,4 @@
-import type { Chart } from '../../runtime/chart-setup.ts';
-import { supervised } from '../../runtime/chart-setup.ts';
+import { type Chart, supervised } from '../../runtime/chart-setup.ts';
 import { withError, withOutput } from '../../runtime/params.ts';
 import { addressPinRequest, addressRequest, admissionContext } from '../admission/decisions.ts';
 import { admissionSetup, ended, refused, retrying } from '../admission/steps.ts';

@@ -1,9 +1,7 @@
 import type { EtcdLaunch } from '../../facts.ts';
 import { message } from '../../messages.ts';
-import type { ContextOf } from '../../runtime/chart-context.ts';
-import { defineContext } from '../../runtime/chart-context.ts';
-import type { Chart } from '../../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../../runtime/chart-setup.ts';
+import { type ContextOf, defineContext } from '../../runtime/chart-context.ts';
+import { type Chart, chartSetup, supervised } from '../../runtime/chart-setup.ts';
 
 const restartExistingContext = defineContext({ publishes: {}, keeps: {}, reads: ['identity'] });
 

@@ -1,6 +1,5 @@
 import type { PlanStep } from '../../lifecycle/plan.ts';
-import type { ContextOf, UpdateOf } from '../../runtime/chart-context.ts';
-import { defineContext } from '../../runtime/chart-context.ts';
+import { type ContextOf, defineContext, type UpdateOf } from '../../runtime/chart-context.ts';
 import { planView } from '../plan-steps.ts';
 
 interface Private {

@@ -2,8 +2,7 @@ import { knownMachines } from '../../backup/snapshot-inputs.ts';
 import type { BootstrapPlan } from '../../facts.ts';
 import { ownLineages } from '../../node/identities.ts';
 import { fetchForCopy } from '../../rolling-restart/effect-inputs.ts';
-import type { EffectInput } from '../../runtime/effect-input.ts';
-import { because, ofDecision } from '../../runtime/effect-input.ts';
+import { because, type EffectInput, ofDecision } from '../../runtime/effect-input.ts';
 import type { RestoreContext } from './context.ts';
 
 const noPlan: BootstrapPlan = { id: '', coordinator: '', members: [] };

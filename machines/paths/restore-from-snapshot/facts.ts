@@ -1,7 +1,7 @@
 import type { PinnedSnapshot } from '../../facts.ts';
 
 /** A rollback that a node announced and the cluster did not confirm (S2). */
-export interface RefusedClaim {
+interface RefusedClaim {
   readonly planId: string;
   readonly name: string;
   readonly problem: string;

@@ -1,5 +1,4 @@
-import type { Chart } from '../../runtime/chart-setup.ts';
-import { supervised } from '../../runtime/chart-setup.ts';
+import { type Chart, supervised } from '../../runtime/chart-setup.ts';
 import { because } from '../../runtime/effect-input.ts';
 import { withData, withError, withField, withOutput } from '../../runtime/params.ts';
 import { planPinRequest } from '../plan-steps.ts';

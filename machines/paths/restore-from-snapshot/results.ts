@@ -1,8 +1,7 @@
 import type { Fault, PinnedSnapshot, RestoreOrder } from '../../facts.ts';
 import { message } from '../../messages.ts';
 import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
-import type { RestoreContext, RestoreUpdate } from './context.ts';
-import { nothingPrepared } from './context.ts';
+import { nothingPrepared, type RestoreContext, type RestoreUpdate } from './context.ts';
 
 /** Records the chosen snapshot and what the operator agreed to discard. The plan contains both. */
 export function recordChoice({ order }: RestoreContext, choice: PinnedSnapshot): RestoreUpdate {
@@ -45,7 +44,8 @@ export function failForOtherNodes(context: RestoreContext): RestoreUpdate {
 /** Ends the request. Writes have not been blocked yet. */
 export function failForMissingBinary(context: RestoreContext): RestoreUpdate {
   const names = withoutEtcdForCopy(context).join(' and ');
-  const text = `${names} cannot get etcd ${context.order?.etcdVersion}: "e2d status" there says why`;
+  const version = context.order?.etcdVersion;
+  const text = `${names} cannot get etcd ${version}: "e2d status" there says why`;
   return recordRestoreError(context, { code: 'E2D_RESTORE_FAILED', message: text });
 }
 

@@ -1,6 +1,5 @@
 import { defineContext } from '../../runtime/chart-context.ts';
-import type { Chart } from '../../runtime/chart-setup.ts';
-import { chartSetup, supervised } from '../../runtime/chart-setup.ts';
+import { type Chart, chartSetup, supervised } from '../../runtime/chart-setup.ts';
 import { because } from '../../runtime/effect-input.ts';
 import { withError, withOutput } from '../../runtime/params.ts';
 
