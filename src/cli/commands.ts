@@ -1,5 +1,7 @@
 import { rules } from '../../machines/rules.ts';
 import {
+  addresses,
+  age,
   choice,
   directory,
   duration,
@@ -166,6 +168,22 @@ export const commands: readonly Command[] = [
         help: 'the port of that page, on 127.0.0.1',
         defaultNote: 'a free one',
       }),
+      bundle: option(file, {
+        group: 'Output',
+        help: "write an incident bundle: event logs, status, configuration and etcd's log of every node, without secrets or etcd values",
+      }),
+      since: option(age, {
+        group: 'Output',
+        help: 'with --bundle: how far back to collect',
+        default: '1h',
+      }),
+      peers: option(addresses, {
+        group: 'Output',
+        help: 'with --bundle: admin API addresses of the other nodes',
+        defaultNote: "the known peers, at this node's admin port",
+      }),
+      force: option(toggle, { group: 'Output', help: 'with --bundle: replace an existing file' }),
+      json,
       ...whichNode,
       ...remoteFlags,
       timeout: option(duration(1), {
@@ -178,6 +196,10 @@ export const commands: readonly Command[] = [
       { does: 'Live, in the terminal', line: 'e2d inspect --watch' },
       { does: 'A page for the browser', line: 'e2d inspect --web --port 8080' },
       { does: 'A picture of now', line: 'e2d inspect --format svg > now.svg' },
+      {
+        does: 'Collect the last two hours from all nodes, for "e2d replay"',
+        line: 'e2d inspect --bundle incident.gz --since 2h --client-cert me.crt --client-key me.key',
+      },
     ],
     load: () => import('./inspect/inspect.ts'),
   },
@@ -199,7 +221,7 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['replay'],
-    summary: 'replay event logs: check them, and show what a node did and why',
+    summary: 'replay event logs or a bundle: check them, and show what a node did and why',
     flags: replayFlags,
     argument: { name: 'FILE', isFile: true, many: true, optional: true },
     examples: [
@@ -208,6 +230,8 @@ export const commands: readonly Command[] = [
         does: 'Three nodes on one time line, from ten minutes after the start',
         line: 'e2d replay --states --from 10m a.jsonl b.jsonl c.jsonl.gz',
       },
+      { does: 'The timeline of an incident bundle', line: 'e2d replay incident.gz' },
+      { does: 'The same in a browser', line: 'e2d replay --web incident.gz' },
       { does: 'Why it was in its state then', line: 'e2d replay --why 10:02:31 a.jsonl' },
       { does: 'A picture of that moment', line: 'e2d replay --svg=then.svg --until 120 a.jsonl' },
       {

@@ -41,6 +41,9 @@ const requestSchema = z.object({
   token: z.string().max(256).optional(),
   /** For `inspect`: only what happened after the step with this number. */
   since: z.int().nonnegative().optional(),
+  /** For `bundle`: how far back to collect, or else the event log segment to send. */
+  sinceMs: z.int().nonnegative().optional(),
+  segment: name.optional(),
   /** For `members`: only what shows a split brain. */
   isBrief: z.boolean().optional(),
   /** For `restore` and `obstacle`: the order of an operator. */

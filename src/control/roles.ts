@@ -27,6 +27,7 @@ export const organizations = { viewer: 'e2d:viewers', operator: 'e2d:operators' 
 const forViewers: ReadonlySet<string> = new Set([
   'status',
   'inspect',
+  'bundle',
   'standing',
   'members',
   'obstacle',

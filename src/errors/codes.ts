@@ -63,6 +63,11 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'The changes that are stored since a full snapshot break off before what is wanted.',
     remedy: 'Go to the newest revision that the message names, or to a newer full snapshot.',
   },
+  E2D_BUNDLE_INVALID: {
+    exit: 2,
+    sentence: 'The incident bundle is damaged, too large, or in an unknown format.',
+    remedy: 'Copy it again, or collect a new one with "e2d inspect --bundle FILE".',
+  },
   ...controlCodes,
   ...dataCodes,
   ...etcdCodes,

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 /** The answer to a request for one path of the page. */
 export interface PageFile {
   readonly type: string;
-  readonly body: string;
+  readonly body: string | Uint8Array;
 }
 
 const types: Readonly<Record<string, string>> = {

@@ -34,6 +34,8 @@ export interface ChartDescription {
   readonly pictures: readonly PictureDescription[];
   /** The text of each safety rule, by rule id. */
   readonly rules: Readonly<Record<string, string>>;
+  /** Set if the page shows the incident bundle at `/bundle` instead of a running node. */
+  readonly bundleName?: string;
 }
 
 export interface StateDescription {

@@ -2,6 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { Entry, Header } from './entry.ts';
+import { type LogSource, sourceName } from './log-bytes.ts';
 import { type LogNote, type ReadOptions, readLog, UnfinishedSegment } from './read-log.ts';
 import { parseSegmentName } from './segment-name.ts';
 import { systemFailure } from './system-failure.ts';
@@ -22,6 +23,7 @@ export interface RecordedRun {
 
 export interface RecordedSegment {
   readonly file: string;
+  readonly source: LogSource;
   readonly header: Header;
 }
 
@@ -31,13 +33,14 @@ export interface RecordedSegment {
  * @throws E2dError as `readLog` does; `E2D_LOG_UNREADABLE` for a folder without a segment, too.
  */
 export async function openLogs(
-  paths: readonly string[],
+  paths: readonly LogSource[],
   options: ReadOptions = {},
 ): Promise<readonly RecordedRun[]> {
   const runs = new Map<string, RecordedSegment[]>();
   const unfinished: E2dError[] = [];
-  for (const file of await filesAt(paths)) {
-    const header = await headerOf(file);
+  for (const source of await filesAt(paths)) {
+    const file = sourceName(source);
+    const header = await headerOf(source);
     if (header instanceof E2dError) {
       unfinished.push(header);
       options.onNote?.({ kind: 'unfinished', file, sentence: `${header.message} It is left out.` });
@@ -45,7 +48,7 @@ export async function openLogs(
     }
     const segments = runs.get(header.run) ?? [];
     const twin = segments.find((other) => other.header.segment === header.segment);
-    if (twin === undefined) runs.set(header.run, [...segments, { file, header }]);
+    if (twin === undefined) runs.set(header.run, [...segments, { file, source, header }]);
     else options.onNote?.(twiceNote(file, twin.file));
   }
   if (runs.size === 0 && unfinished[0] !== undefined) throw unfinished[0];
@@ -71,8 +74,8 @@ async function* linesOf(
   options: ReadOptions,
 ): AsyncGenerator<Header | Entry> {
   let last = 0;
-  for (const { file } of segments) {
-    for await (const line of readLog(file, options)) {
+  for (const { file, source } of segments) {
+    for await (const line of readLog(source, options)) {
       if ('format' in line) {
         const before = line.checkpoint?.seq ?? 0;
         if (before > last) options.onNote?.(gapNote(file, last + 1, before));
@@ -99,14 +102,14 @@ function twiceNote(file: string, other: string): LogNote {
  * Reads the header of a segment. Returns an error for a segment of e2d that ended before its header
  * was whole.
  */
-async function headerOf(file: string): Promise<Header | E2dError> {
+async function headerOf(source: LogSource): Promise<Header | E2dError> {
   try {
-    for await (const line of readLog(file)) {
+    for await (const line of readLog(source)) {
       if ('format' in line) return line;
     }
     throw new Error('a log that begins with no header');
   } catch (error) {
-    const isOurs = parseSegmentName(basename(file)) !== null;
+    const isOurs = parseSegmentName(basename(sourceName(source))) !== null;
     if (isOurs && error instanceof E2dError && error.cause instanceof UnfinishedSegment) {
       return error;
     }
@@ -114,10 +117,10 @@ async function headerOf(file: string): Promise<Header | E2dError> {
   }
 }
 
-async function filesAt(paths: readonly string[]): Promise<readonly string[]> {
-  const files = new Set<string>();
+async function filesAt(paths: readonly LogSource[]): Promise<readonly LogSource[]> {
+  const files = new Set<LogSource>();
   for (const path of paths) {
-    for (const file of await expand(path)) files.add(file);
+    for (const file of typeof path === 'string' ? await expand(path) : [path]) files.add(file);
   }
   return [...files];
 }

@@ -115,7 +115,10 @@ export class NodeControl {
     Object.assign(this.#methods, methods);
     this.#node = methods;
     await this.#openSocket(config);
-    const service = { methods, onAsked: this.#onAsked };
+    // On this machine, "e2d inspect --bundle" reads the state directory itself.
+    const bundle: ControlMethod = async (request) =>
+      (await import('./bundle/serve-bundle.ts')).serveBundle(config, request);
+    const service = { methods: { ...methods, bundle }, onAsked: this.#onAsked };
     const parts = { clock: systemClock, log: this.#log };
     this.#remote = await keepOpen(() => openRemote(config, service, this.#log), parts);
     await this.#openHttp(config);

@@ -22,6 +22,8 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/e2d-upgrades.md: Another version of e2d':
     'test/integration/packaging installs the next package below a systemd of its own',
   'docs/guards.md: Guards': 'it runs all tests once for each guard',
+  'docs/incident-bundle.md: Incident bundles':
+    'it needs three nodes with TLS; test/integration/lifecycle/secrets.test.ts does the same',
   'docs/inspect-page.md: Changing the page': 'npm test runs both scripts',
   'docs/inspect-page.md: The page of a node': 'it takes SSH; test/integration/inspect-page has it',
   'docs/moving/etcd-manager.md: etcd-manager':

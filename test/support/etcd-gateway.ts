@@ -47,6 +47,14 @@ export class EtcdGateway {
     return Number(headerOf(answer)['revision']);
   }
 
+  /** Sends a write that every member refuses to apply. */
+  async putWithMissingLease(key: string, value: string): Promise<void> {
+    const body = { key: encode(key), value: encode(value), lease: '1' };
+    await this.#call('/v3/kv/put', body).catch((error: unknown) => {
+      if (!String(error).includes('lease not found')) throw error;
+    });
+  }
+
   /** Every key with the prefix in one revision, read through the leader. */
   async list(prefix: string): Promise<StoredKey[]> {
     const bytes = Buffer.from(prefix);

@@ -23,6 +23,9 @@ export interface ControlRequest {
   readonly method: string;
   /** For `inspect`: only what happened after the step with this number. */
   readonly since?: number;
+  /** For `bundle`: how far back to collect, or else the event log segment to send. */
+  readonly sinceMs?: number;
+  readonly segment?: string;
   /** For `preflight`: the launches of etcd to check. */
   readonly launches?: LaunchPlan;
   /** For `restore`: what an operator asks for. */

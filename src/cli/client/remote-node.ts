@@ -31,11 +31,11 @@ export const remoteFlags = {
   }),
   'ca-cert': option(file, {
     group: 'TLS',
-    help: 'with --endpoint: certificate (PEM) of the authority that signed what the node shows',
+    help: 'for the admin API: certificate (PEM) of the authority that signed what the node shows',
   }),
   'client-cert': option(file, {
     group: 'TLS',
-    help: 'with --endpoint: certificate to show, of O e2d:viewers or e2d:operators',
+    help: 'for the admin API: certificate to show, of O e2d:viewers or e2d:operators',
   }),
   'client-key': option(file, { group: 'TLS', help: 'private key of --client-cert' }),
 };

@@ -16,8 +16,11 @@ import { screenOf } from './screen.ts';
 import { watchNode } from './watch.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  const { terminal } = invocation;
-  const format = ownFlag('format', invocation);
+  const { terminal, flags } = invocation;
+  if (flags.given.some(({ option }) => /^(bundle|since|peers|force)$/.test(option))) {
+    return (await import('../bundle/create-bundle.ts')).createBundle(invocation);
+  }
+  const format = formatOf(invocation);
   const isWatch = isOn('watch', invocation);
   const ask = await asker(invocation);
   if (isWatch) refuseWatching(invocation, String(format));
@@ -26,6 +29,10 @@ export async function run(invocation: Invocation): Promise<number> {
   if (isWatch) return watch(report, ask);
   terminal.out(await rendered(String(format), report));
   return 0;
+}
+
+function formatOf(invocation: Invocation): unknown {
+  return isOn('json', invocation) ? 'json' : ownFlag('format', invocation);
 }
 
 async function serve(invocation: Invocation, ask: AskInspection): Promise<number> {
@@ -47,7 +54,7 @@ export type AskInspection = (options?: {
 
 async function asker(invocation: Invocation): Promise<AskInspection> {
   const { node, timeoutMs } = await askedNode(invocation);
-  const isForPeople = ownFlag('format', invocation) !== 'json';
+  const isForPeople = formatOf(invocation) !== 'json';
   return async (options = {}) => {
     const report = await askInspection(node, { timeoutMs, ...options });
     return isForPeople ? reportLeadingHere(report, invocation) : report;

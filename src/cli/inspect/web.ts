@@ -17,6 +17,8 @@ import { headline } from '../status/cluster-words.ts';
 
 export interface Inspection {
   readonly ask: (...options: Parameters<AskReport>) => Promise<InspectReport>;
+  /** An incident bundle to show instead of a running node. */
+  readonly bundle?: { readonly name: string; readonly content: Uint8Array };
   /** 0 lets the system choose one. */
   readonly port: number;
   readonly terminal: Terminal;
@@ -29,10 +31,13 @@ export interface Inspection {
  * `E2D_PORT_TAKEN` and `E2D_PAGE_SERVER`.
  */
 export async function serveInspection(inspection: Inspection): Promise<number> {
-  const { ask, port, terminal, signal } = inspection;
+  const { ask, bundle, port, terminal, signal } = inspection;
   if (signal.aborted) return 0;
   const chart = readChart('node', charts.node);
-  const files = new Map([...(await readPageFiles()), ...(await chartFiles(chart))]);
+  const files = new Map([...(await readPageFiles()), ...(await chartFiles(chart, bundle?.name))]);
+  if (bundle !== undefined) {
+    files.set('/bundle', { type: 'application/octet-stream', body: bundle.content });
+  }
   const server = await startPageServer({
     files,
     port,
@@ -52,14 +57,17 @@ function atAGlance(report: InspectReport): PageReport {
 }
 
 /** Returns the files of the chart: its data, the picture of the overview, and one of each part. */
-async function chartFiles(chart: Chart): Promise<readonly [string, PageFile][]> {
+async function chartFiles(
+  chart: Chart,
+  bundleName?: string,
+): Promise<readonly [string, PageFile][]> {
   const parts: readonly (ChartState | 'overview')[] = ['overview', ...partsOf(chart)];
   const pictures = parts.map((part) => ({
     file: `${pictureName(chart, part)}.svg`,
     state: part === 'overview' ? chart.root.id : part.id,
     isOverview: part === 'overview',
   }));
-  const described = { chart, definitionHash: definitionHash(chart), pictures, rules };
+  const described = { chart, definitionHash: definitionHash(chart), pictures, rules, bundleName };
   const json = { type: 'application/json; charset=utf-8', body: JSON.stringify(described) };
   const drawn = parts.map(async (part): Promise<[string, PageFile]> => {
     const name = pictureName(chart, part);

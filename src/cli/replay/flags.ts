@@ -1,4 +1,4 @@
-import { choice, type Kind, text, toggle } from '../../config/kinds.ts';
+import { choice, integer, type Kind, text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import { whichNode } from '../common-flags.ts';
 import { moment } from './moment.ts';
@@ -43,6 +43,12 @@ export const replayFlags = {
   'what-if': option(assignment, {
     group: 'Output',
     help: 'the same inputs under another configuration: the first decision that differs',
+  }),
+  web: option(toggle, { group: 'Output', help: 'serve a page that shows an incident bundle' }),
+  port: option(integer(0, 65_535), {
+    group: 'Output',
+    help: 'port of that page, on 127.0.0.1',
+    defaultNote: 'a free one',
   }),
   ...whichNode,
 } as const;

@@ -6,8 +6,10 @@ import { openLogs } from '../../journal/open-logs.ts';
 import { mergeRuns, type Timeline } from '../../journal/replay/timeline.ts';
 import { definitionHash } from '../../visualize/definition-hash.ts';
 import { readChart } from '../../visualize/read-chart.ts';
+import { openBundles } from '../bundle/open-bundles.ts';
+import { bundleWarnings, showTimeline } from '../bundle/show-timeline.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf } from '../own-flags.ts';
+import { helpOf, isOn } from '../own-flags.ts';
 import { placeOf } from './moment.ts';
 import type { RunVerdict } from './pass.ts';
 import { replayProgress } from './progress.ts';
@@ -18,15 +20,21 @@ import { type Answering, answer } from './views.ts';
 /** Exits with 1 if a decision differs or a log was tampered with, and otherwise with 0. */
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
+  if (isOn('web', invocation)) {
+    return (await import('../bundle/serve-page.ts')).serveBundlePage(invocation);
+  }
   const request = readRequest(invocation);
   const files = request.files.length > 0 ? request.files : [await ownRecording(invocation)];
-  const runs = await openLogs(files, {
+  const { bundles, sources } = await openBundles(files);
+  const isTimeline = bundles.length > 0 && request.view.kind === 'check' && !request.asJson;
+  if (!isTimeline) for (const warning of bundleWarnings(bundles)) terminal.err(`e2d: ${warning}\n`);
+  const runs = await openLogs(sources, {
     onNote: ({ sentence }) => terminal.err(`e2d: ${sentence}\n`),
   });
   const timeline = await mergeRuns(runs);
   const progress = replayProgress(terminal, request.view.kind !== 'states');
   const chart = readChart('node', charts.node);
-  const verdicts = await answer(request.view, {
+  const answering: Answering = {
     ...placesOf(request, timeline),
     timeline,
     chart,
@@ -34,7 +42,10 @@ export async function run(invocation: Invocation): Promise<number> {
     asJson: request.asJson,
     out: terminal.out,
     progress,
-  });
+  };
+  const verdicts = await (isTimeline
+    ? showTimeline(bundles, answering)
+    : answer(request.view, answering));
   progress.end();
   if (request.view.kind !== 'check') report(verdicts, terminal.err);
   return verdicts.some(({ divergence }) => divergence !== null) ? 1 : 0;

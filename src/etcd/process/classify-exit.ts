@@ -6,6 +6,7 @@ import {
   lastError,
   lastWords,
   stoppedBySignal,
+  withoutValues,
 } from './log-words.ts';
 
 /**
@@ -225,7 +226,7 @@ function ruledReason(words: readonly LastWord[], logTail: string): LoggedExitRea
         const isForRoom = rule.kind === 'corrupt-data' && noRoom.test(logTail);
         const reason = isForRoom ? diskFull : reasonOf(rule, match);
         const mayPass = reason.kind === 'corrupt-data' && ofSystem.test(farewell);
-        return { ...reason, ...(mayPass && { mayPass }), evidence: shortened(text) };
+        return { ...reason, ...(mayPass && { mayPass }), evidence: shortened(withoutValues(text)) };
       }
     }
   }

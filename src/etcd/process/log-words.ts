@@ -80,7 +80,7 @@ function errorOf(line: string): LastWord | null {
 }
 
 /** Masks the user data in a request that etcd printed, and the credentials in a URL. */
-function withoutValues(text: string): string {
+export function withoutValues(text: string): string {
   return text
     .replace(/(key|range_end|value|password|token)("?\s?[:=]\s?)"(?:[^"\\]|\\.)*"?/gi, '$1$2"***"')
     .replace(/\/\/[^/\s]*@/g, '//***@');

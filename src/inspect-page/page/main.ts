@@ -3,6 +3,7 @@
 import type { ChartDescription, PageReport, ReportEvent, TroubleEvent } from '../protocol.ts';
 import { ChartView } from './chart-view.ts';
 import { byId, element, fill } from './elements.ts';
+import { hideBundles, unpackBundles } from './open-bundle.ts';
 import { Panel } from './panel.ts';
 import { removeProblem, showProblem } from './problems.ts';
 import { BadLog, readLog, readText } from './read-log.ts';
@@ -45,6 +46,12 @@ class Page {
     this.#listenToUser();
     this.#listenToNode();
     setInterval(() => this.#tick(), 250);
+  }
+
+  async startWithBundle(name: string): Promise<void> {
+    this.#listenToUser();
+    byId('to-live').hidden = true;
+    await this.#open([new File([await (await fetch('/bundle')).blob()], name)]);
   }
 
   #listenToNode(): void {
@@ -228,6 +235,7 @@ class Page {
   #backToLive(): void {
     this.#index = null;
     this.#logs = null;
+    hideBundles();
     this.#announced = '';
     this.#render();
     byId('line').focus();
@@ -266,7 +274,7 @@ class Page {
     if (files.length === 0) return;
     const logs = new Timeline();
     byId('problem').replaceChildren();
-    for (const file of files) {
+    for (const file of await unpackBundles(files)) {
       try {
         const log = readLog(file.name, await readText(file));
         logs.addLog(log);
@@ -292,4 +300,6 @@ class Page {
 }
 
 const description: ChartDescription = await (await fetch('/chart.json')).json();
-new Page(description, await ChartView.load(description)).start();
+const page = new Page(description, await ChartView.load(description));
+if (description.bundleName === undefined) page.start();
+else await page.startWithBundle(description.bundleName);

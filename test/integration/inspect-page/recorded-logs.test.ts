@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import { beforeEach, expect, test } from 'vitest';
+import { encodeBundle } from '../../../src/cli/bundle/write-bundle.ts';
 import { readText } from './open-page.ts';
 import { pageOfNodes } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
@@ -56,6 +57,38 @@ test('a dropped log is gone through, with what the node knew', async () => {
   await page.getByRole('button', { name: 'Back to live' }).click();
   await page.getByText('Live', { exact: true }).waitFor();
   expect(await text('h1')).toBe('e2d a');
+  expect(opened().complaints).toEqual([]);
+});
+
+test('a bundle is one time line, with the warnings and the etcd log of each node', async () => {
+  const { page } = opened();
+  const nodes = await Promise.all(
+    ['a', 'b'].map(async (name, index) => ({
+      name,
+      source: name,
+      headline: 'healthy',
+      clockOffsetMs: 0,
+      warnings: [`Warning of ${name}.`],
+      status: null,
+      config: null,
+      etcdLog: [{ ts: null, level: 'warn', msg: `slow disk on ${name}`, fields: {} }],
+      segments: [await logOf(index)],
+    })),
+  );
+  const period = { createdAt: '2026-01-01T00:00:00.000Z', sinceMs: 1 };
+  const content = gzipSync(Buffer.concat(encodeBundle(period, nodes)));
+  await drop({ name: 'cut.gz', content: content.subarray(0, -20) });
+  await page.getByText(/cut\.gz.*damaged/).waitFor();
+  await drop({ name: 'incident.gz', content });
+  await page.getByText('Recorded log', { exact: true }).waitFor();
+  expect(await page.locator('#node option').allTextContents()).toEqual([
+    'whichever acts',
+    'a',
+    'b',
+  ]);
+  expect(await text('#bundles')).toContain('Warning of b.');
+  await page.getByText('etcd log of b').click();
+  await page.getByText('warn: slow disk on b').waitFor();
   expect(opened().complaints).toEqual([]);
 });
 

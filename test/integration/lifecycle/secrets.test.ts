@@ -127,7 +127,14 @@ describe('secrets are nowhere that others may look (S20)', () => {
       ...['--endpoint', `${cluster.node(1).host}:7981`, '--ca-cert', tls.caFile],
       ...['--client-cert', operator.certificate, '--client-key', operator.key],
     ];
+    const planted = { key: `/key-${randomBytes(9).toString('hex')}`, value: drawn('value') };
+    await cluster.node(1).gateway.put(planted.key, planted.value);
+    // Every member logs a request that fails, with its key.
+    await cluster.node(1).gateway.putWithMissingLease(planted.key, planted.value);
+    for (const node of cluster.nodes)
+      await expect.poll(() => etcdLogOf(node)).toContain(planted.key);
     const texts: (readonly [string, string])[] = [
+      ...(await bundlesOf(cluster, join(folder, 'incident.gz'))),
       ...(await Promise.all(failing)),
       ...(await everyViewOf(cluster.node(1), remote)),
       ...(await restoreByHand(cluster.node(0), cliConfig)),
@@ -150,8 +157,11 @@ describe('secrets are nowhere that others may look (S20)', () => {
       'the password of the proxy': textForms(proxyPassword),
       'a token of the control socket': [...tokens].flatMap(textForms),
       'a secret of a run that failed': textForms(wrong),
+      'a value in etcd': textForms(planted.value),
     };
-    expect(keys.length, 'keys of nodes, clients, the operator and the authority').toBe(9);
+    expect(keys.length, 'keys of nodes, clients, the operator, the viewer and the authority').toBe(
+      10,
+    );
     expect(tokens.size).toBeGreaterThan(3);
     for (const [what, forms] of Object.entries(secrets)) {
       const planted = forms.map((form, index) => [String(index), `<${form}>`] as const);
@@ -167,6 +177,7 @@ describe('secrets are nowhere that others may look (S20)', () => {
     const ofE2d = texts.filter(([name]) => !name.startsWith('etcd.log'));
     expect(leaks(ofEtcd, others)).toEqual([]);
     expect(leaks(ofE2d, { ...others, 'the password in an argument': told ?? [] })).toEqual([]);
+    expect(leaks(ofE2d, { 'a key in etcd': textForms(planted.key) })).toEqual([]);
     expect(cluster.node(0).log).toContain('--host-whitelist=***');
     expect(cluster.node(0).log).toContain('https://***@mirror.example');
   });
@@ -269,6 +280,39 @@ function tlsOf({ tls }: TestCluster): ClusterTls {
 
 function tokenOf({ dataDir }: TestNode): string {
   return readFileSync(join(dataDir, 'e2d', 'control.token'), 'utf8').trim();
+}
+
+function etcdLogOf({ dataDir }: TestNode): string {
+  return readFileSync(join(dataDir, 'e2d', 'etcd.log'), 'utf8');
+}
+
+/** Collects a bundle as a viewer, and returns its content and what the commands print. */
+async function bundlesOf(
+  cluster: TestCluster,
+  path: string,
+): Promise<readonly (readonly [string, string])[]> {
+  const tls = tlsOf(cluster);
+  const viewer = tls.pairFiles(
+    'vera',
+    tls.authority.issue('vera', [], { usages: ['client'], organizations: ['e2d:viewers'] }),
+  );
+  const collected = await runE2d(
+    ...['inspect', '--bundle', path, '--json', '--data-dir', cluster.node(1).dataDir],
+    ...['--client-cert', viewer.certificate, '--client-key', viewer.key],
+  );
+  expect(collected.code, collected.stderr).toBe(0);
+  const complete = { hasStatus: true, hasConfig: true, warnings: [] };
+  expect(JSON.parse(collected.stdout).nodes).toMatchObject([complete, complete, complete]);
+  const replayed = await runE2d('replay', path);
+  expect(replayed.code, replayed.stdout + replayed.stderr).toBe(0);
+  for (const { name } of cluster.nodes) {
+    expect(replayed.stdout).toMatch(new RegExp(`Z ${name}\\S* .*→`));
+    expect(replayed.stdout).toContain(`Z ${name} etcd warn: failed to apply request`);
+  }
+  return [
+    ['the bundle', gunzipSync(readFileSync(path)).toString()],
+    ['the output for the bundle', collected.stdout + replayed.stdout],
+  ];
 }
 
 /** What every command that looks at a node shows of it, from here and from afar. */

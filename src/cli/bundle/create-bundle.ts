@@ -1,0 +1,79 @@
+import { systemClock } from '../../clock/clock.ts';
+import { badConfig } from '../../config/bad-config.ts';
+import { thisMachine } from '../../config/host-environment.ts';
+import type { addresses } from '../../config/kinds.ts';
+import { loadValues } from '../../config/load-config.ts';
+import { shellWord } from '../../errors/shown.ts';
+import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
+import { nodeAddressOf } from '../client/remote-node.ts';
+import type { Invocation } from '../command.ts';
+import { countOf, sizeInWords } from '../output/amounts.ts';
+import { helpOf, isOn, ownFlag } from '../own-flags.ts';
+import { listenForStop } from '../stop-signals.ts';
+import { localPart } from './local-part.ts';
+import { withSegments } from './node-part.ts';
+import { withPeers } from './peer-parts.ts';
+import { remotePart } from './remote-part.ts';
+import { nodeLines, nodeRecord } from './summary.ts';
+import { segmentBudget } from './take-segments.ts';
+import { encodeBundle, refuseTakenPath, writeBundle } from './write-bundle.ts';
+
+/** Runs `e2d inspect --bundle`. It exits with 0 once the file is written, even without a peer. */
+export async function createBundle(invocation: Invocation): Promise<number> {
+  refuseWrongFlags(invocation);
+  const path = String(ownFlag('bundle', invocation));
+  const isForced = isOn('force', invocation);
+  await refuseTakenPath(path, isForced);
+  const sinceMs = Number(ownFlag('since', invocation));
+  const period = { createdAt: systemClock.wallTime().toISOString(), sinceMs };
+  const nodes = await collect(invocation, sinceMs);
+  // A signal must not leave the temporary file behind.
+  const { stop, release } = listenForStop();
+  const options = { isForced, signal: stop.orderly };
+  const bytes = await writeBundle(path, encodeBundle(period, nodes), options).finally(release);
+  const { out } = invocation.terminal;
+  if (isOn('json', invocation) || ownFlag('format', invocation) === 'json') {
+    const summary = { file: path, bytes, ...period, nodes: nodes.map(nodeRecord) };
+    out(`${JSON.stringify(summary, null, 2)}\n`);
+    return 0;
+  }
+  const withLogs = nodes.filter(({ segments }) => segments.length > 0).length;
+  const coverage = `event logs of ${withLogs} of ${countOf(nodes.length, 'node')}`;
+  const lines = [
+    `Wrote ${path} (${sizeInWords(bytes)}) with ${coverage}.`,
+    ...nodes.flatMap(nodeLines),
+    `Show the timeline: e2d replay ${shellWord(path)}`,
+  ];
+  out(`${lines.join('\n')}\n`);
+  return 0;
+}
+
+async function collect(invocation: Invocation, sinceMs: number): Promise<readonly BundleNode[]> {
+  const { command, flags } = invocation;
+  const environment = thisMachine();
+  const values = await loadValues({ help: helpOf(command), flags }, environment);
+  const node = await nodeAddressOf(invocation, values, environment);
+  const options = { sinceMs, timeoutMs: Number(ownFlag('timeout', invocation)) };
+  const first =
+    typeof node === 'string'
+      ? await localPart(node, values['etcd-extra-args'] ?? [], options)
+      : await remotePart(node, options);
+  const peers = ownFlag('peers', invocation) as ReturnType<typeof addresses.parse>;
+  const parts = await withPeers(first, { ...options, values, addresses: peers });
+  return Promise.all(parts.map((part) => withSegments(part, segmentBudget(parts.length))));
+}
+
+function refuseWrongFlags(invocation: Invocation): void {
+  const { command, flags } = invocation;
+  const format = String(ownFlag('format', invocation));
+  const conflicts = [
+    ...['watch', 'web'].filter((name) => isOn(name, invocation)),
+    ...(/^(mermaid|dot|svg)$/.test(format) ? [`format ${format}`] : []),
+  ];
+  const problems = flags.problems.concat(
+    flags.given.some(({ option }) => option === 'bundle')
+      ? conflicts.map((flag) => `--bundle writes a file, and cannot be used with --${flag}.`)
+      : ['--since, --peers and --force need --bundle FILE.'],
+  );
+  if (problems.length > 0) throw badConfig({ ...flags, problems }, helpOf(command));
+}

@@ -1,0 +1,64 @@
+import { z } from 'zod';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
+import { readEvidence } from '../../node/bundle/evidence.ts';
+import { listSegments, readSegment } from '../../node/bundle/state-files.ts';
+import { askStatus } from '../client/ask-reports.ts';
+import { type CollectOptions, type NodePart, settingsIn } from './node-part.ts';
+
+const headerSchema = z.object({
+  node: z.string().nullish(),
+  config: z.record(z.string(), z.unknown()),
+});
+
+/** After a power loss, the newest segments can be empty. */
+const headersToTry = 5;
+
+/** Reads this node's part from its state directory. Only the status needs a running e2d. */
+export async function localPart(
+  stateDir: string,
+  extraArgs: readonly string[],
+  { sinceMs, timeoutMs }: CollectOptions,
+): Promise<NodePart> {
+  const warnings: string[] = [];
+  const status = await askStatus(stateDir, { timeoutMs }).catch((error: unknown) => {
+    if (error instanceof E2dError && /_(DENIED|UNTRUSTED)$/.test(error.code)) throw error;
+    warnings.push(`No status: ${textOf(error)}`);
+    return null;
+  });
+  const header = await newestHeader(stateDir);
+  const { dataDir = null } = settingsIn(header?.config);
+  const evidence = await readEvidence({ stateDir, dataDir, extraArgs, sinceMs });
+  if (status === null && evidence.segments.length === 0 && evidence.etcdLog.length === 0) {
+    const cause = evidence.warnings[0] ?? 'It has no logs, and no e2d answers there.';
+    throw new E2dError(`Found nothing to collect in ${stateDir}. ${cause}`, {
+      code: 'E2D_LOG_UNREADABLE',
+      remedy: "Pass the node's --config, --data-dir or --state-dir, and run as its user or root.",
+    });
+  }
+  const identity = await readIdentity(stateDir).catch(() => null);
+  return {
+    name: status?.node.name || identity?.name || header?.node || 'this node',
+    source: stateDir,
+    clockOffsetMs: 0,
+    warnings: warnings.concat(evidence.warnings),
+    status,
+    config: header?.config ?? null,
+    etcdLog: evidence.etcdLog,
+    eventLog: { names: evidence.segments, read: (name) => readSegment(stateDir, name) },
+  };
+}
+
+/** The header holds the redacted configuration that e2d ran with, including its flags. */
+async function newestHeader(stateDir: string) {
+  // Unreadable files are reported when they are collected.
+  const segments = await listSegments(stateDir).catch(() => []);
+  for (const { name } of segments.slice(0, headersToTry)) {
+    const content = await readSegment(stateDir, name).catch(() => Buffer.alloc(0));
+    const line = content.toString('utf8', 0, content.indexOf(0x0a));
+    const header = headerSchema.safeParse(jsonOrNull(line));
+    if (header.success) return header.data;
+  }
+  return null;
+}

@@ -1,0 +1,61 @@
+import { z } from 'zod';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
+import { headline } from '../status/cluster-words.ts';
+import { takeSegments } from './take-segments.ts';
+
+/** One node's part of a bundle, before its event log is read. */
+export interface NodePart extends Omit<BundleNode, 'headline' | 'status' | 'segments'> {
+  readonly status: StatusReport | null;
+  /** Null if the node's files are out of reach. */
+  readonly eventLog: {
+    readonly names: readonly string[];
+    readonly read: (name: string) => Promise<Buffer>;
+  } | null;
+}
+
+export interface CollectOptions {
+  readonly sinceMs: number;
+  readonly timeoutMs: number;
+}
+
+export function emptyPart(name: string, source: string, warning: string): NodePart {
+  return {
+    name,
+    source,
+    clockOffsetMs: null,
+    warnings: [warning],
+    status: null,
+    config: null,
+    etcdLog: [],
+    eventLog: null,
+  };
+}
+
+export async function withSegments(part: NodePart, budgetBytes: number): Promise<BundleNode> {
+  const { eventLog, ...node } = part;
+  const taken = eventLog && (await takeSegments(eventLog.names, eventLog.read, budgetBytes));
+  return {
+    ...node,
+    headline: node.status && headline(node.status),
+    warnings: node.warnings.concat(taken?.warnings ?? []),
+    segments: taken?.segments ?? [],
+  };
+}
+
+const endpoint = z.object({ host: z.string(), port: z.int().min(1).max(65_535) });
+
+/** The fields of a redacted configuration that the collection needs. Any version wrote them. */
+const settingsSchema = z
+  .object({
+    dataDir: z.string(),
+    remoteControl: endpoint.nullable(),
+    tls: z.object({ caCertFile: z.string() }).nullable(),
+    gossip: z.object({ advertise: endpoint }),
+    bootstrapAddresses: z.array(endpoint),
+  })
+  .partial();
+
+export function settingsIn(config: unknown): z.infer<typeof settingsSchema> {
+  return settingsSchema.safeParse(config).data ?? {};
+}

@@ -1,0 +1,78 @@
+import { formatDuration } from '../../config/durations.ts';
+import { harmless } from '../../errors/shown.ts';
+import { etcdLogText } from '../../inspect-page/page/bundle-format.ts';
+import type { Instant } from '../../journal/replay/timeline.ts';
+import { chunked } from '../replay/output.ts';
+import { passOver, type RunVerdict } from '../replay/pass.ts';
+import { isTransition, stateLines } from '../replay/states.ts';
+import { verdictLines } from '../replay/verdict.ts';
+import type { Answering } from '../replay/views.ts';
+import type { OpenBundle } from './open-bundles.ts';
+import { nodeLines } from './summary.ts';
+
+const shownLevels = /^(warn|error|d?panic|fatal)$/;
+
+/** Prints what the bundles hold, every node's transitions and etcd warnings, and the verdicts. */
+export async function showTimeline(
+  bundles: readonly OpenBundle[],
+  { timeline, from, until, out }: Answering,
+): Promise<readonly RunVerdict[]> {
+  const lines = chunked(out);
+  for (const line of bundles.flatMap(summaryLines)) lines.add(line);
+  const stateLine = stateLines(timeline.runs, null);
+  const pending = etcdWarnings(bundles);
+  let isInRange = from === undefined;
+  const addWarningsUntil = (wallMs: number) => {
+    for (let next = pending.at(-1); next && next.wallMs <= wallMs; next = pending.at(-1)) {
+      if (isInRange) lines.add(next.text);
+      pending.pop();
+    }
+    isInRange = true;
+  };
+  const visit = (instant: Instant, _: unknown, before: string | null) => {
+    addWarningsUntil(instant.wallMs);
+    if (isTransition(instant, before)) lines.add(stateLine(instant, before));
+  };
+  try {
+    const verdicts = await passOver(timeline, { from, until, visit });
+    if (until === undefined) addWarningsUntil(Number.POSITIVE_INFINITY);
+    lines.add('');
+    for (const line of verdicts.flatMap(verdictLines)) lines.add(line);
+    return verdicts;
+  } finally {
+    lines.end();
+  }
+}
+
+/** The other views keep their output as it is, so these go to standard error. */
+export function bundleWarnings(bundles: readonly OpenBundle[]): readonly string[] {
+  return bundles
+    .flatMap(({ nodes }) => nodes)
+    .flatMap(({ name, warnings }) => warnings.map((warning) => harmless(`${name}: ${warning}`)));
+}
+
+function summaryLines({ path, header, nodes }: OpenBundle): readonly string[] {
+  const since = formatDuration(header.sinceMs);
+  return [
+    harmless(`Bundle ${path}, collected ${header.createdAt} with --since ${since}.`),
+    ...nodes.flatMap(nodeLines),
+    "Times are UTC by each node's own clock, so close entries of two nodes can be out of order.",
+    '',
+  ];
+}
+
+/** Newest first. */
+function etcdWarnings(bundles: readonly OpenBundle[]) {
+  const warnings = bundles
+    .flatMap(({ nodes }) => nodes)
+    .flatMap(({ name, etcdLog }) =>
+      etcdLog.flatMap((line) => {
+        if (line.ts === null || !shownLevels.test(line.level)) return [];
+        const { caller: _, stacktrace: __, ...fields } = line.fields;
+        const time = new Date(line.ts);
+        const text = `${time.toISOString()} ${name} etcd ${etcdLogText({ ...line, fields })}`;
+        return [{ wallMs: time.getTime(), text: harmless(text) }];
+      }),
+    );
+  return warnings.sort((a, b) => a.wallMs - b.wallMs).reverse();
+}

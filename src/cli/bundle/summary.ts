@@ -1,0 +1,30 @@
+import { harmless } from '../../errors/shown.ts';
+import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
+import { countOf } from '../output/amounts.ts';
+
+/** Says what a bundle holds of a node, and what is missing. */
+export function nodeLines(node: BundleNode): readonly string[] {
+  const { name, source, headline, segments, etcdLog, warnings } = node;
+  const events = countOf(segments.length, 'event log segment');
+  const hasLogs = segments.length + etcdLog.length > 0;
+  return [
+    `${name} (${source})`,
+    ...(headline === null ? [] : [`  Status:  ${headline}`]),
+    ...(hasLogs ? [`  Logs:    ${events}, ${countOf(etcdLog.length, 'line')} from etcd`] : []),
+    ...warnings.map((warning) => `  Warning: ${warning}`),
+  ].map(harmless);
+}
+
+/** The same as JSON. */
+export function nodeRecord(node: BundleNode): object {
+  return {
+    name: node.name,
+    source: node.source,
+    hasStatus: node.status !== null,
+    hasConfig: node.config !== null,
+    segments: node.segments.length,
+    etcdLogLines: node.etcdLog.length,
+    clockOffsetMs: node.clockOffsetMs,
+    warnings: node.warnings,
+  };
+}

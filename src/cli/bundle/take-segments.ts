@@ -1,0 +1,62 @@
+import { textOf } from '../../errors/e2d-error.ts';
+import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { type BundleSegment, bundleLimits } from '../../inspect-page/page/bundle-format.ts';
+import { mayAnswerLater } from '../client/control-client.ts';
+import { countOf } from '../output/amounts.ts';
+
+/** Leaves room for the record of every node. */
+const clusterBytes = bundleLimits.contentBytes - bundleLimits.nodes * bundleLimits.recordBytes;
+const nodeBytes = 32 * 1024 * 1024;
+
+/** Returns how many bytes of event log each node may contribute. */
+export function segmentBudget(nodes: number): number {
+  return Math.min(nodeBytes, Math.floor(clusterBytes / nodes));
+}
+
+/** Reads segments, newest first, until the budget is used. Returns them oldest first. */
+export async function takeSegments(
+  names: readonly string[],
+  read: (name: string) => Promise<Buffer>,
+  budgetBytes: number,
+): Promise<{ readonly segments: readonly BundleSegment[]; readonly warnings: readonly string[] }> {
+  const segments: BundleSegment[] = [];
+  const warnings = names.length === 0 ? ['It has no event log.'] : [];
+  let size = 0;
+  for (const [index, name] of names.entries()) {
+    const leftOut = (why: string) =>
+      warnings.push(`Left out ${countOf(names.length - index, 'event log segment')}: ${why}`);
+    try {
+      const raw = index < bundleLimits.segmentsPerNode ? await read(name) : null;
+      size += raw?.length ?? 0;
+      if (raw === null || size > budgetBytes) {
+        leftOut('the size limit was reached. The newest ones are included.');
+        break;
+      }
+      const { content, isDamaged } = validLines(raw);
+      if (isDamaged) warnings.push(`${name} is damaged after byte ${content.length}.`);
+      if (content.length > 0) segments.unshift({ name, content });
+    } catch (error) {
+      if (mayAnswerLater(error)) {
+        leftOut(error.message);
+        break;
+      }
+      warnings.push(`Left out ${name}: ${textOf(error)}`);
+    }
+  }
+  return { segments, warnings };
+}
+
+/**
+ * Cuts a segment before its first damaged line, which would make the whole bundle unreadable. An
+ * unfinished last line is normal, because e2d may be writing it.
+ */
+function validLines(raw: Buffer): { readonly content: Buffer; readonly isDamaged: boolean } {
+  let start = 0;
+  for (let end = raw.indexOf(0x0a); end >= 0; end = raw.indexOf(0x0a, start)) {
+    if (jsonOrNull(raw.toString('utf8', start, end)) === null) {
+      return { content: raw.subarray(0, start), isDamaged: true };
+    }
+    start = end + 1;
+  }
+  return { content: raw.subarray(0, start), isDamaged: false };
+}

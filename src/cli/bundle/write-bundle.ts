@@ -1,0 +1,98 @@
+import { randomBytes } from 'node:crypto';
+import { createWriteStream } from 'node:fs';
+import { link, lstat, rename, rm, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
+import { e2dVersion } from '../../config/e2d-version.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { syncFolder } from '../../files/sync-folder.ts';
+import {
+  type BundleHeader,
+  type BundleNode,
+  bundleFormat,
+  bundleLimits,
+  bundleVersion,
+} from '../../inspect-page/page/bundle-format.ts';
+import { systemFailure } from '../../journal/system-failure.ts';
+
+/** Returns the uncompressed bytes of a bundle. */
+export function encodeBundle(
+  period: Omit<BundleHeader, 'bytes'>,
+  nodes: readonly BundleNode[],
+): readonly Uint8Array[] {
+  const content = nodes.flatMap((node) => [
+    encodeRecord(node),
+    ...node.segments.map((segment) => segment.content),
+  ]);
+  const bytes = content.reduce((sum, { length }) => sum + length, 0);
+  const header = { format: bundleFormat, version: bundleVersion, e2d: e2dVersion() };
+  return [jsonLine({ ...header, ...period, bytes }), ...content];
+}
+
+function encodeRecord(node: BundleNode): Uint8Array {
+  const segments = node.segments.map(({ name, content }) => ({ name, bytes: content.length }));
+  const line = jsonLine({ kind: 'node', ...node, segments });
+  if (line.length <= bundleLimits.recordBytes) return line;
+  return jsonLine({
+    kind: 'node',
+    name: node.name.slice(0, 256),
+    source: node.source,
+    headline: null,
+    clockOffsetMs: node.clockOffsetMs,
+    warnings: ["Left out its status, configuration and etcd's log: they exceed the size limit."],
+    status: null,
+    config: null,
+    etcdLog: [],
+    segments,
+  });
+}
+
+function jsonLine(value: object): Uint8Array {
+  return Buffer.from(`${JSON.stringify(value)}\n`);
+}
+
+/** Throws `E2D_OUTPUT_FILE` if the path is taken. Even `--force` replaces only a regular file. */
+export async function refuseTakenPath(path: string, isForced: boolean): Promise<void> {
+  const existing = await lstat(path).catch(() => null);
+  if (existing === null || (isForced && existing.isFile())) return;
+  const [reason, remedy] = existing.isFile()
+    ? ['the file exists', 'Choose another name, or pass --force to replace it.']
+    : ['it is not a regular file', 'Pass the name of a new file.'];
+  throw new E2dError(`Cannot write the bundle ${path}: ${reason}.`, {
+    code: 'E2D_OUTPUT_FILE',
+    remedy,
+  });
+}
+
+/** Writes the file atomically with mode 0600, and returns its size. Throws `E2D_OUTPUT_FILE`. */
+export async function writeBundle(
+  path: string,
+  chunks: readonly Uint8Array[],
+  { isForced, signal }: { readonly isForced: boolean; readonly signal: AbortSignal },
+): Promise<number> {
+  const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`;
+  try {
+    const file = createWriteStream(temporary, { flags: 'wx', mode: 0o600, flush: true });
+    await pipeline(chunks, createGzip(), file, { signal });
+    const { size } = await stat(temporary);
+    // Unlike a rename, a link cannot replace a file that appeared in the meantime. Some file
+    // systems have no links, and there the check comes right before the rename.
+    await link(temporary, path).catch(async () => {
+      await refuseTakenPath(path, isForced);
+      await rename(temporary, path);
+    });
+    await syncFolder(dirname(path));
+    return size;
+  } catch (cause) {
+    if (cause instanceof E2dError) throw cause;
+    const reason = systemFailure(cause).replace(temporary, dirname(path));
+    throw new E2dError(`Cannot write the bundle ${path}: ${reason}.`, {
+      code: 'E2D_OUTPUT_FILE',
+      cause,
+    });
+  } finally {
+    // If the directory is unusable, the error above already says so.
+    await rm(temporary, { force: true }).catch(() => undefined);
+  }
+}

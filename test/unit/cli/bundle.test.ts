@@ -1,0 +1,229 @@
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { takeSegments } from '../../../src/cli/bundle/take-segments.ts';
+import { thisMachine } from '../../../src/config/host-environment.ts';
+import { loadConfig } from '../../../src/config/load-config.ts';
+import { serveRemoteControl } from '../../../src/control/remote-server.ts';
+import type { ControlMethods, ControlParameters } from '../../../src/control/requests.ts';
+import { serveBundle } from '../../../src/node/bundle/serve-bundle.ts';
+import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { CertificateAuthority, type LeafOptions } from '../../support/certificates.ts';
+import { degraded } from './status-example.ts';
+
+const recordings = join(import.meta.dirname, '../../replay/recordings/lost-disk');
+const host = '127.0.0.1';
+let directory: string;
+let bundle: string;
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'e2d-bundle-'));
+  bundle = join(directory, 'incident.gz');
+});
+afterEach(() => rmSync(directory, { recursive: true }));
+
+/** Creates the state directory of a stopped node from recordings, the newest last. */
+function stateDirOf(name: string, ...logs: readonly string[]): string {
+  const stateDir = join(directory, name);
+  mkdirSync(join(stateDir, 'events'), { recursive: true, mode: 0o700 });
+  for (const [index, log] of [name, ...logs].entries()) {
+    const path = join(stateDir, 'events', `20260101T000000Z-${log}-0001.jsonl.gz`);
+    copyFileSync(join(recordings, `${log}.jsonl.gz`), path);
+    const modified = new Date(Date.now() - (logs.length - index + 2) * 3_600_000);
+    utimesSync(path, modified, modified);
+  }
+  const slow = { level: 'warn', ts: new Date(), msg: 'took too long', request: 'key:"hunter"' };
+  writeFileSync(join(stateDir, 'etcd.log'), `${JSON.stringify(slow)}\n`);
+  return stateDir;
+}
+
+const collect = (name: string) => [
+  'inspect',
+  '--bundle',
+  bundle,
+  '--state-dir',
+  join(directory, name),
+];
+
+describe('on a node whose e2d is down', () => {
+  test('collects a private file that replays, and names the missing peers', async () => {
+    stateDirOf('n1');
+    const { exit, out } = await callE2d(...collect('n1'));
+    expect(exit).toBe(0);
+    expect(out).toContain('event logs of 1 of 3 nodes');
+    expect(out).toMatch(/No status: No e2d runs[\s\S]*Not collected: the admin API/);
+    expect(statSync(bundle).mode & 0o777).toBe(0o600);
+    expect(readdirSync(directory)).toEqual(['incident.gz', 'n1']);
+    const content = gunzipSync(readFileSync(bundle)).toString();
+    expect(content).not.toContain('hunter');
+    const lines = content.trimEnd().split('\n');
+    expect(lines.map((line) => JSON.parse(line))[1]).toMatchObject({ config: { name: 'n1' } });
+    const replayed = await callE2d('replay', bundle);
+    expect(replayed).toMatchObject({ exit: 0, err: '' });
+    expect(replayed.out).toMatch(/Not collected[\s\S]*Z n1 .*→[\s\S]*n1: \d+ entries/);
+    expect(replayed.out).toContain('n1 etcd warn: took too long request=***');
+    const json = await callE2d('replay', '--format', 'json', bundle);
+    expect(JSON.parse(json.out)).toMatchObject({ ok: true, runs: [{ node: 'n1' }] });
+    expect(json.err).toContain('Not collected');
+  });
+
+  test('--since selects segments, but always the newest', async () => {
+    stateDirOf('n2', 'n2-2');
+    expect(await askE2d(...collect('n2'))).toHaveProperty('nodes.0.segments', 1);
+    const longer = await askE2d(...collect('n2'), '--since', '1d', '--force');
+    expect(longer).toHaveProperty('nodes.0.segments', 2);
+  });
+
+  test('replaces a file only with --force, and never a link', async () => {
+    stateDirOf('n1');
+    writeFileSync(bundle, 'earlier');
+    const refused = await callE2d(...collect('n1'));
+    expect(refused).toMatchObject({ exit: 1, err: expect.stringContaining('--force') });
+    expect(readFileSync(bundle, 'utf8')).toBe('earlier');
+    expect((await callE2d(...collect('n1'), '--force')).exit).toBe(0);
+    expect(statSync(bundle).mode & 0o777).toBe(0o600);
+    rmSync(bundle);
+    symlinkSync(join(directory, 'n1', 'etcd.log'), bundle);
+    expect((await callE2d(...collect('n1'), '--force')).err).toContain('not a regular file');
+  });
+
+  test.each([
+    [[], 'Found nothing to collect'],
+    [['--since', 'soon'], '--since "soon" must be'],
+    [['--watch'], 'cannot be used with --watch'],
+  ])('exits with 2 for an empty directory and %j', async (flags, message) => {
+    const answer = await callE2d(...collect('none'), ...flags);
+    expect(answer).toMatchObject({ exit: 2, err: expect.stringContaining(message) });
+    expect(readdirSync(directory)).toEqual([]);
+  });
+});
+
+describe('through the admin API', () => {
+  const authority = new CertificateAuthority();
+
+  function file(name: string, text: string): string {
+    writeFileSync(join(directory, name), text, { mode: 0o600 });
+    return join(directory, name);
+  }
+
+  function pair(name: string, options: LeafOptions) {
+    const { certificate, key } = authority.issue(name, [host], options);
+    return { certFile: file(`${name}.crt`, certificate), keyFile: file(`${name}.key`, key) };
+  }
+
+  function credentials(...organizations: string[]): readonly string[] {
+    const { certFile, keyFile } = pair('client', { usages: ['client'], organizations });
+    const ca = file('ca.crt', authority.certificate);
+    return ['--ca-cert', ca, '--client-cert', certFile, '--client-key', keyFile];
+  }
+
+  async function startPeer(name: string, methods: ControlMethods) {
+    const status = () => ({ ...degraded, node: { ...degraded.node, name, nodeId: name } });
+    const caCertFile = file('ca.crt', authority.certificate);
+    const server = await serveRemoteControl({
+      host,
+      port: 0,
+      files: { caCertFile, ...pair(name, { usages: ['server'] }) },
+      service: { methods: { status, ...methods } },
+      onTurnedAway: () => undefined,
+      onTrouble: () => undefined,
+    });
+    onTestFinished(() => server.close());
+    return { address: `${host}:${server.port}`, close: () => server.close() };
+  }
+
+  async function bundleMethod(name: string, clockAheadMs = 0) {
+    const given = Object.entries({ 'state-dir': stateDirOf(name), 'data-dir': directory }).map(
+      ([option, text]) => ({ option, origin: option, text }),
+    );
+    const config = await loadConfig({ given, problems: [], warnings: [] }, thisMachine());
+    return async (request: ControlParameters) => {
+      const answer = await serveBundle(config, request);
+      const receivedAtMs = answer.receivedAtMs + clockAheadMs;
+      return { ...answer, receivedAtMs, answeredAtMs: answer.answeredAtMs + clockAheadMs };
+    };
+  }
+
+  test('a viewer gets one timeline, with skewed, older and unreachable peers named', async () => {
+    stateDirOf('n1');
+    const peers = [
+      await startPeer('n3', { bundle: await bundleMethod('n3', 3_600_000) }),
+      await startPeer('old', {}),
+      await startPeer('odd', { bundle: () => ({ segments: 7 }) }),
+      await startPeer('down', {}),
+    ];
+    await peers[3]?.close();
+    const addresses = ['--peers', peers.map(({ address }) => address).join()];
+    const summary = await askE2d(...collect('n1'), ...addresses, ...credentials('e2d:viewers'));
+    const warns = (pattern: RegExp) => ({ warnings: [expect.stringMatching(pattern)] });
+    expect(summary['nodes']).toMatchObject([
+      { name: 'n1', segments: 1 },
+      { name: 'n3', segments: 1, etcdLogLines: 1, hasConfig: true, ...warns(/clock is .* ahead/) },
+      { name: 'old', hasStatus: true, segments: 0, ...warns(/too old/) },
+      { name: 'odd', hasStatus: true, segments: 0, ...warns(/unknown format/) },
+      { source: peers[3]?.address, hasStatus: false, ...warns(/Nothing answers/) },
+    ]);
+    expect(gunzipSync(readFileSync(bundle)).toString()).not.toContain('hunter');
+    const { exit, out } = await callE2d('replay', bundle);
+    expect(exit).toBe(0);
+    expect(out).toMatch(/clock is[\s\S]*Z n1 [\s\S]*Z n3 [\s\S]*Z n1 /);
+  });
+
+  test('a certificate without a role gets nothing', async () => {
+    stateDirOf('n1');
+    const { address } = await startPeer('n3', { bundle: await bundleMethod('n3') });
+    const summary = await askE2d(...collect('n1'), '--peers', address, ...credentials());
+    expect(summary['nodes']).toMatchObject([
+      { name: 'n1' },
+      { hasStatus: false, segments: 0, warnings: [expect.stringContaining('gives no role')] },
+    ]);
+  });
+
+  test('only event log segments can be requested', async () => {
+    const method = await bundleMethod('n3');
+    await expect(method({ segment: '../etcd.log' })).rejects.toThrow('no such event log segment');
+  });
+});
+
+test('keeps the newest segments within the budget, and cuts off damaged lines', async () => {
+  const logs: Record<string, string> = { c: '{}\n{"torn', b: '{}\n\0\0\n{}\n', a: '{}\n{}\n' };
+  const read = async (name: string) => Buffer.from(logs[name] ?? '');
+  const { segments, warnings } = await takeSegments(['c', 'b', 'a'], read, 20);
+  expect(segments.map(({ name, content }) => `${name} ${content}`)).toEqual(['b {}\n', 'c {}\n']);
+  expect(warnings.join()).toMatch(/b is damaged.*Left out 1 event log segment: the size limit/);
+});
+
+describe('replay refuses a bundle', () => {
+  const header = (fields: object) => {
+    const valid = { version: 1, createdAt: '2026-01-01T00:00:00Z', sinceMs: 1, bytes: 3 };
+    return `${JSON.stringify({ format: 'e2d-bundle', ...valid, ...fields })}\n`;
+  };
+
+  test.each([
+    ['it is truncated', () => gzipSync(header({}))],
+    ['damaged', () => gzipSync(`${header({})}{}\n`).subarray(0, -4)],
+    ['the limit is', () => gzipSync(header({ bytes: 2 ** 40 }))],
+    ['longer than its header says', () => gzipSync(header({}) + ' '.repeat(2 ** 24))],
+    ['its header is damaged', () => gzipSync(header({ padding: ' '.repeat(2 ** 20) }))],
+    ['format version 2', () => gzipSync(header({ version: 2 }))],
+    ['the record of node 1 is damaged', () => gzipSync(`${header({})}{}\n`)],
+  ])('with exit code 2 and "%s"', async (message, content) => {
+    writeFileSync(bundle, content());
+    const refusal = { exit: 2, out: '', err: expect.stringContaining(message) };
+    expect(await callE2d('replay', bundle)).toMatchObject(refusal);
+    expect(await callE2d('replay', '--web', bundle)).toHaveProperty('exit', 2);
+  });
+});
