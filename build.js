@@ -82,7 +82,7 @@ function commit() {
   }
 }
 
-/** The hash of the node's chart: to make it would be a twentieth of a start. */
+/** The hash of all charts. Computing it at run time would slow down every start. */
 async function chartHash() {
   const bundled = await rolldown({
     input: 'src/node/chart-hash.ts',

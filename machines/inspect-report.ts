@@ -5,22 +5,24 @@ import type { Reason } from './runtime/reason.ts';
 import type { PauseReport, StatusReport } from './status-report.ts';
 
 /**
- * The live statechart of a node, as `e2d inspect --format json` prints it. Durations are counted up
+ * The running charts of a node, as `e2d inspect --format json` prints it. Durations are counted up
  * to the moment of asking; `atMs` is the node's monotonic clock.
  */
 export interface InspectReport {
   readonly node: StatusReport['node'];
   readonly chart: {
     readonly name: 'node';
-    /** Tells whether pictures and logs are of the same chart. */
+    /** Covers all charts. An event log with the same hash was written by the same charts. */
     readonly definitionHash: string;
   };
   /** When it was asked: on the node's monotonic clock, and wall time for people (ISO 8601). */
   readonly atMs: number;
   readonly askedAt: string;
-  /** The XState state value. */
+  /** The public state, as in `e2d status`. */
   readonly state: StateValue;
-  /** Ids of all active states, parents included, and since when each of them is. */
+  /** The supervisor, its running children, and stopped ones that failed. Older releases omit it. */
+  readonly charts?: readonly InspectedChart[];
+  /** The active states of all running charts, parents first. */
   readonly active: readonly ActiveState[];
   readonly path: StatusReport['node']['path'];
   readonly decision: InspectedDecision | null;
@@ -49,8 +51,23 @@ export interface InspectReport {
   readonly warnings: readonly string[];
 }
 
+export interface InspectedChart {
+  readonly name: string;
+  /** Null for the supervisor. */
+  readonly parent: string | null;
+  readonly running: boolean;
+  /** The chart's own XState state value. */
+  readonly state: StateValue;
+  /** The last failure of one of its effects, even if a retry has succeeded since. */
+  readonly error: {
+    readonly code: string;
+    readonly message: string;
+    readonly ageMs: number;
+  } | null;
+}
+
 export interface ActiveState {
-  /** Its id in the chart, such as `node.active.running`. */
+  /** Starts with the name of its chart, such as `member.active.quorum.held`. */
   readonly id: string;
   readonly description: string;
   readonly sinceMs: number;
@@ -76,6 +93,8 @@ export interface InspectedActor {
   /** The name of the effect or observer. */
   readonly src: string;
   readonly kind: 'effect' | 'observer';
+  /** The chart that started it. Older releases omit it. */
+  readonly chart?: string;
   readonly sinceMs: number;
   /** The reason for the effect; null for an observer, which runs because of the chart's state. */
   readonly reason: Reason | null;

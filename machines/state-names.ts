@@ -1,5 +1,6 @@
 import type { StateValue } from 'xstate';
 import { type ChartName, charts } from './index.ts';
+import { leavesOf } from './state-path.ts';
 
 /**
  * Programs read the state in `status --json`, in the `e2d_state` metric and in event logs, so its
@@ -34,6 +35,12 @@ const stateNames: readonly (readonly [publicName: string, state: string])[] = [
   ['active.running.controlStore', 'control-store.active'],
   ['stopping', 'shutdown.active'],
 ];
+
+/** Public names that only earlier releases report, each with the name of its successor. */
+export const retiredNames: ReadonlyMap<string, string> = new Map([
+  ['active.running.etcd.takenBack', 'active.running.etcd.takingBack'],
+  ['active.running.etcd.wedged', 'active.running.etcd.obstructed'],
+]);
 
 const sharedIdleState = 'watching';
 
@@ -73,11 +80,26 @@ export function publicNameOf(stateId: string): string | null {
 }
 
 /** Returns the ids of the states that have this public name, the supervisor's first. */
-export function statesNamed(name: string): readonly string[] {
+export function statesNamed(given: string): readonly string[] {
+  const name = retiredNames.get(given) ?? given;
   const ofChildren = rows
     .filter(({ publicName }) => isWithin(name, publicName))
     .map(({ publicName, state }) => state + name.slice(publicName.length));
   return [`node.${name}`, ...ofChildren].filter(exists);
+}
+
+/** Returns the states that are active whenever this public name is, parents first. */
+export function statesImpliedBy(name: string): readonly string[] {
+  return [...new Set(statesNamed(name).flatMap(withParents))];
+}
+
+/** Returns the ids of the active states of all charts, for a public state as event logs have it. */
+export function statesActiveIn(path: string): ReadonlySet<string> {
+  return new Set(leavesOf(path).flatMap(withParents).flatMap(statesImpliedBy));
+}
+
+function withParents(path: string): readonly string[] {
+  return path.split('.').map((_, index, keys) => keys.slice(0, index + 1).join('.'));
 }
 
 function isWithin(path: string, parent: string): boolean {
@@ -87,7 +109,8 @@ function isWithin(path: string, parent: string): boolean {
 function exists(stateId: string): boolean {
   const [chart, ...keys] = stateId.split('.') as [ChartName, ...string[]];
   let state: State | undefined = charts[chart].root;
-  for (const key of keys) state = state?.states[key];
+  for (const key of keys)
+    state = state && Object.hasOwn(state.states, key) ? state.states[key] : undefined;
   return state !== undefined;
 }
 

@@ -8,6 +8,7 @@ import {
   file,
   integer,
   integerOf,
+  text,
   toggle,
   toggleWith,
 } from '../config/kinds.ts';
@@ -161,6 +162,14 @@ export const commands: readonly Command[] = [
         help: 'how to show it; the last three are the chart with the active states marked',
         default: 'tree',
       }),
+      chart: option(
+        { ...text, placeholder: 'NAME' },
+        {
+          group: 'Output',
+          help: 'draw one chart, such as backup, member or join',
+          defaultNote: 'the actor tree, or the supervisor in a picture',
+        },
+      ),
       watch: option(toggle, { group: 'Output', help: 'show it live in the terminal' }),
       web: option(toggle, { group: 'Output', help: 'serve a page that draws it live' }),
       port: option(integer(0, 65_535), {
@@ -195,7 +204,7 @@ export const commands: readonly Command[] = [
     examples: [
       { does: 'Live, in the terminal', line: 'e2d inspect --watch' },
       { does: 'A page for the browser', line: 'e2d inspect --web --port 8080' },
-      { does: 'A picture of now', line: 'e2d inspect --format svg > now.svg' },
+      { does: 'A picture of one chart', line: 'e2d inspect --chart backup --format svg > now.svg' },
       {
         does: 'Collect the last two hours from all nodes, for "e2d replay"',
         line: 'e2d inspect --bundle incident.gz --since 2h --client-cert me.crt --client-key me.key',

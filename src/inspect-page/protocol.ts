@@ -29,8 +29,11 @@ export interface TroubleEvent {
 
 /** The fields of `/chart.json` that the page reads. */
 export interface ChartDescription {
-  readonly chart: { readonly root: StateDescription };
+  /** The root state of each chart, the supervisor first. */
+  readonly charts: readonly StateDescription[];
   readonly definitionHash: string;
+  /** Steps carry public states. This gives the states of the charts that each one stands for. */
+  readonly statesByPublicId: Readonly<Record<string, readonly string[]>>;
   readonly pictures: readonly PictureDescription[];
   /** The text of each safety rule, by rule id. */
   readonly rules: Readonly<Record<string, string>>;
@@ -46,8 +49,8 @@ export interface StateDescription {
 }
 
 export interface PictureDescription {
-  readonly file: string;
+  readonly name: string;
   /** The id of the state that the picture shows. */
   readonly state: string;
-  readonly isOverview: boolean;
+  readonly description: string;
 }

@@ -1,13 +1,13 @@
-import { charts } from '../../machines/index.ts';
 import { definitionHash } from '../visualize/definition-hash.ts';
-import { readChart } from '../visualize/read-chart.ts';
+import { ownCharts } from '../visualize/own-charts.ts';
 
 /** Put in by `build.js`; not there when the sources run as they are. */
 declare const chartHashOfBuild: string;
 
-/** Returns the hash of the node's chart, by which an event log tells what decided. */
+let hash = typeof chartHashOfBuild === 'undefined' ? undefined : chartHashOfBuild;
+
+/** Returns one hash of all charts. Event logs and `e2d inspect` identify the charts by it. */
 export function ownChartHash(): string {
-  return typeof chartHashOfBuild === 'undefined'
-    ? definitionHash(readChart('node', charts.node))
-    : chartHashOfBuild;
+  hash ??= definitionHash(ownCharts());
+  return hash;
 }

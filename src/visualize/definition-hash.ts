@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import type { Chart } from './chart.ts';
 
 /**
- * SHA-256, in hexadecimal, of everything that the chart says: states, transitions, names, words.
+ * SHA-256, in hexadecimal, of everything that the charts say: states, transitions, names, words.
  * Two builds with the same hash decide alike, as long as the named guards and actions are the same.
  */
-export function definitionHash(chart: Chart): string {
+export function definitionHash(charts: Chart | readonly Chart[]): string {
   return createHash('sha256')
-    .update(JSON.stringify(canonical(chart)))
+    .update(JSON.stringify(canonical(charts)))
     .digest('hex');
 }
 

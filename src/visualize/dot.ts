@@ -62,7 +62,7 @@ function writeBox(box: Box, brief: boolean): readonly string[] {
       `${quoted(box.id)} [${attributes({ label: box.label, width, ...look, class: box.kind })}]`,
     ];
   }
-  const body = [...describe(box), ...(brief ? regions(box.state) : does(box))];
+  const body = brief ? runs(box.state) : [...describe(box), ...does(box)];
   const width = Math.max(
     box.label.length * TITLE_POINTS_PER_LETTER,
     ...body.map((line) => line.length * BODY_POINTS_PER_LETTER),
@@ -74,7 +74,7 @@ function writeBox(box: Box, brief: boolean): readonly string[] {
 }
 
 function writeCluster(box: Box, brief: boolean): readonly string[] {
-  const label = [box.label, ...describe(box), ...(brief ? [] : does(box))].join('\n');
+  const label = [box.label, ...(brief ? [] : [...describe(box), ...does(box)])].join('\n');
   const inner = box.boxes.flatMap((one) => writeBox(one, brief));
   const isRegion = box.boxes.some(({ kind }) => kind === 'initial');
   return [
@@ -89,10 +89,10 @@ function describe({ state }: Box): readonly string[] {
   return state?.description ? wrapped(state.description, BODY_COLUMNS) : [];
 }
 
-/** Returns the names of the regions in a parallel state, for a box that is shown closed. */
-function regions(state: ChartState): readonly string[] {
-  const names = state.kind === 'parallel' ? state.states.map(({ key }) => key) : [];
-  return names.length === 0 ? [] : wrapped(names.join(' | '), BODY_COLUMNS + 8);
+/** Returns the child charts or effects that a state runs: all that a brief box says. */
+function runs({ invokes }: ChartState): readonly string[] {
+  const names = invokes.map(({ src }) => src).join(', ');
+  return names === '' ? [] : wrapped(names, BODY_COLUMNS + 8);
 }
 
 function does({ state }: Box): readonly string[] {
@@ -127,8 +127,8 @@ function writeArrow({ arrow, index, boxes, brief }: ArrowPlace): string {
   const [start, end] = [pathTo(from, boxes), pathTo(to, boxes)];
   const isBack = leadsBack(start, end, boxes);
   const [tail, head] = isBack ? [end, start] : [start, end];
-  const label = (brief ? transitions.filter(isWorthSaying) : transitions)
-    .flatMap((transition) => wrapped(arrowText(transition), ARROW_COLUMNS))
+  const label = [...new Set(brief ? transitions.flatMap(briefText) : transitions.map(arrowText))]
+    .flatMap((text) => wrapped(text, ARROW_COLUMNS))
     .map((line) => `${NO_BREAK}${line}${NO_BREAK}\n`)
     .join('');
   const colour = arrowColour(kind);
@@ -166,11 +166,9 @@ function leadsBack(start: Path, end: Path, boxes: readonly Box[]): boolean {
   return false;
 }
 
-/**
- * Tells whether a brief picture shows an arrow's text. Errors and delays are shown by its colour.
- */
-function isWorthSaying({ kind, trigger, guard }: ChartTransition): boolean {
-  return kind !== 'error' && kind !== 'delay' && (trigger !== 'always' || guard !== null);
+/** A brief picture names only events. Guards are in the tooltip; errors and delays have a colour. */
+function briefText({ kind, trigger }: ChartTransition): readonly string[] {
+  return kind === 'event' ? [trigger] : [];
 }
 
 /** The boxes from the outermost one down to the one that is looked for. */

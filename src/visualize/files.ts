@@ -2,7 +2,8 @@ import type { AnyStateMachine } from 'xstate';
 import type { Chart } from './chart.ts';
 import { renderChartPage, renderIndex, renderMermaidFile } from './pages.ts';
 import { readChart } from './read-chart.ts';
-import { renderPictures } from './svg.ts';
+import { renderSvg } from './svg.ts';
+import { subjectsOf } from './views.ts';
 
 /** Everything that belongs into `visualizations/`: the text of each file by its name. */
 export async function generateFiles(
@@ -14,10 +15,12 @@ export async function generateFiles(
 }
 
 async function filesOf(chart: Chart): Promise<readonly (readonly [string, string])[]> {
-  const pictures = await renderPictures(chart);
+  const pictures = subjectsOf(chart).map(
+    async (subject) => [`${subject.name}.svg`, await renderSvg(subject)] as const,
+  );
   return [
     [`${chart.name}.md`, renderChartPage(chart)],
     [`${chart.name}.mmd`, renderMermaidFile(chart)],
-    ...[...pictures].map(([name, svg]) => [`${name}.svg`, svg] as const),
+    ...(await Promise.all(pictures)),
   ];
 }

@@ -25,20 +25,16 @@ export function highlightSvg(
     },
   );
   const root = marked.replace(
-    /^<svg ([^>]*?)class="(poster|picture)(?: at-one-moment)?"/,
-    '<svg $1class="$2 at-one-moment"',
+    /^<svg ([^>]*?)class="picture(?: at-one-moment)?"/,
+    '<svg $1class="picture at-one-moment"',
   );
   return caption === '' ? root : withCaption(root, caption);
 }
 
 const SIZE = /^<svg ([^>]*?)width="(\d+)" height="(\d+)" viewBox="[^"]*"/;
 const MARGIN = 20;
-
-/** Returns the size of letters, which grows with the picture: a poster is looked at from afar. */
-function lettersOf(width: number): { readonly size: number; readonly lineHeight: number } {
-  const size = Math.max(13, Math.round(width / 110));
-  return { size, lineHeight: Math.round(size * 1.4) };
-}
+const FONT_SIZE = 13;
+const LINE_HEIGHT = 18;
 
 /** The average width of a letter, at most, as a fraction of its size. */
 const LETTER_WIDTH = 0.57;
@@ -47,14 +43,13 @@ const LETTER_WIDTH = 0.57;
 function withCaption(svg: string, caption: string): string {
   const [, before = '', widthText = '', heightText = ''] = SIZE.exec(svg) ?? [];
   const [width, height] = [Number(widthText), Number(heightText)];
-  const { size, lineHeight } = lettersOf(width);
-  const columns = Math.floor((width - 2 * MARGIN) / (size * LETTER_WIDTH));
+  const columns = Math.floor((width - 2 * MARGIN) / (FONT_SIZE * LETTER_WIDTH));
   const lines = caption.split('\n').flatMap((line) => wrapped(line, columns));
-  const total = height + lines.length * lineHeight + MARGIN;
+  const total = height + lines.length * LINE_HEIGHT + MARGIN;
   const texts = lines.map((line, row) => {
-    const y = height + (row + 1) * lineHeight;
+    const y = height + (row + 1) * LINE_HEIGHT;
     const text = escapeXml(line);
-    return `<text class="moment" x="${MARGIN}" y="${y}" font-size="${size}">${text}</text>\n`;
+    return `<text class="moment" x="${MARGIN}" y="${y}" font-size="${FONT_SIZE}">${text}</text>\n`;
   });
   const end = svg.lastIndexOf('</svg>');
   return `${svg.slice(0, end)}${texts.join('')}</svg>\n`

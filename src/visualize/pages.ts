@@ -1,9 +1,9 @@
-import { type Chart, shortId, withDescendants } from './chart.ts';
+import { type Chart, withDescendants } from './chart.ts';
 import { palettes } from './colours.ts';
 import { definitionHash } from './definition-hash.ts';
 import { renderMermaid } from './mermaid.ts';
 import { renderStateTable, renderTransitionTable } from './table.ts';
-import { partsOf, pictureName } from './views.ts';
+import { subjectsOf } from './views.ts';
 
 const GENERATED =
   '<!-- Written by `npm run visualize` from the charts in machines/. Do not edit. -->';
@@ -15,7 +15,7 @@ export function renderChartPage(chart: Chart): string {
     GENERATED,
     `# The ${chart.name} chart in tables\n`,
     `${chart.root.description ?? ''} ${sizeOf(chart)} Definition hash: \`${hash}\`.\n`,
-    '[Pictures of it](README.md).\n',
+    `[Picture](README.md#${chart.name}).\n`,
     '## States\n',
     renderStateTable(chart),
     '## Transitions\n',
@@ -31,40 +31,37 @@ guard holds is taken. The effects are what it notes down, and then what runs bec
 
 /** The Mermaid file of one chart. */
 export function renderMermaidFile(chart: Chart): string {
-  return `%% ${chart.name}, definition ${definitionHash(chart)}\n${renderMermaid(chart)}`;
+  const diagram = renderMermaid(chart, { scope: subjectsOf(chart)[0]?.state.id ?? chart.root.id });
+  return `%% ${chart.name}, definition ${definitionHash(chart)}\n${diagram}`;
 }
 
 /** The front page of `visualizations/`: every picture, with what it shows. */
 export function renderIndex(charts: readonly Chart[]): string {
-  return [GENERATED, '# The charts\n', INTRODUCTION, ...charts.map(sectionOf), LEGEND].join('\n');
-}
-
-function sectionOf(chart: Chart): string {
-  const { name } = chart;
-  const parts = partsOf(chart).map((part) => {
-    const short = shortId(chart, part.id);
-    return `#### ${short}\n\n${part.description ?? ''}\n\n${embed(short, pictureName(chart, part))}`;
-  });
   return [
-    `## ${name}\n`,
-    `${chart.root.description ?? ''} ${sizeOf(chart)}\n`,
-    `Definition hash \`${definitionHash(chart).slice(0, 12)}\` · `.concat(
-      `[states](${name}.md#states) · [transitions](${name}.md#transitions) · `,
-      `[as Mermaid](${name}.mmd)\n`,
-    ),
-    '### At a glance\n',
-    'The way from start to end; what is in a box without an inside is shown further down.\n',
-    embed(`The ${name} chart at a glance`, pictureName(chart, 'overview')),
-    ...(parts.length === 0 ? [] : ['### Part by part\n', ...parts]),
-    '### The poster\n',
-    'All of it on one sheet, to put on a wall.\n',
-    embed(`The ${name} chart, every part`, pictureName(chart, 'poster')),
+    GENERATED,
+    '# The charts\n',
+    INTRODUCTION,
+    contentsOf(charts),
+    ...charts.map(sectionOf),
+    LEGEND,
   ].join('\n');
 }
 
-/** Shows a picture that links to itself in full size. */
-function embed(alternative: string, picture: string): string {
-  return `[![${alternative}](${picture}.svg)](${picture}.svg)\n`;
+function contentsOf(charts: readonly Chart[]): string {
+  const rows = charts.map(
+    (chart) => `| [${chart.name}](#${chart.name}) | ${chart.root.description} | ${sizeOf(chart)} |`,
+  );
+  return ['| Chart | Job | Size |', '| --- | --- | --- |', ...rows, ''].join('\n');
+}
+
+function sectionOf(chart: Chart): string {
+  const pictures = subjectsOf(chart).map(
+    ({ name, description }) =>
+      `## ${name}\n\n${description}\n\n[![The ${name} chart](${name}.svg)](${name}.svg)\n`,
+  );
+  const { name } = chart;
+  const links = `[States](${name}.md#states) · [Transitions](${name}.md#transitions) · [Mermaid](${name}.mmd)\n`;
+  return [...pictures, links].join('\n');
 }
 
 function sizeOf(chart: Chart): string {
@@ -76,6 +73,9 @@ function sizeOf(chart: Chart): string {
 const INTRODUCTION = `These pages are made from the statecharts that e2d runs: \`npm run visualize\` writes them, and
 \`npm test\` fails when they differ from the charts. Rules in brackets, such as (S11), are those of
 [docs/safety.md](../docs/safety.md).
+
+\`node\` is the supervisor, and starts and stops all other charts. Each of those is \`inactive\` or
+\`active\`, and its picture shows the inside of \`active\`. The tables list every transition.
 `;
 
 const LEGEND = `## Legend

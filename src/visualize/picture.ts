@@ -151,7 +151,8 @@ function endsOf(
   const isScope = source === frame.scope.id;
   const isSeen =
     frame.inside.has(source) || (frame.inside.has(target) && target !== frame.scope.id);
-  if (!isSeen || (isScope && target === source)) {
+  const isFrame = isScope && transition.trigger === 'chart.stopped';
+  if (!isSeen || isFrame || (isScope && target === source)) {
     return null;
   }
   const from = boxOf(source, frame);

@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { E2dError } from '../errors/e2d-error.ts';
 
 /**
- * Reads a picture that e2d was delivered with: SVG text, by a name such as `node` (the poster) or
- * `node.overview`, see `pictureName`. Nothing is drawn at run time.
+ * Reads a picture that e2d was delivered with: SVG text, by a name such as `node` or
+ * `backup`. Nothing is drawn at run time.
  * @throws E2dError `E2D_NO_PICTURE` when there is none of that name.
  */
 export async function readPicture(name: string): Promise<string> {

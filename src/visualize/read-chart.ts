@@ -127,23 +127,3 @@ function rulesOf(meta: unknown): readonly string[] {
   const rules = Array.isArray(meta.rule) ? meta.rule : [meta.rule];
   return rules.filter((rule) => typeof rule === 'string');
 }
-
-/**
- * Returns the ids of all states that are active in an XState state value, parents included. The
- * value may come from elsewhere, such as a log of another version: states that this chart does not
- * know are left out.
- */
-export function activeStates(chart: Chart, value: unknown): ReadonlySet<string> {
-  const active = new Set<string>([chart.root.id]);
-  const visit = (state: ChartState, inside: unknown): void => {
-    const values = new Map<string, unknown>(
-      typeof inside === 'string' ? [[inside, null]] : Object.entries(inside ?? {}),
-    );
-    for (const child of state.states.filter(({ key }) => values.has(key))) {
-      active.add(child.id);
-      visit(child, values.get(child.key));
-    }
-  };
-  visit(chart.root, value);
-  return active;
-}

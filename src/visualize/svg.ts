@@ -1,36 +1,47 @@
 import { Graphviz } from '@hpcc-js/wasm-graphviz';
 import { annotate } from './annotate.ts';
-import type { Chart } from './chart.ts';
 import { writeDot } from './dot.ts';
 import type { Drawing } from './drawing.ts';
 import { framePicture } from './frame.ts';
-import { drawPicture, type View } from './picture.ts';
-import { composePoster } from './poster.ts';
-import { overviewOf, partsOf, pictureName, viewOf } from './views.ts';
+import { drawPicture, type Picture } from './picture.ts';
+import type { Subject } from './views.ts';
 
 /**
- * Draws every picture of a chart: SVG text by the picture's name. The same chart gives the same
- * bytes on every machine, as Graphviz is compiled to WebAssembly and never the installed one.
+ * Draws a picture as SVG. The same chart gives the same bytes on every machine, because Graphviz is
+ * compiled to WebAssembly and is never the installed one.
  */
-export async function renderPictures(chart: Chart): Promise<ReadonlyMap<string, string>> {
+export async function renderSvg(subject: Subject): Promise<string> {
   const graphviz = await Graphviz.load();
-  const overview = drawView(graphviz, chart, overviewOf(chart));
-  const parts = partsOf(chart).map((part) => ({
-    part,
-    drawing: drawView(graphviz, chart, viewOf(part)),
+  const { chart, view } = subject;
+  const parts = splitRegions(drawPicture(chart, view));
+  const drawings = parts.map((part) => layOut(graphviz, part, view.opened !== undefined));
+  return framePicture(subject, inRows(drawings));
+}
+
+/** Graphviz would put parallel regions in one very wide row, so each is laid out separately. */
+function splitRegions(picture: Picture): readonly Picture[] {
+  const parts = picture.boxes.map((box) => ({
+    boxes: [box],
+    arrows: picture.arrows.filter(({ from, to }) =>
+      [from, to].every((id) => id.startsWith(`${box.id}.`)),
+    ),
   }));
-  const poster = composePoster(chart, overview, parts);
-  return new Map([
-    [pictureName(chart, 'poster'), poster],
-    [
-      pictureName(chart, 'overview'),
-      framePicture({ chart, name: pictureName(chart, 'overview'), state: chart.root }, overview),
-    ],
-    ...parts.map(({ part, drawing }): [string, string] => {
-      const name = pictureName(chart, part);
-      return [name, framePicture({ chart, name, state: part }, drawing)];
-    }),
-  ]);
+  const isComplete = parts.flatMap(({ arrows }) => arrows).length === picture.arrows.length;
+  return isComplete ? parts : [picture];
+}
+
+const ROW_WIDTH = 2400;
+
+function inRows(drawings: readonly Drawing[]): Drawing {
+  let [x, y, width, height] = [0, 0, 0, 0];
+  const bodies = drawings.map((drawing) => {
+    if (x > 0 && x + drawing.width > ROW_WIDTH) [x, y] = [0, height];
+    const body = `<g transform="translate(${x} ${y})">\n${drawing.body}</g>\n`;
+    x += drawing.width;
+    [width, height] = [Math.max(width, x), Math.max(height, y + drawing.height)];
+    return body;
+  });
+  return { width, height, body: bodies.join('') };
 }
 
 /**
@@ -39,9 +50,8 @@ export async function renderPictures(chart: Chart): Promise<ReadonlyMap<string, 
  */
 const FLAT = 3;
 
-function drawView(graphviz: Graphviz, chart: Chart, view: View): Drawing {
-  const picture = drawPicture(chart, view);
-  const dot = writeDot(picture, view.opened !== undefined);
+function layOut(graphviz: Graphviz, picture: Picture, brief: boolean): Drawing {
+  const dot = writeDot(picture, brief);
   const upright = readLayout(graphviz.dot(dot, 'svg'));
   const layout =
     upright.width / upright.height > FLAT

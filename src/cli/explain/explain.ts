@@ -1,5 +1,4 @@
-import { charts } from '../../../machines/index.ts';
-import { readChart } from '../../visualize/read-chart.ts';
+import { ownCharts } from '../../visualize/own-charts.ts';
 import type { Invocation } from '../command.ts';
 import { screenOf } from '../inspect/screen.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
@@ -10,7 +9,7 @@ import { topicsOf } from './topics.ts';
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const { argument, terminal } = invocation;
-  const all = topicsOf(readChart('node', charts.node));
+  const all = topicsOf(ownCharts());
   const topics = argument === undefined ? all : findTopics(argument, all);
   if (isOn('json', invocation)) {
     terminal.out(`${JSON.stringify(topics, null, 2)}\n`);

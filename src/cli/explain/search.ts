@@ -1,23 +1,26 @@
+import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
 import { didYouMean } from '../../config/suggest.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Topic } from './topics.ts';
 
 /**
- * Finds the topics that a word names: by their id, in upper or lower case, and states also by the
- * last parts of their id. Returns more than one when several kinds of things have that name. Throws
- * `E2D_UNKNOWN_WORD`.
+ * Finds the topics that a word names, in upper or lower case. A state is found by its id, by its
+ * public name, or by the last parts of either. Returns several topics if they share the name.
+ * Throws `E2D_UNKNOWN_WORD`.
  */
 export function findTopics(word: string, topics: readonly Topic[]): readonly Topic[] {
   const wanted = word.toLowerCase();
   const others = topics.filter(
     ({ kind, id }) => kind !== 'state' && spellings(id).includes(wanted),
   );
-  const states = statesNamed(wanted, topics);
-  const [first, second] = states;
-  if (first !== undefined && second !== undefined && others.length === 0) {
-    throw ambiguous(word, states);
-  }
-  const found = [...others, ...(states.length === 1 ? states : [])];
+  const states = topics.filter(({ kind }) => kind === 'state');
+  const meanings = meaningsOf(
+    wanted,
+    states.map(({ id }) => id),
+  );
+  if (meanings.length > 1 && others.length === 0) throw ambiguous(word, meanings.flat());
+  const meant = meanings.length === 1 ? meanings.flat() : [];
+  const found = [...others, ...states.filter(({ id }) => meant.includes(id))];
   if (found.length === 0) throw unknown(word, topics);
   return found;
 }
@@ -28,18 +31,28 @@ function spellings(id: string): readonly string[] {
   return [lower, lower.replace(/^e2d_/, '')];
 }
 
-/** Finds states by the whole id, or else by its end. */
-function statesNamed(wanted: string, topics: readonly Topic[]): readonly Topic[] {
-  const states = topics.filter(({ kind }) => kind === 'state');
-  const exact = states.filter(({ id }) => id.toLowerCase() === wanted);
-  if (exact.length > 0) return exact;
-  const ending = states.filter(({ id }) => id.toLowerCase().endsWith(`.${wanted}`));
-  const fromTheTop = ending.filter(({ id }) => id.toLowerCase() === `node.${wanted}`);
-  return fromTheTop.length > 0 ? fromTheTop : ending;
+/**
+ * Returns the ids of the states for each meaning of a word. One public name can stand for two
+ * states, such as a state of the supervisor and the chart that it runs.
+ */
+function meaningsOf(wanted: string, ids: readonly string[]): readonly (readonly string[])[] {
+  const byId = (matches: (id: string) => boolean) =>
+    ids.filter((id) => matches(id.toLowerCase())).map((id) => [id]);
+  const names = [...new Set(ids.flatMap((id) => publicNameOf(id) ?? [])), ...retiredNames.keys()];
+  const byName = (matches: (name: string) => boolean) =>
+    names.filter((name) => matches(name.toLowerCase())).map(statesNamed);
+  const hasEnding = (text: string) => text.endsWith(`.${wanted}`);
+  const attempts = [
+    byName((name) => name === wanted || `node.${name}` === wanted),
+    byId((id) => id === wanted),
+    byName(hasEnding),
+    byId((id) => id.replace('.active.', '.') === wanted),
+    byId(hasEnding),
+  ];
+  return attempts.find((meanings) => meanings.length > 0) ?? [];
 }
 
-function ambiguous(word: string, states: readonly Topic[]): E2dError {
-  const ids = states.map(({ id }) => id);
+function ambiguous(word: string, ids: readonly string[]): E2dError {
   return new E2dError(`"${word}" could be ${ids.slice(0, -1).join(', ')} or ${ids.at(-1)}.`, {
     code: 'E2D_UNKNOWN_WORD',
     remedy: 'Give one of them, or as many of its last parts as tell it from the others.',

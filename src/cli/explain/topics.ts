@@ -1,5 +1,6 @@
 import { effectSentences, observerSentences } from '../../../machines/effects.ts';
 import { rules } from '../../../machines/rules.ts';
+import { publicNameOf } from '../../../machines/state-names.ts';
 import { codes } from '../../errors/codes.ts';
 import { retiredCodes } from '../../errors/retired-codes.ts';
 import { newsMeanings } from '../../runtime/news.ts';
@@ -7,7 +8,6 @@ import {
   type Chart,
   type ChartState,
   type ChartTransition,
-  shortId,
   withDescendants,
 } from '../../visualize/chart.ts';
 import { arrowText } from '../../visualize/labels.ts';
@@ -38,8 +38,8 @@ export interface Topic {
 }
 
 /** All topics, in the order of their lists. */
-export function topicsOf(chart: Chart): readonly Topic[] {
-  const book = readBook(chart);
+export function topicsOf(charts: readonly Chart[]): readonly Topic[] {
+  const book = readBook(charts);
   const topics = [
     ...Object.entries(rules).map(([id, sentence]) => ruleTopic(book, id, sentence)),
     ...Object.entries(statusSentences).map(([id, sentence]) => topic('status word', id, sentence)),
@@ -47,6 +47,7 @@ export function topicsOf(chart: Chart): readonly Topic[] {
     ...book.states.map((state) => stateTopic(book, state)),
     ...Object.entries(pathSentences).map(([id, sentence]) => pathTopic(book, id, sentence)),
     ...Object.entries(eventSentences).map(([id, sentence]) => eventTopic(book, id, sentence)),
+    ...messageTopics(book),
     ...Object.entries(effectSentences).map(([id, sentence]) =>
       actorTopic(book, 'effect', { id, sentence }),
     ),
@@ -62,16 +63,15 @@ export function topicsOf(chart: Chart): readonly Topic[] {
   return topics;
 }
 
-/** A chart, with all its states and transitions as lists. */
+/** The states and transitions of all charts. */
 interface Book {
-  readonly chart: Chart;
   readonly states: readonly ChartState[];
   readonly transitions: readonly ChartTransition[];
 }
 
-function readBook(chart: Chart): Book {
-  const states = withDescendants(chart.root);
-  return { chart, states, transitions: states.flatMap(({ transitions }) => transitions) };
+function readBook(charts: readonly Chart[]): Book {
+  const states = charts.flatMap(({ root }) => withDescendants(root));
+  return { states, transitions: states.flatMap(({ transitions }) => transitions) };
 }
 
 function topic(
@@ -88,23 +88,23 @@ function ruleTopic(book: Book, id: string, sentence: string): Topic {
   const served = book.transitions.filter(({ rules: named }) => named.includes(id));
   const states = book.states.filter(({ description }) => description?.includes(`(${id})`));
   return topic('rule', id, sentence, {
-    'states it explains': states.map((state) => shortId(book.chart, state.id)),
-    'transitions it guards': served.map((one) => sentenceOf(book, one)),
+    'states it explains': states.map((state) => state.id),
+    'transitions it guards': served.map(sentenceOf),
   });
 }
 
 function stateTopic(book: Book, state: ChartState): Topic {
-  const { chart } = book;
   const inner = state.states.map(({ key, id }) => (id === state.initial ? `${key} (first)` : key));
-  const short = (id: string) => shortId(chart, id);
-  const ways = state.transitions.map((one) => `${arrowText(one)} ${targetsOf(book, one)}`);
+  const publicName = publicNameOf(state.id);
+  const ways = state.transitions.map((one) => `${arrowText(one)} ${targetsOf(one)}`);
   const into = book.transitions.filter(({ targets }) => targets.includes(state.id));
-  return topic('state', state.id, state.description ?? `The state ${short(state.id)}.`, {
+  return topic('state', state.id, state.description ?? `The state ${state.id}.`, {
+    'name in status, metrics and event logs': publicName === null ? [] : [publicName],
     tags: state.tags.map((tag) => `${tag}: ${tagSentences[tag] ?? 'a tag of the chart'}`),
     runs: state.invokes.map(({ id, src }) => (id === src ? src : `${id} (${src})`)),
     'has inside': inner,
     'ways out': ways,
-    'ways in': into.map((one) => `from ${short(one.source)}: ${arrowText(one)}`),
+    'ways in': into.map((one) => `from ${one.source}: ${arrowText(one)}`),
   });
 }
 
@@ -112,13 +112,20 @@ function pathTopic(book: Book, id: string, sentence: string): Topic {
   const chosen = book.transitions.filter(({ guard }) => guard === `decidedTo(${id})`);
   return topic('path', id, sentence, {
     rule: chosen.flatMap(({ rules: named }) => named),
-    'carried out in': chosen.flatMap(({ targets }) => targets.map((to) => shortId(book.chart, to))),
+    'carried out in': chosen.flatMap(({ targets }) => targets),
   });
 }
 
 function eventTopic(book: Book, id: string, sentence: string): Topic {
   const taken = book.transitions.filter(({ trigger }) => trigger === id);
-  return topic('event', id, sentence, { 'taken by': taken.map((one) => sentenceOf(book, one)) });
+  return topic('event', id, sentence, { 'taken by': taken.map(sentenceOf) });
+}
+
+function messageTopics(book: Book): readonly Topic[] {
+  const events = book.transitions.filter(({ kind }) => kind === 'event');
+  return [...new Set(events.map(({ trigger }) => trigger))]
+    .filter((id) => !Object.hasOwn(eventSentences, id))
+    .map((id) => eventTopic(book, id, 'A message from one chart to the others.'));
 }
 
 function actorTopic(
@@ -127,7 +134,7 @@ function actorTopic(
   { id, sentence }: { readonly id: string; readonly sentence: string },
 ): Topic {
   const states = book.states.filter(({ invokes }) => invokes.some(({ src }) => src === id));
-  const runs = states.map((state) => shortId(book.chart, state.id));
+  const runs = states.map((state) => state.id);
   return topic(kind, id, sentence, { 'runs in': runs });
 }
 
@@ -137,7 +144,7 @@ function guardTopics(book: Book): readonly Topic[] {
   return [...new Set(names)].map((name) => {
     const guarded = book.transitions.filter(({ guard }) => guard && nameOf(guard) === name);
     return topic('guard', name, `Lets a transition happen only if it holds: ${inWords(name)}.`, {
-      'transitions it guards': guarded.map((one) => sentenceOf(book, one)),
+      'transitions it guards': guarded.map(sentenceOf),
     });
   });
 }
@@ -147,23 +154,18 @@ function delayTopics(book: Book): readonly Topic[] {
   const names = new Set(delayed.map(({ trigger }) => trigger.replace(/^after /, '')));
   return [...names].map((name) =>
     topic('delay', name, `A time that the node waits: ${inWords(name)}.`, {
-      'ends in': delayed
-        .filter(({ trigger }) => trigger === `after ${name}`)
-        .map((one) => sentenceOf(book, one)),
+      'ends in': delayed.filter(({ trigger }) => trigger === `after ${name}`).map(sentenceOf),
     }),
   );
 }
 
-/** `active.deciding: always [decisionRefuses] (S7) → failed`. */
-function sentenceOf(book: Book, transition: ChartTransition): string {
-  const { source } = transition;
-  return `${shortId(book.chart, source)}: ${arrowText(transition)} ${targetsOf(book, transition)}`;
+/** `node.active.deciding: [decisionRefuses] (S7) → node.failed`. */
+function sentenceOf(transition: ChartTransition): string {
+  return `${transition.source}: ${arrowText(transition)} ${targetsOf(transition)}`;
 }
 
-function targetsOf({ chart }: Book, { targets }: ChartTransition): string {
-  return targets.length === 0
-    ? '(stays)'
-    : `→ ${targets.map((id) => shortId(chart, id)).join(', ')}`;
+function targetsOf({ targets }: ChartTransition): string {
+  return targets.length === 0 ? '(stays)' : `→ ${targets.join(', ')}`;
 }
 
 /** `changeIsDone` as `change is done`. */

@@ -30,8 +30,6 @@ export function blocksOf(report: InspectReport): readonly Block[] {
     { title: 'Decision', texts: decisionTexts(report) },
     { title: 'Waits for', texts: waitTexts(report) },
     { title: 'Next', texts: report.waitingFor === null ? [report.next] : [] },
-    { title: 'Timers', texts: timerTexts(report) },
-    { title: 'Runs', texts: actorTexts(report) },
     { title: 'Backup', texts: backup === null ? [] : [backup] },
     { title: 'Snapshots', texts: snapshotSentences(report) },
     { title: 'Recent', texts: recentTexts(report) },
@@ -58,28 +56,6 @@ function waitTexts({ waitingFor }: InspectReport): readonly Text[] {
   return [
     rule === null ? sentence : `${sentence} (rule ${rule})`,
     ...(advice === null ? [] : [`What to do: ${advice}`]),
-  ];
-}
-
-function timerTexts({ timers }: InspectReport): readonly Text[] {
-  return timers.map(({ name, state, leftMs }) => {
-    const left = leftMs < 1_000 ? `${leftMs}ms` : ageText(leftMs);
-    return `${name} in ${left}${state === '' ? '' : `, unless ${shortId(state)} is left before`}`;
-  });
-}
-
-function actorTexts({ actors }: InspectReport): readonly Text[] {
-  const observers = actors.filter(({ kind }) => kind === 'observer');
-  const effects = actors.filter(({ kind }) => kind === 'effect');
-  return [
-    ...effects.map(({ id, src, sinceMs, reason }) => {
-      const name = id === src ? id : `${id} (${src})`;
-      const why = reason === null ? '' : `: ${reason.sentence} (rule ${reason.rule})`;
-      return `${name} for ${ageText(sinceMs)}${why}`;
-    }),
-    ...(observers.length === 0
-      ? []
-      : [observers.map(({ id, sinceMs }) => `${id} ${ageText(sinceMs)}`).join(', ')]),
   ];
 }
 
@@ -127,8 +103,4 @@ export function enteredStates(from: string, to: string): readonly string[] {
 export function recordingText({ state, file, problem }: RecordingReport): string {
   if (state === 'recording') return file === null ? 'being recorded' : `recorded in ${file}`;
   return `not recorded${problem === null ? '' : `: ${problem}`}`;
-}
-
-function shortId(id: string): string {
-  return id.replace(/^node\.(active\.)?/, '');
 }

@@ -1,16 +1,16 @@
-import { charts } from '../../../machines/index.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { readChart } from '../../visualize/read-chart.ts';
+import type { Subject } from '../../visualize/views.ts';
 import { askInspection } from '../client/ask-reports.ts';
 import { askedNode } from '../client/asked-node.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, isOn, ownFlag } from '../own-flags.ts';
+import { helpOf, isOn, ownFlag, usageError } from '../own-flags.ts';
 import { reportLeadingHere } from '../status/lead-here.ts';
 import { listenForHangUp, listenForStop } from '../stop-signals.ts';
-import { pictureFormats, renderLivePicture } from './picture.ts';
+import { withCurrentIds } from './older-report.ts';
+import { captionOf, pictureFormats, renderPicture, subjectNamed } from './picture.ts';
 import { renderInspect } from './render.ts';
 import { screenOf } from './screen.ts';
 import { watchNode } from './watch.ts';
@@ -24,15 +24,26 @@ export async function run(invocation: Invocation): Promise<number> {
   const isWatch = isOn('watch', invocation);
   const ask = await asker(invocation);
   if (isWatch) refuseWatching(invocation, String(format));
+  const only = chosenChart(invocation);
   const report = await ask();
   if (isOn('web', invocation)) return serve(invocation, ask);
-  if (isWatch) return watch(report, ask);
-  terminal.out(await rendered(String(format), report));
+  if (isWatch) return watch(report, ask, only);
+  terminal.out(await rendered(String(format), report, only));
   return 0;
 }
 
 function formatOf(invocation: Invocation): unknown {
   return isOn('json', invocation) ? 'json' : ownFlag('format', invocation);
+}
+
+function chosenChart(invocation: Invocation): Subject | undefined {
+  const name = ownFlag('chart', invocation);
+  if (name === undefined) return undefined;
+  if (isOn('web', invocation) || formatOf(invocation) === 'json') {
+    const problem = '--chart cannot be used with --web or --format json, which show all charts.';
+    throw usageError(problem, invocation);
+  }
+  return subjectNamed(String(name));
 }
 
 async function serve(invocation: Invocation, ask: AskInspection): Promise<number> {
@@ -57,17 +68,22 @@ async function asker(invocation: Invocation): Promise<AskInspection> {
   const isForPeople = formatOf(invocation) !== 'json';
   return async (options = {}) => {
     const report = await askInspection(node, { timeoutMs, ...options });
-    return isForPeople ? reportLeadingHere(report, invocation) : report;
+    return isForPeople ? reportLeadingHere(withCurrentIds(report), invocation) : report;
   };
 }
 
-async function rendered(format: string, report: InspectReport): Promise<string> {
+async function rendered(format: string, report: InspectReport, only?: Subject): Promise<string> {
   if (format === 'json') return `${JSON.stringify(report, null, 2)}\n`;
-  const chart = readChart('node', charts.node);
   const picture = pictureFormats.find((name) => name === format);
-  if (picture !== undefined) return renderLivePicture(picture, chart, report);
+  if (picture !== undefined) {
+    const active = new Set(report.active.map(({ id }) => id));
+    return renderPicture(picture, only ?? subjectNamed('node'), {
+      active,
+      caption: captionOf(report),
+    });
+  }
   const screen = screenOf({ stream: process.stdout, env: process.env });
-  return `${renderInspect(report, chart, screen).join('\n')}\n`;
+  return `${renderInspect(report, screen, only).join('\n')}\n`;
 }
 
 function refuseWatching({ command, flags }: Invocation, format: string): void {
@@ -82,8 +98,7 @@ function refuseWatching({ command, flags }: Invocation, format: string): void {
   });
 }
 
-async function watch(first: InspectReport, ask: AskInspection): Promise<number> {
-  const chart = readChart('node', charts.node);
+async function watch(first: InspectReport, ask: AskInspection, only?: Subject): Promise<number> {
   const { stop, release } = listenForStop();
   const ended = new AbortController();
   const terminalEnd = listenForHangUp();
@@ -93,7 +108,7 @@ async function watch(first: InspectReport, ask: AskInspection): Promise<number> 
     await watchNode({
       first,
       ask: (signal) => ask({ signal }),
-      render: (report, screen) => renderInspect(report, chart, screen),
+      render: (report, screen) => renderInspect(report, screen, only),
       output: process.stdout,
       colour: screenOf({ stream: process.stdout, env: process.env }).colour,
       nowMs: () => performance.now(),

@@ -1,28 +1,40 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
-import type { Chart } from '../../visualize/chart.ts';
+import { didYouMean } from '../../config/suggest.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
 import { renderDot } from '../../visualize/dot.ts';
 import { highlightSvg } from '../../visualize/highlight.ts';
 import { renderMermaid } from '../../visualize/mermaid.ts';
+import { ownCharts } from '../../visualize/own-charts.ts';
 import { readPicture } from '../../visualize/pictures.ts';
-import { pictureName } from '../../visualize/views.ts';
+import { type Subject, subjectsOf } from '../../visualize/views.ts';
 
 export const pictureFormats = ['mermaid', 'dot', 'svg'] as const;
 export type PictureFormat = (typeof pictureFormats)[number];
 
-/** The chart with the active states highlighted. Throws `E2D_NO_PICTURE`. */
-export async function renderLivePicture(
-  format: PictureFormat,
-  chart: Chart,
-  report: InspectReport,
-): Promise<string> {
-  const active = new Set(report.active.map(({ id }) => id));
-  if (format === 'mermaid') return renderMermaid(chart, { active });
-  if (format === 'dot') return renderDot(chart, { active });
-  const picture = await readPicture(pictureName(chart, 'poster'));
-  return highlightSvg(picture, active, { caption: captionOf(report) });
+/** Finds the picture that `--chart` names. Throws `E2D_BAD_CONFIG`. */
+export function subjectNamed(name: string): Subject {
+  const subjects = ownCharts().flatMap(subjectsOf);
+  const found = subjects.find((subject) => subject.name === name);
+  if (found !== undefined) return found;
+  const names = subjects.map((subject) => subject.name);
+  throw new E2dError(`--chart ${JSON.stringify(name)} is not a chart.${didYouMean(name, names)}`, {
+    code: 'E2D_BAD_CONFIG',
+    remedy: `Choose one of: ${names.join(', ')}.`,
+  });
 }
 
-function captionOf({ node, askedAt, decision }: InspectReport): string {
+/** Draws one chart with the active states highlighted. Throws `E2D_NO_PICTURE`. */
+export async function renderPicture(
+  format: PictureFormat,
+  { name, chart, view }: Subject,
+  { active, caption }: { readonly active: ReadonlySet<string>; readonly caption: string },
+): Promise<string> {
+  if (format === 'mermaid') return renderMermaid(chart, { ...view, active });
+  if (format === 'dot') return renderDot(chart, { ...view, active });
+  return highlightSvg(await readPicture(name), active, { caption });
+}
+
+export function captionOf({ node, askedAt, decision }: InspectReport): string {
   const why = decision === null ? '' : `: ${decision.reason} (rule ${decision.rule})`;
   return `Node ${node.name} at ${askedAt}${why}`;
 }

@@ -1,30 +1,30 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
+import { ownChartHash } from '../../node/chart-hash.ts';
 import { pathText } from '../../node/reports/path-text.ts';
-import type { Chart } from '../../visualize/chart.ts';
-import { definitionHash } from '../../visualize/definition-hash.ts';
+import type { Subject } from '../../visualize/views.ts';
 import { clusterInWords, quorumInWords } from '../status/cluster-words.ts';
 import { memberLines, peerLines } from '../status/render.ts';
 import { type Block, blocksOf, recordingText, type Text } from './blocks.ts';
 import { line, paragraph, type Screen } from './screen.ts';
-import { treeLines } from './tree.ts';
+import { actorTreeLines, chartTreeLines } from './tree.ts';
 
 /** On a screen that is narrower than this, a heading has a line of its own. */
 const columnsForHeadings = 60;
 const headingColumns = 11;
 
-/** A live chart for a person, as lines that are no wider than the screen. */
+/** Returns lines that fit the screen. With `only`, that chart takes the place of the actor tree. */
 export function renderInspect(
   report: InspectReport,
-  chart: Chart,
   screen: Screen,
+  only?: Subject,
 ): readonly string[] {
   const sections = [
     headLines(report, screen),
-    treeLines(chart, report, screen),
+    only === undefined ? actorTreeLines(report, screen) : chartTreeLines(only, report, screen),
     blocksOf(report).flatMap((block) => blockLines(block, screen)),
     tableLines(memberLines(report), screen),
     tableLines(peerLines(report.peers), screen),
-    footLines(report, chart, screen),
+    footLines(report, screen),
   ];
   return sections
     .filter((lines) => lines.length > 0)
@@ -78,10 +78,12 @@ function tableLines(rows: readonly string[], screen: Screen): readonly string[] 
   return rows.map((row, index) => line(screen, [[row, index === 0 ? 'dim' : undefined]]));
 }
 
-function footLines(report: InspectReport, chart: Chart, screen: Screen): readonly string[] {
-  const isOther = definitionHash(chart) !== report.chart.definitionHash;
+function footLines(report: InspectReport, screen: Screen): readonly string[] {
+  const isOther = ownChartHash() !== report.chart.definitionHash;
   const warnings = [
-    ...(isOther ? ['the node runs another version of the chart: use its own e2d'] : []),
+    ...(isOther
+      ? ['the node runs another version of e2d, so its charts may differ from these']
+      : []),
     ...report.warnings,
   ];
   const isRecorded = report.recording.state === 'recording';

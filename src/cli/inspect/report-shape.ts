@@ -1,4 +1,4 @@
-import type { InspectReport } from '../../../machines/inspect-report.ts';
+import type { InspectedChart, InspectReport } from '../../../machines/inspect-report.ts';
 import { rules } from '../../../machines/rules.ts';
 import { fits, maybeText, type Shape } from '../client/shape.ts';
 import { statusReport } from '../status/report-shape.ts';
@@ -57,12 +57,28 @@ const inspectReport: Shape<InspectReport> = {
   },
 };
 
+const inspectedCharts: Shape<readonly InspectedChart[]> = {
+  listOf: {
+    fields: {
+      name: 'text',
+      parent: maybeText,
+      running: 'boolean',
+      state: 'state',
+      error: { maybe: { fields: { code: 'text', message: 'text', ageMs: 'number' } } },
+    },
+  },
+};
+
 /**
  * Tells whether an answer from the socket can be shown. A newer e2d may send more fields than are
  * known here.
  */
 export function isInspectReport(value: unknown): value is InspectReport {
-  return fits<InspectReport>(value, inspectReport) && hasKnownRules(value);
+  return fits<InspectReport>(value, inspectReport) && hasKnownRules(value) && hasValidCharts(value);
+}
+
+function hasValidCharts({ charts }: InspectReport): boolean {
+  return charts === undefined || fits<readonly InspectedChart[]>(charts, inspectedCharts);
 }
 
 /** A rule of another version has no sentence here. */

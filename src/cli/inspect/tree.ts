@@ -1,7 +1,9 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
-import type { Chart, ChartState } from '../../visualize/chart.ts';
+import { type ChartState, withDescendants } from '../../visualize/chart.ts';
 import { colourOf, type StateColour } from '../../visualize/colours.ts';
-import { ageText, line, type Screen, type Style } from './screen.ts';
+import { ownCharts } from '../../visualize/own-charts.ts';
+import type { Subject } from '../../visualize/views.ts';
+import { ageText, line, paragraph, type Screen, type Span, type Style } from './screen.ts';
 
 const styleOf: Readonly<Record<StateColour, Style>> = {
   resting: 'bold',
@@ -13,90 +15,132 @@ const styleOf: Readonly<Record<StateColour, Style>> = {
   end: 'bold',
 };
 
-/**
- * Draws the chart as a tree: a line for each active state, and behind it the names of its siblings
- * that are not active. A region and its active state share a line; one that is `left`, for nobody
- * asked anything of it here, has none.
- */
-export function treeLines(chart: Chart, report: InspectReport, screen: Screen): readonly string[] {
+const supervisor = 'node';
+const nameColumns = 21;
+const stateColumns = 28;
+const ageColumns = 8;
+/** On a narrower screen, the states are listed below the name of their chart. */
+const columnsForNames = 60;
+
+/** Draws the supervisor and its children, each with its active states and what it runs. */
+export function actorTreeLines(report: InspectReport, screen: Screen): readonly string[] {
+  const reported = report.charts?.map(({ name }) => name) ?? [];
+  const names = [
+    ...new Set([supervisor, ...reported, ...report.active.map(({ id }) => chartOf(id))]),
+  ];
+  return names.flatMap((name, index) => {
+    const isLast = index === names.length - 1;
+    const branch = index === 0 ? '' : isLast ? '└─ ' : '├─ ';
+    const lead = isLast ? '   ' : '│  ';
+    const title: readonly Span[] = [
+      [branch, 'dim'],
+      [name, 'bold'],
+    ];
+    const gap = nameColumns - branch.length - name.length;
+    const isBeside = screen.columns >= columnsForNames && gap > 0;
+    const indent: Span = [lead.padEnd(isBeside ? nameColumns : lead.length + 2), 'dim'];
+    const states = stateSpans(report, name, screen.columns - indent[0].length).map((spans, row) =>
+      isBeside && row === 0 ? [...title, [' '.repeat(gap)] as const, ...spans] : [indent, ...spans],
+    );
+    return [
+      ...(isBeside ? states : [title, ...states]).map((spans) => line(screen, spans)),
+      ...detailLines(report, name, `${lead}  `, screen),
+    ];
+  });
+}
+
+/** Draws every state of one chart, and marks the active ones. */
+export function chartTreeLines(
+  { name, chart, state }: Subject,
+  report: InspectReport,
+  screen: Screen,
+): readonly string[] {
   const since = new Map(report.active.map(({ id, sinceMs }) => [id, sinceMs]));
-  const known = new Set<string>();
-  const rows: Row[] = [];
-  const isRegion = regionsOf(chart.root);
-  const isLeft = (region: ChartState): boolean => {
-    const left = region.states.find(({ id, key }) => key === 'left' && since.has(id));
-    if (left === undefined || !isRegion.has(region.id)) return false;
-    known.add(region.id).add(left.id);
-    return true;
-  };
-  const visit = (state: ChartState, lead: string, { branch, others, region }: Place): void => {
-    known.add(state.id);
-    if (region === undefined && isRegion.has(state.id)) {
-      const [active] = state.states.filter(({ id }) => since.has(id));
-      const beside = state.states.filter((one) => one !== active).map(({ key }) => key);
-      if (active !== undefined) {
-        visit(active, lead, { branch, others: beside, region: state.key });
-        return;
-      }
-    }
-    const age = ageText(since.get(state.id) ?? 0);
-    const name = region === undefined ? state.key : `${region}.${state.key}`;
-    rows.push({ state, head: `${lead}${branch}● ${name}`, age, others });
-    const below = branch === '' ? lead : `${lead}${branch === '├─ ' ? '│  ' : '   '}`;
-    const active = state.states.filter(({ id }) => since.has(id)).filter((one) => !isLeft(one));
-    const inactive = state.states.filter(({ id }) => !since.has(id)).map(({ key }) => key);
-    active.forEach((child, index) => {
-      const isLast = index === active.length - 1;
-      visit(child, below, { branch: isLast ? '└─ ' : '├─ ', others: isLast ? inactive : [] });
+  const rowsInside = ({ states }: ChartState, lead: string): readonly string[] =>
+    states.flatMap((inner, index) => {
+      const isLast = index === states.length - 1;
+      const sinceMs = since.get(inner.id);
+      const label: Span =
+        sinceMs === undefined
+          ? [`○ ${inner.key}`, 'dim']
+          : [`● ${inner.key}  ${ageText(sinceMs)}`, styleOf[colourOf(inner)]];
+      return [
+        line(screen, [[`${lead}${isLast ? '└─ ' : '├─ '}`, 'dim'], label]),
+        ...rowsInside(inner, `${lead}${isLast ? '   ' : '│  '}`),
+      ];
     });
-  };
-  visit(chart.root, '', { branch: '', others: [] });
-  const unknown = report.active.filter(({ id }) => !known.has(id));
   return [
-    ...drawRows(rows, screen),
-    ...unknown.map(({ id, sinceMs }) =>
-      line(screen, [[`● ${id}`, 'bold'], [`  ${ageText(sinceMs)} (not in the chart of this e2d)`]]),
-    ),
+    line(screen, [[name, 'bold'], [since.has(state.id) ? '' : '  not running']]),
+    ...rowsInside(state, ''),
+    ...detailLines(report, chart.name, '', screen),
   ];
 }
 
-/** Returns the ids of all regions: the states that are active side by side. */
-function regionsOf(root: ChartState): ReadonlySet<string> {
-  const found = new Set<string>();
-  const visit = (state: ChartState): void => {
-    if (state.kind === 'parallel') for (const { id } of state.states) found.add(id);
-    state.states.forEach(visit);
-  };
-  visit(root);
-  return found;
-}
-
-interface Place {
-  readonly branch: '' | '├─ ' | '└─ ';
-  /** The states beside it that are not active. */
-  readonly others: readonly string[];
-  /** The key of the region whose only active state this is: they share a line. */
-  readonly region?: string;
-}
-
-interface Row {
-  readonly state: ChartState;
-  readonly head: string;
-  readonly age: string;
-  readonly others: readonly string[];
-}
-
-function drawRows(rows: readonly Row[], screen: Screen): readonly string[] {
-  const headWidth = Math.max(...rows.map(({ head }) => head.length));
-  const ageWidth = Math.max(...rows.map(({ age }) => age.length));
-  return rows.map(({ state, head, age, others }) => {
-    const mark = head.indexOf('●');
-    return line(screen, [
-      [head.slice(0, mark), 'dim'],
-      [head.slice(mark), styleOf[colourOf(state)]],
-      [' '.repeat(headWidth - head.length + 2)],
-      [age.padStart(ageWidth)],
-      ...(others.length === 0 ? [] : [[`  ○ ${others.join(', ')}`, 'dim'] as const]),
-    ]);
+/** Returns a row for each innermost active state of a chart. */
+function stateSpans(
+  { active }: InspectReport,
+  chart: string,
+  columns: number,
+): readonly (readonly Span[])[] {
+  const own = active.filter(({ id }) => chartOf(id) === chart);
+  const leaves = own.filter(({ id }) => !own.some((other) => other.id.startsWith(`${id}.`)));
+  if (leaves.length === 0) return [[['○ not running', 'dim']]];
+  const known = ownCharts().flatMap(({ name, root }) =>
+    name === chart ? withDescendants(root) : [],
+  );
+  return leaves.map(({ id, sinceMs }) => {
+    const state = known.find((one) => one.id === id);
+    const name = nameInChart(id);
+    // The end of a long name says the most.
+    const room = Math.max(1, columns - ageColumns - 3);
+    const label = `● ${name.length > room ? `…${name.slice(-room)}` : name}`;
+    const padding = Math.max(0, Math.min(stateColumns, columns - ageColumns) - label.length);
+    return [
+      [label, state === undefined ? 'bold' : styleOf[colourOf(state)]],
+      [`${' '.repeat(padding)}  ${ageText(sinceMs)}`],
+      [state === undefined ? ' (unknown to this version of e2d)' : ''],
+    ];
   });
+}
+
+/** Lists the effects, observers and timers of a chart, and its last error. */
+function detailLines(
+  { actors, timers, charts }: InspectReport,
+  name: string,
+  lead: string,
+  screen: Screen,
+): readonly string[] {
+  const own = actors.filter(({ chart = supervisor }) => chart === name);
+  const effects = own
+    .filter(({ kind }) => kind === 'effect')
+    .map(({ id, src, sinceMs, reason }) => {
+      const why = reason === null ? '' : `: ${reason.sentence} (rule ${reason.rule})`;
+      return `effect ${id === src ? id : `${id} (${src})`} for ${ageText(sinceMs)}${why}`;
+    });
+  const observers = own
+    .filter(({ kind }) => kind === 'observer')
+    .map(({ id, sinceMs }) => `${id} ${ageText(sinceMs)}`);
+  const delays = timers
+    .filter(({ state }) => (chartOf(state) || supervisor) === name)
+    .map(({ name: delay, state, leftMs }) => {
+      const left = leftMs < 1_000 ? `${leftMs}ms` : ageText(leftMs);
+      return `timer ${delay} fires in ${left}${state === '' ? '' : ` (${nameInChart(state)})`}`;
+    });
+  const error = charts?.find((chart) => chart.name === name)?.error;
+  const inner = { ...screen, columns: screen.columns - lead.length };
+  const wrap = (text: string, style: Style) => paragraph(inner, text, { hang: 2, style });
+  const observing = observers.length === 0 ? [] : [`observers ${observers.join(', ')}`];
+  return [
+    ...[...effects, ...observing, ...delays].flatMap((text) => wrap(text, 'dim')),
+    ...(error ? wrap(`last error, ${ageText(error.ageMs)} ago: ${error.message}`, 'red') : []),
+  ].map((text) => `${lead}${text}`);
+}
+
+function chartOf(stateId: string): string {
+  return stateId.split('.', 1)[0] ?? '';
+}
+
+/** Leaves out the chart's name, and the `active` that all states of a child chart are inside. */
+function nameInChart(stateId: string): string {
+  return stateId.replace(/^node\.|^[^.]+\.(active\.)?/, '');
 }

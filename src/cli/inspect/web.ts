@@ -1,16 +1,17 @@
 import { once } from 'node:events';
-import { charts } from '../../../machines/index.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { rules } from '../../../machines/rules.ts';
+import { publicNameOf, retiredNames, statesImpliedBy } from '../../../machines/state-names.ts';
 import type { AskReport, PageReport } from '../../inspect-page/live-reports.ts';
 import { type PageFile, readPageFiles } from '../../inspect-page/page-files.ts';
 import { startPageServer } from '../../inspect-page/page-server.ts';
+import type { ChartDescription } from '../../inspect-page/protocol.ts';
+import { ownChartHash } from '../../node/chart-hash.ts';
 import { verdictOf } from '../../node/reports/health.ts';
-import type { Chart, ChartState } from '../../visualize/chart.ts';
-import { definitionHash } from '../../visualize/definition-hash.ts';
+import { withDescendants } from '../../visualize/chart.ts';
+import { ownCharts } from '../../visualize/own-charts.ts';
 import { readPicture } from '../../visualize/pictures.ts';
-import { readChart } from '../../visualize/read-chart.ts';
-import { partsOf, pictureName } from '../../visualize/views.ts';
+import { subjectsOf } from '../../visualize/views.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
 import { headline } from '../status/cluster-words.ts';
@@ -33,8 +34,7 @@ export interface Inspection {
 export async function serveInspection(inspection: Inspection): Promise<number> {
   const { ask, bundle, port, terminal, signal } = inspection;
   if (signal.aborted) return 0;
-  const chart = readChart('node', charts.node);
-  const files = new Map([...(await readPageFiles()), ...(await chartFiles(chart, bundle?.name))]);
+  const files = new Map([...(await readPageFiles()), ...(await chartFiles(bundle?.name))]);
   if (bundle !== undefined) {
     files.set('/bundle', { type: 'application/octet-stream', body: bundle.content });
   }
@@ -56,21 +56,30 @@ function atAGlance(report: InspectReport): PageReport {
   return { ...report, glance: { health: verdictOf(report), headline: headline(report), backups } };
 }
 
-/** Returns the files of the chart: its data, the picture of the overview, and one of each part. */
-async function chartFiles(
-  chart: Chart,
-  bundleName?: string,
-): Promise<readonly [string, PageFile][]> {
-  const parts: readonly (ChartState | 'overview')[] = ['overview', ...partsOf(chart)];
-  const pictures = parts.map((part) => ({
-    file: `${pictureName(chart, part)}.svg`,
-    state: part === 'overview' ? chart.root.id : part.id,
-    isOverview: part === 'overview',
-  }));
-  const described = { chart, definitionHash: definitionHash(chart), pictures, rules, bundleName };
+/** Returns the description of the charts, and their pictures. */
+async function chartFiles(bundleName?: string): Promise<readonly [string, PageFile][]> {
+  const subjects = ownCharts().flatMap(subjectsOf);
+  const roots = ownCharts().map(({ root }) => root);
+  const publicNames = roots.flatMap(withDescendants).flatMap(({ id }) => publicNameOf(id) ?? []);
+  const described: ChartDescription = {
+    charts: roots,
+    definitionHash: ownChartHash(),
+    statesByPublicId: Object.fromEntries(
+      [...publicNames, ...retiredNames.keys()].map((name) => [
+        `node.${name}`,
+        statesImpliedBy(name),
+      ]),
+    ),
+    pictures: subjects.map(({ name, state, description }) => ({
+      name,
+      state: state.id,
+      description,
+    })),
+    rules,
+    ...(bundleName === undefined ? {} : { bundleName }),
+  };
   const json = { type: 'application/json; charset=utf-8', body: JSON.stringify(described) };
-  const drawn = parts.map(async (part): Promise<[string, PageFile]> => {
-    const name = pictureName(chart, part);
+  const drawn = subjects.map(async ({ name }): Promise<[string, PageFile]> => {
     const type = 'image/svg+xml; charset=utf-8';
     return [`/${name}.svg`, { type, body: await readPicture(name) }];
   });

@@ -35,6 +35,14 @@ export const replayFlags = {
     group: 'Output',
     help: 'the chart with the states marked that are active at --until; --svg=FILE writes a file',
   }),
+  chart: option(
+    { ...text, placeholder: 'NAME' },
+    {
+      group: 'Output',
+      help: 'the chart to draw, such as node, member or backup',
+      defaultNote: 'the chart that last changed its state',
+    },
+  ),
   format: option(choice('text', 'mermaid', 'svg', 'json'), {
     group: 'Output',
     help: 'text or json for what is said; mermaid or svg for a picture of the chart',

@@ -1,13 +1,11 @@
 import type { NodeContext } from '../../../machines/context.ts';
+import { statesActiveIn } from '../../../machines/state-names.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
-import { activeStates } from '../../journal/replay/state-paths.ts';
 import type { Instant, Timeline } from '../../journal/replay/timeline.ts';
-import type { Chart } from '../../visualize/chart.ts';
-import { highlightSvg } from '../../visualize/highlight.ts';
-import { renderMermaid } from '../../visualize/mermaid.ts';
-import { readPicture } from '../../visualize/pictures.ts';
-import { pictureName } from '../../visualize/views.ts';
+import { ownCharts } from '../../visualize/own-charts.ts';
+import { type Subject, subjectsOf } from '../../visualize/views.ts';
+import { renderPicture, subjectNamed } from '../inspect/picture.ts';
 
 /** Throws `E2D_BAD_CONFIG` when the logs are of several nodes: a picture shows only one. */
 export function refuseSeveralNodes({ runs }: Timeline): void {
@@ -19,18 +17,25 @@ export function refuseSeveralNodes({ runs }: Timeline): void {
   });
 }
 
-/** Draws the chart and marks the states that were active at that entry, as the log says. */
+/** Returns the first child chart that entered a state, or else the supervisor. */
+export function chartThatMoved(before: string, after: string): Subject {
+  const old = statesActiveIn(before);
+  const entered = [...statesActiveIn(after)].filter((id) => !old.has(id));
+  const [, ...inner] = ownCharts().flatMap(subjectsOf);
+  const moved = inner.find(({ state }) => entered.some((id) => id.startsWith(`${state.id}.`)));
+  return moved ?? subjectNamed('node');
+}
+
+/** Draws a chart and marks the states that were active at that entry, as the log says. */
 export async function pictureAt(
   format: 'mermaid' | 'svg',
-  chart: Chart,
+  subject: Subject,
   { instant, decision }: { readonly instant: Instant; readonly decision: NodeContext['decision'] },
 ): Promise<string> {
   const { run, entry, wallMs } = instant;
-  const active = activeStates(chart.name, entry.state);
-  if (format === 'mermaid') return renderMermaid(chart, { active });
   const why = decision === null ? '' : `: ${decision.reason} (rule ${decision.rule})`;
   const caption = `Node ${run.label} at ${new Date(wallMs).toISOString()}, entry ${entry.seq}${why}`;
-  return highlightSvg(await readPicture(pictureName(chart, 'poster')), active, { caption });
+  return renderPicture(format, subject, { active: statesActiveIn(entry.state), caption });
 }
 
 /** @throws E2dError when the file cannot be written. */

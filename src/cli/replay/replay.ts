@@ -1,11 +1,9 @@
-import { charts } from '../../../machines/index.ts';
 import { thisMachine } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { recordingsOf, resolvePaths } from '../../config/paths.ts';
 import { openLogs } from '../../journal/open-logs.ts';
 import { mergeRuns, type Timeline } from '../../journal/replay/timeline.ts';
-import { definitionHash } from '../../visualize/definition-hash.ts';
-import { readChart } from '../../visualize/read-chart.ts';
+import { ownChartHash } from '../../node/chart-hash.ts';
 import { openBundles } from '../bundle/open-bundles.ts';
 import { bundleWarnings, showTimeline } from '../bundle/show-timeline.ts';
 import type { Invocation } from '../command.ts';
@@ -33,12 +31,10 @@ export async function run(invocation: Invocation): Promise<number> {
   });
   const timeline = await mergeRuns(runs);
   const progress = replayProgress(terminal, request.view.kind !== 'states');
-  const chart = readChart('node', charts.node);
   const answering: Answering = {
     ...placesOf(request, timeline),
     timeline,
-    chart,
-    chartHash: definitionHash(chart),
+    chartHash: ownChartHash(),
     asJson: request.asJson,
     out: terminal.out,
     progress,

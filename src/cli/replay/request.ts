@@ -1,6 +1,8 @@
 import type { NodeSettings } from '../../../machines/node/settings.ts';
 import { badConfig } from '../../config/bad-config.ts';
+import type { Subject } from '../../visualize/views.ts';
 import type { Invocation } from '../command.ts';
+import { subjectNamed } from '../inspect/picture.ts';
 import { helpOf, isOn } from '../own-flags.ts';
 import { replayFlags } from './flags.ts';
 import type { Moment } from './moment.ts';
@@ -20,7 +22,12 @@ export type View =
   | { readonly kind: 'states' }
   | { readonly kind: 'disagreements' }
   | { readonly kind: 'why'; readonly moment: Moment }
-  | { readonly kind: 'picture'; readonly format: 'mermaid' | 'svg'; readonly file: string | null }
+  | {
+      readonly kind: 'picture';
+      readonly format: 'mermaid' | 'svg';
+      readonly file: string | null;
+      readonly chart: Subject | null;
+    }
   | {
       readonly kind: 'what-if';
       readonly texts: readonly string[];
@@ -71,11 +78,15 @@ function askedViews(invocation: Invocation, problems: string[]): readonly View[]
   }
   const file = svg === undefined || svg === 'true' || svg === 'false' ? null : svg;
   const picture = isSvg ? 'svg' : format === 'mermaid' ? 'mermaid' : null;
+  const name = lastText('chart', invocation);
+  if (name !== undefined && picture === null)
+    problems.push('--chart needs --svg or --format mermaid.');
+  const chart = name === undefined ? null : subjectNamed(name);
   return [
     ...(isOn('states', invocation) ? [{ kind: 'states' } as const] : []),
     ...(isOn('disagreements', invocation) ? [{ kind: 'disagreements' } as const] : []),
     ...(why === undefined ? [] : [{ kind: 'why', moment: why } as const]),
-    ...(picture === null ? [] : [{ kind: 'picture', format: picture, file } as const]),
+    ...(picture === null ? [] : [{ kind: 'picture', format: picture, file, chart } as const]),
     ...(texts.length === 0
       ? []
       : [{ kind: 'what-if', texts, change: readChanges(texts, problems) } as const]),

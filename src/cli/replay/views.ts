@@ -7,12 +7,11 @@ import {
 import type { Folded } from '../../journal/replay/run-fold.ts';
 import type { Instant, NamedRun, Timeline } from '../../journal/replay/timeline.ts';
 import { type OutcomeDifference, WhatIf } from '../../journal/replay/what-if.ts';
-import type { Chart } from '../../visualize/chart.ts';
 import { actsItself, disagreementLines, disagreementRecord, isOfShadow } from './disagreements.ts';
 import { type Place, placeOf } from './moment.ts';
 import { chunked } from './output.ts';
 import { type PassOptions, passOver, type RunVerdict } from './pass.ts';
-import { pictureAt, refuseSeveralNodes, writePicture } from './picture.ts';
+import { chartThatMoved, pictureAt, refuseSeveralNodes, writePicture } from './picture.ts';
 import type { ReplayProgress } from './progress.ts';
 import type { View } from './request.ts';
 import { isTransition, stateLines, stateRecord } from './states.ts';
@@ -25,8 +24,7 @@ export interface Answering {
   readonly timeline: Timeline;
   readonly from: Place | undefined;
   readonly until: Place | undefined;
-  readonly chart: Chart;
-  /** The definition hash of this version's chart. */
+  /** The definition hash of this version's charts. */
   readonly chartHash: string;
   readonly asJson: boolean;
   readonly out: (text: string) => void;
@@ -137,13 +135,14 @@ interface Visited {
 }
 
 async function picture(
-  { format, file }: Extract<View, { kind: 'picture' }>,
+  { format, file, chart }: Extract<View, { kind: 'picture' }>,
   with_: Answering,
 ): Promise<readonly RunVerdict[]> {
-  const { timeline, chart, out, progress } = with_;
+  const { timeline, out, progress } = with_;
   refuseSeveralNodes(timeline);
-  const latest: { at: Visited | null } = { at: null };
+  const latest: { at: Visited | null; previousState: string } = { at: null, previousState: '' };
   const visit = (instant: Instant, folded: Folded | null, before: string | null) => {
+    if (before !== instant.entry.state) latest.previousState = before ?? '';
     latest.at = { instant, folded, before };
   };
   const verdicts = await passOf(with_, { visit });
@@ -151,7 +150,8 @@ async function picture(
   if (latest.at === null) return verdicts;
   const { instant, folded } = latest.at;
   const decision = folded?.snapshot.context.decision ?? null;
-  const drawn = await pictureAt(format, chart, { instant, decision });
+  const subject = chart ?? chartThatMoved(latest.previousState, instant.entry.state);
+  const drawn = await pictureAt(format, subject, { instant, decision });
   if (file === null) out(drawn);
   else await writePicture(file, drawn);
   return verdicts;

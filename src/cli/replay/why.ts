@@ -1,16 +1,14 @@
-import { chartNames, charts } from '../../../machines/index.ts';
 import { rules } from '../../../machines/rules.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import { publicNameOf, statesNamed } from '../../../machines/state-names.ts';
+import { publicNameOf, statesActiveIn, statesNamed } from '../../../machines/state-names.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
 import { effectWords } from '../../journal/replay/divergence.ts';
 import { eventSentence } from '../../journal/replay/event-words.ts';
 import type { Explanation } from '../../journal/replay/explain-entry.ts';
-import { activeStates } from '../../journal/replay/state-paths.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 import { type ChartState, type ChartTransition, withDescendants } from '../../visualize/chart.ts';
 import { transitionText } from '../../visualize/labels.ts';
-import { readChart } from '../../visualize/read-chart.ts';
+import { ownCharts } from '../../visualize/own-charts.ts';
 
 type States = ReadonlyMap<string, ChartState>;
 
@@ -50,14 +48,8 @@ export function whyLines(
 
 /** Returns the states of all charts, by id. */
 function allStates(): States {
-  const states = chartNames.flatMap((name) => withDescendants(readChart(name, charts[name]).root));
+  const states = ownCharts().flatMap(({ root }) => withDescendants(root));
   return new Map(states.map((state) => [state.id, state]));
-}
-
-/** Returns the ids of the active states in all charts for a recorded state. */
-function activeIds(path: string | null): ReadonlySet<string> {
-  const names = path === null ? [] : [...activeStates('node', path)];
-  return new Set(names.flatMap((id) => statesNamed(id.slice('node.'.length))));
 }
 
 /** Returns the transitions that lead from one state to the other, with their guards and rules. */
@@ -65,8 +57,8 @@ function transitionsTaken(
   { before, after }: Explanation,
   states: States,
 ): readonly ChartTransition[] {
-  const old = activeIds(before);
-  const now = activeIds(after);
+  const old = statesActiveIn(before ?? '');
+  const now = statesActiveIn(after);
   return [...states.values()]
     .flatMap(({ transitions }) => transitions)
     .filter(({ source, targets }) => {

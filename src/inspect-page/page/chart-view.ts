@@ -1,9 +1,9 @@
 // Shows the pictures of the chart, and highlights the active states and the arrows taken.
 
-import type { ChartDescription, PictureDescription, StateDescription } from '../protocol.ts';
+import type { ChartDescription, PictureDescription } from '../protocol.ts';
 import { type Arrow, arrowsTaken } from './arrows.ts';
 import { byId, element } from './elements.ts';
-import { leavesOf, shortId } from './state-path.ts';
+import { leavesOf, shortId, supervisor } from './state-path.ts';
 import { splitCamelCase } from './words.ts';
 
 const flashMs = 1600;
@@ -15,6 +15,7 @@ const partScale = 0.62;
 const following = 'follow';
 
 interface Picture {
+  readonly name: string;
   readonly state: string;
   readonly isOverview: boolean;
   readonly svg: SVGSVGElement;
@@ -25,7 +26,6 @@ interface Picture {
 }
 
 export class ChartView {
-  readonly #root: StateDescription;
   #pictures: readonly Picture[] = [];
   #shown: readonly Picture[] = [];
   #active: ReadonlySet<string> = new Set();
@@ -35,7 +35,7 @@ export class ChartView {
   readonly #flashTimers = new Map<SVGGElement, number>();
 
   static async load(described: ChartDescription): Promise<ChartView> {
-    const view = new ChartView(described);
+    const view = new ChartView();
     view.#pictures = await Promise.all(described.pictures.map((picture) => view.#draw(picture)));
     view.#offerPictures();
     byId('pictures').replaceChildren(...view.#pictures.map(({ figure }) => figure));
@@ -44,8 +44,7 @@ export class ChartView {
     return view;
   }
 
-  constructor(described: ChartDescription) {
-    this.#root = described.chart.root;
+  constructor() {
     byId('picture').addEventListener('change', () => this.#choose());
     byId('smaller').addEventListener('click', () => this.#setZoom(this.#zoom / 1.25));
     byId('larger').addEventListener('click', () => this.#setZoom(this.#zoom * 1.25));
@@ -58,13 +57,13 @@ export class ChartView {
     for (const { states } of this.#pictures) {
       for (const { id, box } of states) box.classList.toggle('active', this.#active.has(id));
     }
-    const names = leavesOf(ids).map((id) => splitCamelCase(shortId(id)));
     for (const picture of this.#pictures) {
-      const what = picture.isOverview ? 'The chart' : splitCamelCase(shortId(picture.state));
-      picture.svg.setAttribute('aria-label', `${what}. Active: ${names.join(', ') || 'nothing'}.`);
+      const own = leavesOf(ids).filter((id) => id.startsWith(`${picture.state}.`));
+      const active = own.map((id) => splitCamelCase(shortId(id))).join(', ') || 'nothing';
+      picture.svg.setAttribute('aria-label', `The ${picture.name} chart. Active: ${active}.`);
     }
     this.#choose();
-    const shownNames = names.join();
+    const shownNames = ids.join();
     if (shownNames !== this.#scrolledTo) this.#scrollToActive();
     this.#scrolledTo = shownNames;
   }
@@ -92,7 +91,8 @@ export class ChartView {
     this.#flashTimers.set(group, setTimeout(end, flashMs + Math.min(order, 5) * 200));
   }
 
-  async #draw({ file, state, isOverview }: PictureDescription): Promise<Picture> {
+  async #draw({ name, state, description }: PictureDescription): Promise<Picture> {
+    const file = `${name}.svg`;
     const response = await fetch(`/${file}`);
     const text = (await response.text()).replace(/<style>[\s\S]*?<\/style>/, '');
     const parsed = new DOMParser().parseFromString(text, 'image/svg+xml').documentElement;
@@ -104,24 +104,16 @@ export class ChartView {
     }
     const svg = document.importNode(parsed, true);
     if (!(svg instanceof SVGSVGElement)) throw new Error(`${file} is not an SVG image.`);
-    const { key, description } = this.#find(state) ?? { key: state, description: null };
-    const caption = element(
-      'figcaption',
-      element('strong', isOverview ? 'At a glance' : splitCamelCase(key)),
-      description === null ? null : ` ${description}`,
-    );
-    const scroller = element('section.scroller');
-    scroller.setAttribute(
-      'aria-label',
-      `Picture of ${isOverview ? 'the chart' : splitCamelCase(key)}`,
-    );
+    const caption = element('figcaption', element('strong', name), ` ${description}`);
+    const scroller = element('section.scroller', { 'aria-label': `Picture of ${name}` });
     scroller.append(svg);
     return {
+      name,
       state,
-      isOverview,
+      isOverview: name === supervisor,
       svg,
       scroller,
-      figure: element('figure', caption, scroller, { 'data-picture': file.replace(/\.svg$/, '') }),
+      figure: element('figure', caption, scroller, { 'data-picture': name }),
       states: [...svg.querySelectorAll<SVGGElement>('g[data-state]')].map((box) => ({
         id: box.dataset['state'] ?? '',
         box,
@@ -135,18 +127,10 @@ export class ChartView {
     };
   }
 
-  #find(id: string, state = this.#root): StateDescription | null {
-    if (state.id === id) return state;
-    const next = state.states.find((one) => id === one.id || id.startsWith(`${one.id}.`));
-    return next === undefined ? null : this.#find(id, next);
-  }
-
   #offerPictures(): void {
     byId('picture').replaceChildren(
       element('option', { value: following }, 'Follow what is active'),
-      ...this.#pictures.map(({ state, isOverview }, index) =>
-        element('option', { value: index }, isOverview ? 'At a glance' : shortId(state)),
-      ),
+      ...this.#pictures.map(({ name }, index) => element('option', { value: index }, name)),
     );
   }
 

@@ -7,7 +7,7 @@ import { hideBundles, unpackBundles } from './open-bundle.ts';
 import { Panel } from './panel.ts';
 import { removeProblem, showProblem } from './problems.ts';
 import { BadLog, readLog, readText } from './read-log.ts';
-import { activeIds, leavesOf, shortId } from './state-path.ts';
+import { leavesOf, type StatesIn, shortId, statesInCharts } from './state-path.ts';
 import type { Step } from './step.ts';
 import { StepsList } from './steps-list.ts';
 import { takeFiles } from './take-files.ts';
@@ -21,7 +21,7 @@ class Page {
   readonly #chartView: ChartView;
   readonly #panel: Panel;
   readonly #stepsList: StepsList;
-  readonly #root: string;
+  readonly #idsIn: StatesIn;
   readonly #hash: string;
   readonly #live = new Timeline();
   #logs: Timeline | null = null;
@@ -35,10 +35,10 @@ class Page {
   #announced = '';
 
   constructor(described: ChartDescription, chartView: ChartView) {
-    this.#root = described.chart.root.id;
+    this.#idsIn = statesInCharts(described.statesByPublicId);
     this.#hash = described.definitionHash;
     this.#panel = new Panel(described);
-    this.#stepsList = new StepsList(this.#root, (nth) => this.#goTo(nth));
+    this.#stepsList = new StepsList((nth) => this.#goTo(nth));
     this.#chartView = chartView;
   }
 
@@ -104,8 +104,8 @@ class Page {
   }
 
   #flash(step: Step, order = 0): void {
-    const before = activeIds(this.#root, step.from);
-    this.#chartView.flash(before, activeIds(this.#root, step.to), step.event, order);
+    const before = this.#idsIn(step.from);
+    this.#chartView.flash(before, this.#idsIn(step.to), step.event, order);
   }
 
   #render(): void {
@@ -144,7 +144,7 @@ class Page {
     const at = this.#visible[this.#index ?? this.#visible.length - 1];
     if (at === undefined) return null;
     const step = this.#timeline.steps[at];
-    return step === undefined ? null : viewOfStep(this.#timeline, this.#root, step.node, at);
+    return step === undefined ? null : viewOfStep(this.#timeline, this.#idsIn, step.node, at);
   }
 
   #renderView(): void {
@@ -217,7 +217,7 @@ class Page {
   }
 
   #statesIn({ to }: Step): string {
-    const names = leavesOf(activeIds(this.#root, to)).map((id) => splitCamelCase(shortId(id)));
+    const names = leavesOf(this.#idsIn(to)).map((id) => splitCamelCase(shortId(id)));
     return names.join(', ');
   }
 

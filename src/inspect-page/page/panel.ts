@@ -2,7 +2,7 @@
 
 import type { ChartDescription, StateDescription } from '../protocol.ts';
 import { byId, type Content, element, fill } from './elements.ts';
-import { commonParent, leavesOf, parentOf, shortId } from './state-path.ts';
+import { leavesOf, parentOf, shortId, supervisor } from './state-path.ts';
 import type { View } from './view.ts';
 import { bytes, duration, splitCamelCase, timeOfDay } from './words.ts';
 
@@ -10,13 +10,13 @@ export class Panel {
   readonly #states = new Map<string, StateDescription>();
   readonly #rules: ChartDescription['rules'];
 
-  constructor({ chart, rules }: ChartDescription) {
+  constructor({ charts, rules }: ChartDescription) {
     this.#rules = rules;
     const register = (state: StateDescription): void => {
       this.#states.set(state.id, state);
       state.states.forEach(register);
     };
-    register(chart.root);
+    charts.forEach(register);
     const observer = new ResizeObserver((changes) => {
       for (const { target } of changes) updateTabStop(target);
     });
@@ -26,8 +26,10 @@ export class Panel {
   show(view: View): void {
     byId('glance').dataset['health'] = view.glance?.health ?? 'unknown';
     fill('glance', [view.glance, view.next], () => glanceAt(view));
-    fill('summary', [leavesOf(view.ids), view.path, view.next, view.warnings, view.leader], () =>
-      this.#summary(view),
+    fill(
+      'summary',
+      [leavesOf(view.ids), view.path, view.next, view.warnings, view.errors, view.leader],
+      () => this.#summary(view),
     );
     fill('tree', [view.ids, view.since], () => this.#tree(view));
     fill('decision', view.decision, () => this.#decision(view.decision));
@@ -70,26 +72,29 @@ export class Panel {
     return `${node} is now: ${states.join(' ')}${why}`;
   }
 
-  #summary({ ids, path, next, warnings, leader }: View): Content {
+  #summary({ ids, path, next, warnings, errors, leader }: View): Content {
+    // On a path, its chart says more than the supervisor. A member has too many states to list.
     const leaves = leavesOf(ids);
-    const [first] = leaves;
-    const shared = first !== undefined && leaves.length === 1 ? first : commonParent(leaves);
+    const state = (leaves.length === 2 ? leaves[1] : leaves[0]) ?? supervisor;
     return [
-      element('p.state', splitCamelCase(shortId(shared)).replaceAll('.', ' › ')),
+      element('p.state', splitCamelCase(shortId(state)).replaceAll('.', ' › ')),
       element(
         'dl.facts',
         path === undefined ? null : pair('Path', path ?? 'none yet'),
         leader === null ? null : pair('Leader', leader),
         next ? pair('Next', next) : null,
         warnings.map((warning) => pair('Warning', warning)),
+        errors.map(([chart, message]) => pair(`Last error of ${chart}`, message)),
       ),
     ];
   }
 
   #tree({ ids, since }: View): Content {
-    const roots = ids.filter((id) => !ids.includes(parentOf(id)));
+    const children = ids.filter((id) => id !== supervisor && !ids.includes(parentOf(id)));
+    const supervising = leavesOf(ids)[0];
     const branch = (id: string): HTMLElement => {
-      const inner = ids.filter((one) => parentOf(one) === id);
+      const parent = children.includes(id) ? `${id}.active` : id;
+      const inner = id === supervising ? children : ids.filter((one) => parentOf(one) === parent);
       const { key = id, description = null } = this.#states.get(id) ?? {};
       return element(
         inner.length === 0 ? 'li.leaf' : 'li',
@@ -101,7 +106,7 @@ export class Panel {
         inner.length === 0 ? null : element('ul', inner.map(branch)),
       );
     };
-    return element('ul', { 'aria-label': 'Active states' }, roots.map(branch));
+    return element('ul', { 'aria-label': 'Active states' }, branch(supervisor));
   }
 
   #decision(decision: View['decision']): Content {

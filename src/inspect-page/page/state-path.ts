@@ -43,9 +43,20 @@ export function leavesOf(ids: readonly string[]): readonly string[] {
   return ids.filter((id) => !ids.some((other) => other.startsWith(`${id}.`)));
 }
 
-/** Removes the chart's name: `node.active.running` becomes `active.running`. */
+/** The id of the supervisor. Public states are inside it. */
+export const supervisor = 'node';
+
+/** Returns the ids of the states, in all charts, that are active in a public state path. */
+export type StatesIn = (line: string) => readonly string[];
+
+/** A state that the table lacks, such as one of a newer release, keeps its public id. */
+export function statesInCharts(table: Readonly<Record<string, readonly string[]>>): StatesIn {
+  return (line) => [...new Set(activeIds(supervisor, line).flatMap((id) => table[id] ?? [id]))];
+}
+
+/** `node.active.running` becomes `active.running`, and `join.active.capped` `join.capped`. */
 export function shortId(id: string): string {
-  return id.slice(id.indexOf('.') + 1);
+  return id.replace(/^node\.|(?<=^[^.]+)\.active\b/, '');
 }
 
 export function parentOf(id: string): string {

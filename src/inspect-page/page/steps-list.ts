@@ -1,7 +1,7 @@
 // Lists the steps around the selected one, newest first. A click on a step selects it.
 
 import { byId, element, fill } from './elements.ts';
-import { activeIds, commonParent, leavesOf, shortId } from './state-path.ts';
+import { activeIds, commonParent, leavesOf, shortId, supervisor } from './state-path.ts';
 import type { Step } from './step.ts';
 import { eventName, timeOfDay } from './words.ts';
 
@@ -9,12 +9,10 @@ const maxListed = 15;
 const maxAhead = 5;
 
 export class StepsList {
-  readonly #root: string;
   readonly #goTo: (nth: number) => void;
 
   /** @param goTo selects a step by its index among the visible steps */
-  constructor(root: string, goTo: (nth: number) => void) {
-    this.#root = root;
+  constructor(goTo: (nth: number) => void) {
     this.#goTo = goTo;
   }
 
@@ -91,8 +89,8 @@ export class StepsList {
 
   /** Names only the states that changed. */
   #movement(from: string, to: string): string {
-    const before = leavesOf(activeIds(this.#root, from));
-    const after = leavesOf(activeIds(this.#root, to));
+    const before = leavesOf(activeIds(supervisor, from));
+    const after = leavesOf(activeIds(supervisor, to));
     const left = before.filter((id) => !after.includes(id));
     const entered = after.filter((id) => !before.includes(id));
     const shared = commonParent([...left, ...entered]).length + 1;

@@ -4,7 +4,7 @@ import type { InspectedDecision } from '../../../machines/inspect-report.ts';
 import type { Reason } from '../../../machines/runtime/reason.ts';
 import type { MemberReport, PeerReport, WaitReport } from '../../../machines/status-report.ts';
 import type { PageReport } from '../protocol.ts';
-import { activeIds } from './state-path.ts';
+import type { StatesIn } from './state-path.ts';
 import { isLogStep, type LogFacts, type LogStep, type Step } from './step.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -25,6 +25,8 @@ export interface View {
   /** Absent for a past step. */
   readonly glance?: GlanceView;
   readonly warnings: readonly string[];
+  /** The last error of each chart that has failed, as a name and a message. */
+  readonly errors: readonly (readonly [string, string])[];
   readonly timers: readonly TimerView[] | null;
   readonly actors: readonly ActorView[] | null;
   readonly members: readonly MemberView[] | null;
@@ -85,6 +87,7 @@ export function viewOfReport(
     next: report.next,
     glance: { ...report.glance, mayStop: report.safeToStopOne },
     warnings: report.warnings,
+    errors: errorsIn(report),
     timers: report.timers.map((timer) => ({
       ...timer,
       dueMs: Date.parse(report.askedAt) + timer.leftMs,
@@ -104,6 +107,12 @@ export function viewOfReport(
   };
 }
 
+function errorsIn(report: PageReport | undefined): View['errors'] {
+  return (report?.charts ?? []).flatMap(({ name, error }) =>
+    error === null ? [] : [[name, error.message] as const],
+  );
+}
+
 /** The view of an unreachable node: its last report, with the cluster's health as unknown. */
 export function viewOfUnreachable(report: PageReport): View {
   const view = viewOfReport(report, 0);
@@ -114,20 +123,20 @@ export function viewOfUnreachable(report: PageReport): View {
 /** The view of a node after one of its steps. It contains only what was known at that time. */
 export function viewOfStep(
   timeline: Timeline,
-  root: string,
+  statesIn: StatesIn,
   node: string,
   index: number,
 ): View | null {
   const step = timeline.stepOf(node, index);
   if (step === null) return null;
   const report = timeline.findBack(node, index, (one) => one.report);
-  const ids = activeIds(root, step.to);
+  const ids = statesIn(step.to);
   const loggedPath = isLogStep(step) ? step.facts.path : null;
   const view: View = {
     node,
     atMs: step.wallMs,
     ids,
-    since: sinceIn(timeline, node, index, ids, root),
+    since: sinceIn(timeline, node, index, ids, statesIn),
     path: report === null ? (loggedPath ?? undefined) : report.path,
     decision:
       timeline.findBack(node, index, (one) => one.decision) ??
@@ -136,6 +145,7 @@ export function viewOfStep(
     waiting: step.report?.waitingFor,
     next: step.report?.next ?? null,
     warnings: step.report?.warnings ?? [],
+    errors: errorsIn(step.report),
     timers: null,
     actors: null,
     members: report?.members ?? null,
@@ -199,14 +209,14 @@ function sinceIn(
   node: string,
   index: number,
   ids: readonly string[],
-  root: string,
+  statesIn: StatesIn,
 ): View['since'] {
   const since: Record<string, number> = {};
   const open = new Set(ids);
   for (let at = index; at >= 0 && open.size > 0; at -= 1) {
     const step = timeline.steps[at];
     if (step?.node !== node || step.from === step.to) continue;
-    const before = new Set(activeIds(root, step.from));
+    const before = new Set(statesIn(step.from));
     for (const id of open) {
       if (before.has(id)) continue;
       since[id] = step.wallMs;

@@ -1,19 +1,16 @@
 import { observerSentences } from '../../../machines/effects.ts';
-import { charts } from '../../../machines/index.ts';
 import type {
-  ActiveState,
   InspectedActor,
   InspectReport,
   RecordingReport,
 } from '../../../machines/inspect-report.ts';
 import { ownReasonOf, type Reason } from '../../../machines/runtime/reason.ts';
-import { type NodeSnapshot, timerState } from '../../../machines/runtime/snapshot.ts';
+import { type NodeSnapshot, ownerOf, timerState } from '../../../machines/runtime/snapshot.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { DriverEntry, PendingTimer } from '../../runtime/driver.ts';
-import { type Chart, withDescendants } from '../../visualize/chart.ts';
-import { definitionHash } from '../../visualize/definition-hash.ts';
-import { activeStates, readChart } from '../../visualize/read-chart.ts';
+import { ownChartHash } from '../chart-hash.ts';
+import { InspectCharts } from './inspect-charts.ts';
 import { InspectSteps, inspectedDecision, type StepBounds } from './inspect-steps.ts';
 import { StateSince } from './state-since.ts';
 
@@ -36,16 +33,16 @@ interface RunningActor {
 const defaultBounds: StepBounds = { steps: 500, quiet: 100 };
 
 /**
- * The live statechart, as a projection of the driver's steps. It must be given each of them, in
+ * The running charts, as a projection of the driver's steps. It must be given each of them, in
  * order.
  */
 export class Inspection {
   readonly #clock: Clock;
   readonly #since: StateSince;
   readonly #steps: InspectSteps;
+  readonly #charts = new InspectCharts();
   readonly #actors = new Map<string, RunningActor>();
   #snapshot: NodeSnapshot | null = null;
-  #chart: { readonly chart: Chart; readonly definitionHash: string } | null = null;
 
   constructor(clock: Clock, bounds: StepBounds = defaultBounds) {
     this.#clock = clock;
@@ -61,6 +58,7 @@ export class Inspection {
   note(entry: DriverEntry): void {
     this.#snapshot = entry.snapshot;
     this.#since.note(entry);
+    this.#charts.note(entry);
     this.#steps.note(entry);
     this.#noteActors(entry);
   }
@@ -70,14 +68,15 @@ export class Inspection {
     const snapshot = this.#snapshot;
     if (snapshot === null) throw new Error('the node has not begun yet');
     const { decision } = snapshot.context;
-    const { chart, definitionHash } = this.#ownChart();
+    const nowMs = this.#clock.nowMs();
     return {
       node: status.node,
-      chart: { name: 'node', definitionHash },
-      atMs: this.#clock.nowMs(),
+      chart: { name: 'node', definitionHash: ownChartHash() },
+      atMs: nowMs,
       askedAt: this.#clock.wallTime().toISOString(),
       state: snapshot.value,
-      active: this.#active(chart, snapshot),
+      charts: this.#charts.charts(snapshot, nowMs),
+      active: this.#charts.activeStates(nowMs),
       path: status.node.path,
       decision: decision && inspectedDecision(decision),
       waitingFor: status.waitingFor,
@@ -87,7 +86,7 @@ export class Inspection {
         state: timerState(snapshot, id) ?? '',
         leftMs,
       })),
-      actors: this.#runningActors(),
+      actors: this.#runningActors(snapshot, nowMs),
       recent: this.#steps.after(since),
       etcd: status.etcd,
       quorum: status.quorum,
@@ -116,37 +115,14 @@ export class Inspection {
     if (snapshot.status !== 'active') this.#actors.clear();
   }
 
-  #runningActors(): readonly InspectedActor[] {
-    const nowMs = this.#clock.nowMs();
+  #runningActors(snapshot: NodeSnapshot, nowMs: number): readonly InspectedActor[] {
     return [...this.#actors].map(([id, { src, atMs, reason }]) => ({
       id,
       src,
       kind: src in observerSentences ? 'observer' : 'effect',
+      chart: ownerOf(snapshot, id) ?? 'node',
       sinceMs: Math.max(0, nowMs - atMs),
       reason,
     }));
-  }
-
-  /** All active states, parents before children, in the order of the chart. */
-  #active(chart: Chart, { value }: NodeSnapshot): readonly ActiveState[] {
-    const ids = activeStates(chart, value);
-    return withDescendants(chart.root)
-      .filter(({ id }) => ids.has(id))
-      .map(({ id, description }) => ({
-        id,
-        description: description ?? '',
-        sinceMs: this.#since.activeMs(id.slice(chart.root.id.length + 1)),
-      }));
-  }
-
-  /**
-   * Returns the chart. It is read on first use, since a node that nobody inspects needs none of it.
-   */
-  #ownChart(): { readonly chart: Chart; readonly definitionHash: string } {
-    if (this.#chart === null) {
-      const chart = readChart('node', charts.node);
-      this.#chart = { chart, definitionHash: definitionHash(chart) };
-    }
-    return this.#chart;
   }
 }

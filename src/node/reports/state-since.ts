@@ -1,4 +1,3 @@
-import type { StateValue } from 'xstate';
 import type { Fault } from '../../../machines/facts.ts';
 import { statePath, withoutRegions } from '../../../machines/state-path.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
@@ -12,7 +11,6 @@ export class StateSince {
   #stage = { text: '', atMs: 0 };
   #quorum = { text: '', atMs: 0 };
   #fault: { fault: Fault | null; atMs: number } = { fault: null, atMs: 0 };
-  #active: ReadonlyMap<string, number> = new Map();
 
   constructor(now: () => number) {
     this.#now = now;
@@ -28,10 +26,6 @@ export class StateSince {
     if (stage !== this.#stage.text) this.#stage = { text: stage, atMs };
     const quorum = /quorum\.(\w+)/.exec(state)?.[1] ?? '';
     if (quorum !== this.#quorum.text) this.#quorum = { text: quorum, atMs };
-    const before = this.#active;
-    this.#active = new Map(
-      ['', ...pathsIn(snapshot.value)].map((path) => [path, before.get(path) ?? atMs]),
-    );
   }
 
   /** Returns the times for a status report. The failure is the last that the chart remembers. */
@@ -43,24 +37,7 @@ export class StateSince {
     };
   }
 
-  /**
-   * Returns for how long a state has been active, by its path, such as `active.running`; the path
-   * of the chart itself is ''.
-   */
-  activeMs(path: string): number {
-    return this.#since(this.#active.get(path) ?? this.#state.atMs);
-  }
-
   #since(atMs: number): number {
     return Math.max(0, Math.round(this.#now() - atMs));
   }
-}
-
-/** The paths of all states that a state value names, parents included. */
-function pathsIn(value: StateValue, prefix = ''): readonly string[] {
-  if (typeof value === 'string') return [`${prefix}${value}`];
-  return Object.entries(value).flatMap(([name, below]) => [
-    `${prefix}${name}`,
-    ...(below === undefined ? [] : pathsIn(below, `${prefix}${name}.`)),
-  ]);
 }

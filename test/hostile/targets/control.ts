@@ -3,13 +3,12 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { createConnection, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { charts } from '../../../machines/index.ts';
 import { askInspection, askStatus } from '../../../src/cli/client/ask-reports.ts';
+import { withCurrentIds } from '../../../src/cli/inspect/older-report.ts';
 import { renderInspect } from '../../../src/cli/inspect/render.ts';
 import { renderStatus } from '../../../src/cli/status/render.ts';
 import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';
 import { tokenPathOf } from '../../../src/control/control-token.ts';
-import { readChart } from '../../../src/visualize/read-chart.ts';
 import { suspectingRun } from '../../support/inspect-example.ts';
 import type { Target } from '../fuzz.ts';
 
@@ -80,7 +79,6 @@ function answers(): Target {
   let server: Server | null = null;
   let answer: Uint8Array = new Uint8Array();
   const run = suspectingRun();
-  const chart = readChart('node', charts.node);
   const certificates = [
     { role: 'peer', path: '/p', subject: 'CN=a', notAfter: '2027-01-01T00:00:00Z', leftMs: 7 },
   ];
@@ -103,7 +101,7 @@ function answers(): Target {
       const asked = await Promise.allSettled([
         askStatus(folder, { timeoutMs: 5000 }).then((report) => harmless(renderStatus(report))),
         askInspection(folder, { timeoutMs: 5000 }).then((report) =>
-          harmless(renderInspect(report, chart, screen).join('\n')),
+          harmless(renderInspect(withCurrentIds(report), screen).join('\n')),
         ),
       ]);
       for (const one of asked) if (one.status === 'rejected') throw one.reason;

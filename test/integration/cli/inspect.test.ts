@@ -57,7 +57,7 @@ describe('e2d inspect', () => {
     const { exit, out, err } = await e2d();
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
     expect(out).toMatch(/^Node a, path restart-existing\n/);
-    expect(out).toMatch(/├─ ● membership\.suspecting +4s {2}○ watching/);
+    expect(out).toMatch(/├─ membership +● suspecting +4s/);
     expect(out).toBe(stripVTControlCharacters(out));
   });
 
@@ -69,43 +69,31 @@ describe('e2d inspect', () => {
 
   test('--format mermaid marks the active states', async () => {
     await serve({ inspect });
-    const { out } = await e2d('--format', 'mermaid');
+    const { out } = await e2d('--format', 'mermaid', '--chart', 'backup');
     expect(out).toMatch(/^stateDiagram-v2\n/);
     const [, marked = ''] = /^ *class (\S+) active$/m.exec(out) ?? [];
     expect(marked.split(',').sort()).toEqual([
-      'node_active_running_backup_idle',
-      'node_active_running_certificates_watching',
-      'node_active_running_changes_idle',
-      'node_active_running_controlStore_left',
-      'node_active_running_endpoints_left',
-      'node_active_running_etcd_up_healthy',
-      'node_active_running_membership_suspecting',
-      'node_active_running_orders_heeding',
-      'node_active_running_proof_idle',
-      'node_active_running_pulse_beating',
-      'node_active_running_quorum_held',
-      'node_active_running_space_enough',
-      'node_active_running_standing_voting',
-      'node_active_running_succession_established',
-      'node_active_running_tlsMigration_watching',
+      'backup_active_changeLog_idle',
+      'backup_active_restoreTests_idle',
+      'backup_active_snapshots_idle',
     ]);
   });
 
   test('--format dot marks the active states', async () => {
     await serve({ inspect });
-    const { out } = await e2d('--format', 'dot');
+    const { out } = await e2d('--format', 'dot', '--chart', 'member');
     expect(out).toMatch(/^digraph chart \{\n/);
-    expect(out).toMatch(/id="state-node\.active\.running\.quorum\.held", class="[^"]*active"/);
-    expect(out).not.toMatch(/id="state-node\.active\.running\.quorum\.lost", class="[^"]*active"/);
+    expect(out).toMatch(/id="state-member\.active\.quorum\.held", class="[^"]*active"/);
+    expect(out).not.toMatch(/id="state-member\.active\.quorum\.lost", class="[^"]*active"/);
   });
 
   test('--format svg marks the active states in the picture', async () => {
     await serve({ inspect });
-    const { exit, out, err } = await e2d('--format', 'svg');
+    const { exit, out, err } = await e2d('--format', 'svg', '--chart', 'member');
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
     expect(out).toMatch(/^<svg /);
-    expect(out).toMatch(/class="[^"]* active" data-state="node\.active\.running\.quorum\.held"/);
-    expect(out).not.toMatch(/active" data-state="node\.active\.running\.quorum\.lost"/);
+    expect(out).toMatch(/class="[^"]* active" data-state="member\.active\.quorum\.held"/);
+    expect(out).not.toMatch(/active" data-state="member\.active\.quorum\.lost"/);
     expect(out).toContain('Node a at 1970-01-01T01:00:07.100Z');
   });
 

@@ -61,7 +61,7 @@ test('has landmarks, headings and names for what can be used', async () => {
     /heading "Active states" \[level=3\]/,
     /slider "Time line"/,
     /combobox "Picture"/,
-    /img "The chart\. Active: .*active\.running\.etcd\.up\.healthy/,
+    /img "The member chart\. Active: .*member\.etcd\.up\.healthy/,
     /list "Active states"/,
     /rowheader "b"/,
     /columnheader "Health"/,
@@ -111,7 +111,7 @@ test.each([375, 320, 768, 1_920])('fits a window %i wide', async (width) => {
 
 test('draws the active state in its colour', async () => {
   const page = await open();
-  const box = page.locator('figure[data-picture="node.overview"] g.node.active');
+  const box = page.locator('figure[data-picture="node"] g.node.active');
   // Colours fade in: the end of it is what counts.
   const drawn = (await box.screenshot({ animations: 'disabled' })).toString('base64');
   const share = await page.evaluate(`(async () => {

@@ -83,9 +83,9 @@ describe('the server of the page', () => {
     expect(links.length).toBeGreaterThan(2);
     for (const link of links) expect((await look(String(link))).status).toBe(200);
     const chart = JSON.parse((await look('/chart.json')).body);
-    expect(chart.chart.root.states.length).toBeGreaterThan(2);
-    for (const { file } of chart.pictures) {
-      const picture = await look(`/${file}`);
+    expect(chart.charts[0].states.length).toBeGreaterThan(2);
+    for (const { name } of chart.pictures) {
+      const picture = await look(`/${name}.svg`);
       expect(picture.headers['content-type']).toContain('image/svg+xml');
       expect(picture.body).toContain('data-state=');
     }

@@ -6,18 +6,18 @@ import { ScriptedNode } from './scripted-node.ts';
 const { nodeAt, open, opened } = pageOfNodes(async () => [(await ScriptedNode.start()).prepare()]);
 
 const text = (id: string) => readText(opened().page, `#${id}`);
-const activeIn = (picture: string) =>
+const activeIn = (picture: string, inside = picture) =>
   opened()
-    .page.locator(`figure[data-picture="${picture}"] g.active`)
+    .page.locator(`figure[data-picture="${picture}"] g.active[data-state^="${inside}."]`)
     .evaluateAll((groups) => groups.map((group) => group.getAttribute('data-state')));
 
 describe('the live node', () => {
   test('is drawn, and told in words', async () => {
     const page = await open();
     expect(await page.title()).toBe('a · e2d inspect');
-    expect(await activeIn('node.overview')).toEqual(['node.active', 'node.active.running']);
-    expect(await activeIn('node.active.running.etcd')).toEqual([
-      'node.active.running.etcd.launching',
+    expect(await activeIn('node')).toEqual(['node.active', 'node.active.running']);
+    expect(await activeIn('member', 'member.active.etcd')).toEqual([
+      'member.active.etcd.launching',
     ]);
     expect(await text('decision')).toMatch(/^S9\s*this node has its data, so it restarts from it/);
     expect(await text('summary')).toContain('restart-existing');
@@ -26,19 +26,31 @@ describe('the live node', () => {
     expect(opened().complaints).toEqual([]);
   });
 
+  test('shows any one chart, also one that is not running', async () => {
+    const page = await open();
+    const shown = () =>
+      page
+        .locator('figure:visible')
+        .evaluateAll((all) => all.map((one) => one.getAttribute('data-picture')));
+    expect(await shown()).toEqual(expect.arrayContaining(['node', 'member', 'backup']));
+    expect(await shown()).not.toContain('join');
+    await page.getByRole('combobox', { name: 'Picture' }).selectOption({ label: 'join' });
+    expect(await shown()).toEqual(['join']);
+  });
+
   test('moves: the arrow taken and the state entered light up, and it is said', async () => {
     const page = await open();
     await pauseTimers(page);
     nodeAt(0).becomeHealthy();
-    const arrow = page.locator('.edge.taken[data-to="node.active.running.etcd.up"]');
+    const arrow = page.locator('.edge.taken[data-to="member.active.etcd.up"]');
     await arrow.waitFor({ state: 'attached' });
-    expect(await arrow.getAttribute('data-from')).toBe('node.active.running.etcd.launching');
+    expect(await arrow.getAttribute('data-from')).toBe('member.active.etcd.launching');
     const animations = await page.evaluate(
       'document.getAnimations().map(({ animationName }) => animationName)',
     );
     expect(animations).toEqual(expect.arrayContaining(['travel', 'settle']));
-    await page.locator('g.node.active[data-state="node.active.running.etcd.up.healthy"]').waitFor();
-    await expect.poll(() => text('announcer')).toContain('running, etcd, up, healthy');
+    await page.locator('g.node.active[data-state="member.active.etcd.up.healthy"]').waitFor();
+    await expect.poll(() => text('announcer')).toContain('member, etcd, up, healthy');
     expect(await text('members')).toMatch(/a\s+leader\s+healthy\s+0\s+900\s+4\.0 KiB/);
     expect(await text('peers')).toMatch(/b\s+alive\s+running/);
     await page.clock.resume();
@@ -109,20 +121,18 @@ describe('the recent past', () => {
     await line.focus();
     await page.keyboard.press('Home');
     await page.getByText('Looking back').waitFor();
-    expect(await activeIn('node.overview')).toEqual(['node.preparing']);
+    expect(await activeIn('node')).toEqual(['node.preparing']);
     expect(await line.getAttribute('aria-valuetext')).toMatch(/start · step 1 of \d+.*preparing/);
     await page.keyboard.press('ArrowRight');
     await expect
-      .poll(() => activeIn('node.active.running.etcd'))
-      .toEqual(['node.active.running.etcd.launching']);
+      .poll(() => activeIn('member', 'member.active.etcd'))
+      .toEqual(['member.active.etcd.launching']);
     nodeAt(0).loseQuorum();
     await expect.poll(async () => Number(await line.getAttribute('max'))).toBeGreaterThan(newest);
     expect(await page.getByText('Looking back').isVisible()).toBe(true);
     await page.getByRole('button', { name: 'Back to live' }).click();
     await page.getByText('Live', { exact: true }).waitFor();
-    expect(await activeIn('node.active.running.quorum')).toEqual([
-      'node.active.running.quorum.lost',
-    ]);
+    expect(await activeIn('member', 'member.active.quorum')).toEqual(['member.active.quorum.lost']);
   });
 
   test('lists steps that can be gone to', async () => {
@@ -130,8 +140,8 @@ describe('the recent past', () => {
     const page = await open();
     await page.getByRole('button', { name: /done: prepare/ }).click();
     expect(await readText(page, '#steps [aria-current="step"]')).toContain('S9');
-    expect(await activeIn('node.active.running.etcd')).toEqual([
-      'node.active.running.etcd.launching',
+    expect(await activeIn('member', 'member.active.etcd')).toEqual([
+      'member.active.etcd.launching',
     ]);
   });
 });

@@ -2,17 +2,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AnyEventObject } from 'xstate';
-import { charts } from '../../../machines/index.ts';
 import { firstEvent, firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { askNode } from '../../../src/cli/client/control-client.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';
 import type { AskReport } from '../../../src/inspect-page/live-reports.ts';
 import { type Journal, openJournal } from '../../../src/journal/journal.ts';
+import { ownChartHash } from '../../../src/node/chart-hash.ts';
 import { Inspection } from '../../../src/node/reports/inspect.ts';
 import { statusReport } from '../../../src/node/reports/status.ts';
-import { definitionHash } from '../../../src/visualize/definition-hash.ts';
-import { readChart } from '../../../src/visualize/read-chart.ts';
 import { member, peer, settings, status, statuses } from '../../support/builders.ts';
 import { healthyProbe, looked, prepared } from '../../support/chart-run.ts';
 
@@ -41,13 +39,12 @@ export class ScriptedNode {
     this.folder = folder;
     this.#name = name;
     const own = settings(name);
-    const chart = readChart('node', charts.node);
     this.#journal = openJournal({
       folder: join(folder, 'events'),
       settings: own,
       config: {},
       node: name,
-      charts: { node: definitionHash(chart) },
+      charts: { node: ownChartHash() },
       commit: null,
       clock: systemClock,
       onTrouble: () => undefined,

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { charts } from '../../../machines/index.ts';
 import { rules } from '../../../machines/rules.ts';
 import { commands } from '../../../src/cli/commands.ts';
 import { renderTopic, renderTopicList } from '../../../src/cli/explain/render.ts';
@@ -11,12 +10,11 @@ import { runCli } from '../../../src/cli/run-cli.ts';
 import { codes } from '../../../src/errors/codes.ts';
 import { newsMeanings } from '../../../src/runtime/news.ts';
 import { withDescendants } from '../../../src/visualize/chart.ts';
-import { readChart } from '../../../src/visualize/read-chart.ts';
+import { ownCharts } from '../../../src/visualize/own-charts.ts';
 
-const chart = readChart('node', charts.node);
-const states = withDescendants(chart.root);
+const states = ownCharts().flatMap(({ root }) => withDescendants(root));
 const transitions = states.flatMap((state) => state.transitions);
-const topics = topicsOf(chart);
+const topics = topicsOf(ownCharts());
 const named = (word: string) => findTopics(word, topics).map(({ kind, id }) => `${kind} ${id}`);
 
 async function e2d(...args: readonly string[]) {
@@ -36,7 +34,7 @@ describe('everything that e2d says can be explained:', () => {
   });
 
   test.each(states.map(({ id }) => id))('state %s', (id) => {
-    const found = findTopics(id, topics).find(({ kind }) => kind === 'state');
+    const found = findTopics(id, topics).find((one) => one.kind === 'state' && one.id === id);
     const state = states.find((one) => one.id === id);
     expect(found).toMatchObject({ kind: 'state', id, sentence: state?.description });
   });
@@ -73,8 +71,8 @@ describe('everything that e2d says can be explained:', () => {
   ]);
   words.delete('');
   test.each([...words])('%s', (word) => {
-    const [found] = findTopics(word, topics);
-    expect(Object.values(found?.details ?? {}).flat().length).toBeGreaterThan(0);
+    const details = findTopics(word, topics).flatMap((found) => Object.values(found.details));
+    expect(details.flat().length).toBeGreaterThan(0);
   });
 
   test('and each has a sentence that ends', () => {
@@ -89,15 +87,20 @@ describe('a word is found', () => {
     ['s11', ['rule S11']],
     ['degraded', ['status word degraded']],
     ['nospace', ['status word nospace']],
-    ['quorum.lost', ['log word quorum.lost', 'state node.active.running.quorum.lost']],
+    ['quorum.lost', ['log word quorum.lost', 'state member.active.quorum.lost']],
     ['e2d_refused', ['error code E2D_REFUSED']],
     ['refused', ['error code E2D_REFUSED']],
-    ['healthy', ['state node.active.running.etcd.up.healthy']],
-    ['UP.Healthy', ['state node.active.running.etcd.up.healthy']],
-    ['running.etcd.up.healthy', ['state node.active.running.etcd.up.healthy']],
+    ['healthy', ['state member.active.etcd.up.healthy']],
+    ['UP.Healthy', ['state member.active.etcd.up.healthy']],
+    ['running.etcd.up.healthy', ['state member.active.etcd.up.healthy']],
     ['active', ['state node.active']],
-    ['stopping', ['state node.stopping']],
-    ['join', ['path join']],
+    ['stopping', ['state node.stopping', 'state shutdown.active']],
+    ['join', ['path join', 'state join']],
+    ['backup', ['state backup']],
+    ['running.backup', ['state backup.active.snapshots']],
+    ['defrag.full', ['state defrag.active.full']],
+    ['certificates.proving', ['state rolling-restart.active.proving']],
+    ['etcd.wedged', ['state member.active.etcd.obstructed']],
     ['decidedTo', ['guard decidedTo']],
   ])('%s', (word, found) => {
     expect(named(word)).toEqual(found);
@@ -105,9 +108,9 @@ describe('a word is found', () => {
 
   test('or else told what it could be', () => {
     expect(() => named('requesting')).toThrow(
-      '"requesting" could be node.active.joining.requesting or node.active.replacingSelf.requesting.',
+      '"requesting" could be join.active.requesting or remove-dead-then-rejoin.active.requesting.',
     );
-    expect(named('joining.requesting')).toEqual(['state node.active.joining.requesting']);
+    expect(named('joining.requesting')).toEqual(['state join.active.requesting']);
   });
 
   test.each([
@@ -146,7 +149,7 @@ transitions it guards
   test('of a rule names the transitions that serve it', () => {
     const [topic] = findTopics('S14', topics);
     expect(topic?.details['transitions it guards']).toContainEqual(
-      expect.stringContaining('[changeIsCapped] (S14) → active.running.membership.capped'),
+      expect.stringContaining('[changeIsCapped] (S14) → membership.active.capped'),
     );
   });
 

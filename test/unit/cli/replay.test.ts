@@ -3,11 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { charts } from '../../../machines/index.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
 import type { Entry } from '../../../src/journal/entry.ts';
-import { definitionHash } from '../../../src/visualize/definition-hash.ts';
-import { readChart } from '../../../src/visualize/read-chart.ts';
+import { ownChartHash } from '../../../src/node/chart-hash.ts';
 import {
   probe,
   type RecordedRun,
@@ -23,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-const ownCharts = { node: definitionHash(readChart('node', charts.node)) };
+const ownCharts = { node: ownChartHash() };
 
 function textOf(
   { segments }: Pick<RecordedRun, 'segments'>,
@@ -201,13 +199,19 @@ describe('--why', () => {
 
 describe('a picture', () => {
   test('marks the states that were active', async () => {
-    const { out } = await replay('--format', 'mermaid', '--until', '4', 'removal.jsonl');
-    expect(out).toMatch(/class .*node_active_running_etcd_up_healthy.* active/);
-    expect(out).not.toMatch(/class .*node_preparing.* active/);
-    const svg = (await replay('--svg', 'removal.jsonl')).out;
-    expect(svg).toMatch(
-      /class="[^"]*\bactive\b[^"]*" data-state="node.active.running.membership.removing"/,
+    const { out } = await replay(
+      '--format',
+      'mermaid',
+      '--until',
+      '4',
+      '--chart',
+      'member',
+      'removal.jsonl',
     );
+    expect(out).toMatch(/class .*member_active_etcd_up_healthy.* active/);
+    expect(out).not.toMatch(/class .*member_active_etcd_launching.* active/);
+    const svg = (await replay('--svg', 'removal.jsonl')).out;
+    expect(svg).toMatch(/class="[^"]*\bactive\b[^"]*" data-state="membership.active.removing"/);
     expect(svg).toContain('entry 67');
     const file = join(folder, 'then.svg');
     expect((await replay(`--svg=${file}`, 'removal.jsonl')).out).toBe('');

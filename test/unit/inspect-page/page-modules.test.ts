@@ -1,19 +1,32 @@
 import { describe, expect, test } from 'vitest';
-import { charts } from '../../../machines/index.ts';
+import { statesImpliedBy } from '../../../machines/state-names.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import { arrowsTaken } from '../../../src/inspect-page/page/arrows.ts';
 import { readLog } from '../../../src/inspect-page/page/read-log.ts';
-import { activeIds, commonParent } from '../../../src/inspect-page/page/state-path.ts';
+import {
+  activeIds,
+  commonParent,
+  shortId,
+  statesInCharts,
+} from '../../../src/inspect-page/page/state-path.ts';
 import { bytes, duration, eventName } from '../../../src/inspect-page/page/words.ts';
 import { EntryEncoder } from '../../../src/journal/entry-encoder.ts';
-import { activeStates, readChart } from '../../../src/visualize/read-chart.ts';
 import { settledVoter } from '../../support/chart-run.ts';
 
 describe('a state as one line', () => {
   test('is read back into all the states that are active', () => {
     const { snapshot } = settledVoter();
-    const ids = activeIds('node', statePath(snapshot.value));
-    expect(new Set(ids)).toEqual(activeStates(readChart('node', charts.node), snapshot.value));
+    const line = statePath(snapshot.value);
+    const table = activeIds('node', line).map((id) => [id, statesImpliedBy(id.slice(5))]);
+    const running = Object.values(snapshot.charts).filter(({ value }) => value !== 'inactive');
+    expect(new Set(statesInCharts(Object.fromEntries(table))(line))).toEqual(
+      new Set(running.flatMap(({ _nodes }) => _nodes.map(({ id }) => id))),
+    );
+  });
+
+  test('is shown without the supervisor’s name and the frame of a child', () => {
+    const ids = ['node.active.running', 'join.active.capped', 'join.active'];
+    expect(ids.map(shortId)).toEqual(['active.running', 'join.capped', 'join']);
   });
 
   test.each([

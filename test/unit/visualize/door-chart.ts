@@ -65,6 +65,8 @@ export const doorMachine = setup({
   },
 });
 
+export const stillOpen = new Set(['door', 'door.open', 'door.open.leaf', 'door.open.leaf.still']);
+
 /** States in states with tasks, entered from outside, from inside and anew. */
 export const tasksMachine = setup({
   types: {} as {

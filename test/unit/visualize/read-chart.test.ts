@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { createMachine, setup } from 'xstate';
+import { ownChartHash } from '../../../src/node/chart-hash.ts';
 import { type ChartTransition, withDescendants } from '../../../src/visualize/chart.ts';
 import { definitionHash } from '../../../src/visualize/definition-hash.ts';
-import { activeStates, readChart } from '../../../src/visualize/read-chart.ts';
+import { ownCharts } from '../../../src/visualize/own-charts.ts';
+import { readChart } from '../../../src/visualize/read-chart.ts';
 import { doorMachine } from './door-chart.ts';
 
 const door = readChart('door', doorMachine);
@@ -112,26 +114,6 @@ describe('reading a machine', () => {
   });
 });
 
-test('the active states of a value are the named ones and all around them', () => {
-  expect([...activeStates(door, { open: { leaf: 'still', lamp: {} } })]).toEqual([
-    'door',
-    'door.open',
-    'door.open.leaf',
-    'door.open.leaf.still',
-    'door.open.lamp',
-  ]);
-  expect([...activeStates(door, 'locked')]).toEqual(['door', 'door.locked']);
-});
-
-test('a value of another chart gives the states that this one knows', () => {
-  expect([...activeStates(door, { open: { hinge: 'bent', lamp: 7 } })]).toEqual([
-    'door',
-    'door.open',
-    'door.open.lamp',
-  ]);
-  expect([...activeStates(door, null)]).toEqual(['door']);
-});
-
 describe('the definition hash', () => {
   test('is the same for the same definition, and differs as soon as one guard does', () => {
     const gate = (guard: string) =>
@@ -139,6 +121,15 @@ describe('the definition hash', () => {
     expect(definitionHash(gate('keyFits'))).toBe(definitionHash(gate('keyFits')));
     expect(definitionHash(gate('keyFits'))).not.toBe(definitionHash(gate('isJammed')));
     expect(definitionHash(door)).toMatch(/^[0-9a-f]{64}$/);
+  });
+
+  test('of all charts changes when a child chart does', () => {
+    const all = ownCharts();
+    expect(ownChartHash()).toBe(definitionHash(all));
+    const changed = all.map((chart) =>
+      chart.name === 'defrag' ? { ...chart, root: { ...chart.root, states: [] } } : chart,
+    );
+    expect(definitionHash(changed)).not.toBe(ownChartHash());
   });
 
   test('does not depend on the order of keys', () => {

@@ -5,10 +5,11 @@ import { generateFiles } from '../../../src/visualize/files.ts';
 import { wrapped } from '../../../src/visualize/labels.ts';
 import { renderMermaid } from '../../../src/visualize/mermaid.ts';
 import { drawPicture } from '../../../src/visualize/picture.ts';
-import { activeStates, readChart } from '../../../src/visualize/read-chart.ts';
-import { renderPictures } from '../../../src/visualize/svg.ts';
+import { readChart } from '../../../src/visualize/read-chart.ts';
+import { renderSvg } from '../../../src/visualize/svg.ts';
 import { renderStateTable, renderTransitionTable } from '../../../src/visualize/table.ts';
-import { doorMachine, tasksMachine } from './door-chart.ts';
+import { subjectsOf } from '../../../src/visualize/views.ts';
+import { doorMachine, stillOpen, tasksMachine } from './door-chart.ts';
 
 const door = readChart('door', doorMachine);
 
@@ -57,7 +58,7 @@ describe('the picture', () => {
 });
 
 describe('Mermaid', () => {
-  const text = renderMermaid(door, { active: activeStates(door, 'locked') });
+  const text = renderMermaid(door, { active: new Set(['door', 'door.locked']) });
 
   test('nests states, separates regions and starts each where it begins', () => {
     expect(text).toContain(
@@ -89,7 +90,7 @@ describe('Mermaid', () => {
   test('colours boxes by what they mean, and the active ones above all', () => {
     expect(text).toContain('  class door_locked active\n');
     expect(text).toContain('  class door_barred alarm\n');
-    const open = renderMermaid(door, { active: activeStates(door, { open: { leaf: 'still' } }) });
+    const open = renderMermaid(door, { active: stillOpen });
     expect(open).toContain('  class door_open_leaf_still active\n');
     expect(open).toContain('  class door_open_leaf,door_open around\n');
     expect(open).not.toContain('class door_locked active');
@@ -132,25 +133,21 @@ describe('the tables', () => {
 
 describe('SVG', () => {
   test('is the same each time, and names neither its maker nor its version', async () => {
-    const [one, other] = await Promise.all([renderPictures(door), renderPictures(door)]);
-    expect([...one]).toEqual([...other]);
-    expect([...one.keys()]).toEqual(['door', 'door.overview', 'door.open']);
-    for (const svg of one.values()) {
-      expect(svg).toMatch(/^<svg xmlns="http:\/\/www.w3.org\/2000\/svg" width="\d/);
-      expect(svg).not.toMatch(/graphviz|NaN|undefined/i);
-    }
+    const [one, other] = await Promise.all([pictureOf(), pictureOf()]);
+    expect(one).toBe(other);
+    expect(one).toMatch(/^<svg xmlns="http:\/\/www.w3.org\/2000\/svg" width="\d/);
+    expect(one).not.toMatch(/graphviz|NaN|undefined/i);
   });
 
   test('says which version of the chart it shows', async () => {
     const hash = definitionHash(door);
-    for (const svg of (await renderPictures(door)).values()) {
-      expect(svg).toContain(` data-definition-hash="${hash}">`);
-      expect(svg).toContain(`>e2d · chart door · definition ${hash.slice(0, 12)}</text>`);
-    }
+    const svg = await pictureOf();
+    expect(svg).toContain(` data-definition-hash="${hash}">`);
+    expect(svg).toContain(`>e2d · chart door · definition ${hash.slice(0, 12)}</text>`);
   });
 
   test('tells on a box what the state means, and on an arrow what the transition does', async () => {
-    const svg = await pictureOf('door.overview');
+    const svg = await pictureOf();
     expect(svg).toContain('<title>locked: Shut | bolted.</title>');
     expect(svg).toContain(
       '<title>key.turned [keyFits and not isJammed] (S7): The key is the proof.</title>',
@@ -176,28 +173,26 @@ describe('SVG', () => {
     ]);
   });
 
-  test('has no two groups of one id on the poster, and every state on it', async () => {
-    const poster = await pictureOf('door');
-    const ids = [...poster.matchAll(/ id="([^"]*)"/g)].map(([, id]) => id);
+  test('has no two groups of one id, and shows every state', async () => {
+    const svg = await pictureOf();
+    const ids = [...svg.matchAll(/ id="([^"]*)"/g)].map(([, id]) => id);
     expect(new Set(ids).size).toBe(ids.length);
-    const shown = new Set([...poster.matchAll(/ data-state="([^"]*)"/g)].map(([, id]) => id));
+    const shown = new Set([...svg.matchAll(/ data-state="([^"]*)"/g)].map(([, id]) => id));
     expect(shown).toEqual(new Set(withDescendants(door.root).map(({ id }) => id)));
   });
 
   test('draws words over the box they are in', async () => {
-    const svg = await pictureOf('door.overview');
+    const svg = await pictureOf();
     const [node = ''] = /<g id="state-door.opening"[\s\S]*?<\/g>/.exec(svg) ?? [];
     expect(node).toContain('>opening<');
     expect(node.indexOf('<path')).toBeLessThan(node.indexOf('<text'));
   });
 });
 
-async function pictureOf(name: string): Promise<string> {
-  const svg = (await renderPictures(door)).get(name);
-  if (svg === undefined) {
-    throw new Error(`no picture ${name}`);
-  }
-  return svg;
+async function pictureOf(scope = 'door'): Promise<string> {
+  const [subject] = subjectsOf(door);
+  if (subject === undefined) throw new Error('the door has no picture');
+  return renderSvg({ ...subject, view: { scope } });
 }
 
 test('every file that a page names is written', async () => {

@@ -1,26 +1,16 @@
 import { describe, expect, test } from 'vitest';
-import { charts } from '../../../machines/index.ts';
+import { statesActiveIn } from '../../../machines/state-names.ts';
 import { withDescendants } from '../../../src/visualize/chart.ts';
 import { definitionHash } from '../../../src/visualize/definition-hash.ts';
 import { renderDot } from '../../../src/visualize/dot.ts';
 import { highlightSvg } from '../../../src/visualize/highlight.ts';
+import { ownCharts } from '../../../src/visualize/own-charts.ts';
 import { readPicture } from '../../../src/visualize/pictures.ts';
-import { activeStates, readChart } from '../../../src/visualize/read-chart.ts';
-import { partsOf, pictureName } from '../../../src/visualize/views.ts';
-import { doorMachine } from './door-chart.ts';
+import { readChart } from '../../../src/visualize/read-chart.ts';
+import { subjectsOf } from '../../../src/visualize/views.ts';
+import { doorMachine, stillOpen } from './door-chart.ts';
 
-const node = readChart('node', charts.node);
-const value = {
-  active: {
-    running: {
-      etcd: { up: 'healthy' },
-      quorum: 'held',
-      standing: 'voting',
-      membership: 'watching',
-    },
-  },
-};
-const active = activeStates(node, value);
+const active = statesActiveIn('active.running.(etcd.up.healthy quorum.held backup.taking)');
 
 function markedIn(svg: string): ReadonlySet<string> {
   const found = svg.matchAll(/<g [^>]*class="[^"]*\bactive\b[^"]*" data-state="([^"]*)"/g);
@@ -29,12 +19,35 @@ function markedIn(svg: string): ReadonlySet<string> {
 
 describe('the delivered pictures', () => {
   test('are read by name, and are of the version of the chart that runs', async () => {
-    const names = ['poster' as const, 'overview' as const, ...partsOf(node)].map((picture) =>
-      pictureName(node, picture),
-    );
-    for (const name of names) {
-      expect(await readPicture(name)).toContain(`data-definition-hash="${definitionHash(node)}"`);
+    for (const { name, chart } of ownCharts().flatMap(subjectsOf)) {
+      expect(await readPicture(name)).toContain(`data-definition-hash="${definitionHash(chart)}"`);
     }
+  });
+
+  test('show every state except the frame of child charts', async () => {
+    for (const chart of ownCharts()) {
+      const pictures = await Promise.all(subjectsOf(chart).map(({ name }) => readPicture(name)));
+      const missing = withDescendants(chart.root)
+        .filter(({ id }) => !pictures.some((svg) => svg.includes(`data-state="${id}"`)))
+        .map(({ key }) => key);
+      expect([[], [chart.name, 'inactive']]).toContainEqual(missing);
+    }
+    expect(await readPicture('backup')).toMatch(/<text[^>]*>[^<]*done: takeSnapshot/);
+  });
+
+  test('of the supervisor fits on one screen and names the five paths', async () => {
+    const svg = await readPicture('node');
+    const [, width, height] = /width="(\d+)" height="(\d+)"/.exec(svg) ?? [];
+    expect(Number(width)).toBeLessThanOrEqual(1920);
+    expect(Number(height)).toBeLessThanOrEqual(1000);
+    const paths = [
+      'restart-existing',
+      'join',
+      'bootstrap-new',
+      'remove-dead-then-rejoin',
+      'restore-from-snapshot',
+    ];
+    for (const path of paths) expect(svg.replaceAll('&#45;', '-')).toContain(`>${path}</text>`);
   });
 
   test.each(['unheard-of', '../package', '', 'a/b'])('are not found as "%s"', async (name) => {
@@ -46,31 +59,26 @@ describe('the delivered pictures', () => {
 });
 
 describe('highlighting a picture', () => {
-  test('marks each active state on the poster, and no other', async () => {
-    const marked = markedIn(highlightSvg(await readPicture('node'), active));
-    expect(marked).toEqual(new Set([...active].filter((id) => id !== node.root.id)));
-    expect(marked.size).toBe(11);
-  });
-
-  test('marks of a part what is active in it', async () => {
-    const svg = highlightSvg(await readPicture('node.active.running.etcd'), active);
-    expect(markedIn(svg)).toEqual(
-      new Set(['node.active.running.etcd.up', 'node.active.running.etcd.up.healthy']),
-    );
+  test.each([
+    ['node', ['node.active', 'node.active.running']],
+    ['backup', ['backup.active.snapshots', 'backup.active.snapshots.taking']],
+    ['join', []],
+  ])('marks the active states of %s, and no other', async (name, ids) => {
+    expect(markedIn(highlightSvg(await readPicture(name), active))).toEqual(new Set(ids));
   });
 
   test('changes nothing but classes, and can be done again for another moment', async () => {
-    const plain = await readPicture('node.overview');
+    const plain = await readPicture('node');
     expect(markedIn(plain)).toEqual(new Set());
     const once = highlightSvg(plain, active);
-    const stopped = activeStates(node, 'stopped');
+    const stopped = statesActiveIn('stopped');
     expect(highlightSvg(once, stopped)).toBe(highlightSvg(plain, stopped));
     const withoutMarks = once.replaceAll(' active"', '"').replace(' at-one-moment"', '"');
     expect(withoutMarks).toBe(plain);
   });
 
   test('writes the caption below, in as many lines as it needs, and makes room for it', async () => {
-    const plain = await readPicture('node.active.joining');
+    const plain = await readPicture('join');
     const wide = 'and so on, and so forth, '.repeat(12).trim();
     const caption = `at 12:00 <decides> because "the facts" are & stay unknown, ${wide}`;
     const svg = highlightSvg(plain, active, { caption });
@@ -90,7 +98,7 @@ describe('highlighting a picture', () => {
 
 describe('text for Graphviz', () => {
   const door = readChart('door', doorMachine);
-  const dot = renderDot(door, { active: activeStates(door, { open: { leaf: 'still' } }) });
+  const dot = renderDot(door, { active: stillOpen });
 
   test('has a cluster for each state with an inside, and a box for every other', () => {
     const states = withDescendants(door.root).slice(1);

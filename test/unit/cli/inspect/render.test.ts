@@ -1,12 +1,11 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { charts } from '../../../../machines/index.ts';
 import { enteredStates } from '../../../../src/cli/inspect/blocks.ts';
+import { withCurrentIds } from '../../../../src/cli/inspect/older-report.ts';
+import { subjectNamed } from '../../../../src/cli/inspect/picture.ts';
 import { renderInspect } from '../../../../src/cli/inspect/render.ts';
-import { readChart } from '../../../../src/visualize/read-chart.ts';
 import { askingRun, suspectingRun } from '../../../support/inspect-example.ts';
 
-const chart = readChart('node', charts.node);
 const warnings = ['etcd 3.4 is past its end of life'];
 const suspecting = suspectingRun().report(undefined, warnings);
 const asking = askingRun().report(undefined, warnings);
@@ -14,41 +13,40 @@ const plain = (columns: number) => ({ columns, colour: false });
 
 describe('the rendered chart', () => {
   test('of a member that suspects another, on 100 columns', () => {
-    expect(
-      renderInspect(suspecting, chart, plain(100)).join('\n'),
-    ).toBe(`Node a, path restart-existing
+    expect(renderInspect(suspecting, plain(100)).join('\n')).toBe(`Node a, path restart-existing
 cluster c1 · leader a · quorum held for 1h
 etcd 3.6.14 healthy, pid 4343, member ma · e2d 0.1.0, pid 4242
 
-● node                             1h
-└─ ● active                        1h  ○ preparing, awaitingDisk, stopping, stopped, failed
-   └─ ● running                    1h  ○ deciding, restartingExisting, registeringAddress, joining,…
-      ├─ ● etcd.up                 1h  ○ choosing, launching, restarting, rousing, condemning, back…
-      │  └─ ● healthy              1h  ○ starting, unhealthy
-      ├─ ● quorum.held             1h  ○ unknown, lost
-      ├─ ● standing.voting         1h  ○ unknown, learning, promoting, waitingToPromote, promoted, …
-      ├─ ● membership.suspecting   4s  ○ watching, securing, secured, removing, handingOver, conclu…
-      ├─ ● backup.idle             1h  ○ standingBy, resting, replacing, taking, taken, thinning, f…
-      ├─ ● proof.idle              1h  ○ waiting, looking, looked, proving
-      ├─ ● certificates.watching   1h  ○ resuming, cutOff, renewing, rotating, obstructed, fetching…
-      ├─ ● orders.heeding          1h  ○ choosing, clearing, asking, pausing
-      ├─ ● pulse.beating           1h  ○ silent, ending
-      ├─ ● space.enough            1h  ○ weighing, defragmenting, resting, freeing, full, pausing, …
-      ├─ ● succession.established  1h  ○ undisputed, recent, withstanding, contested, heard, disput…
-      ├─ ● tlsMigration.watching   1h  ○ remembering, relisting, relisted, pausing
-      └─ ● changes.idle            1h  ○ following
+node                 ● active.running              1h
+│    effect expireMovedAside for 1h: data that was moved aside must not fill up the disk (rule S3)
+│    observers observePeers 1h, observeLoop 1h
+├─ member            ● etcd.up.healthy             1h
+│                    ● quorum.held                 1h
+│                    ● standing.voting             1h
+│                    ● pulse.beating               1h
+│                    ● succession.established      1h
+│    effect keepRecord for 1h: clients may delete what e2d has written of this cluster (rule S22)
+│    effect rememberReach for 1h: an older copy of its disk must be told from it (rule S2)
+│    effect publishCertificates for 1h: no change of authorities may lock anybody out (rule S18)
+│    observers watchEtcd 1h, observeEtcd 1h, observeMembers 1h
+├─ membership        ● suspecting                  4s
+├─ backup            ● snapshots.idle              1h
+│                    ● restoreTests.idle           1h
+│                    ● changeLog.idle              1h
+├─ certificates      ● watching                    1h
+│    observers observeCertificates 1h
+├─ rolling-restart   ● watching                    1h
+├─ restore-requests  ● heeding                     1h
+├─ defrag            ● enough                      1h
+├─ tls-migration     ● watching                    1h
+├─ k8s-endpoints     ● left                        1h
+└─ control-store     ● left                        1h
 
 Decision   act: this node has its data, so it restarts from it
            by rule S9: Restart is not bootstrap: nodes with data restart, and nothing is restored.
            facts: ownData = readable, clusterAnswers = false, memberId = ma, peersAlive = 0,
              requiredSize = 3, store = none
 Next       wait for c: start it, or e2d on a new machine, which takes its place in 1m (rule S11)
-Runs       expireMovedAside for 1h: data that was moved aside must not fill up the disk (rule S3)
-           keepRecord for 1h: clients may delete what e2d has written of this cluster (rule S22)
-           rememberReach for 1h: an older copy of its disk must be told from it (rule S2)
-           publishCertificates for 1h: no change of authorities may lock anybody out (rule S18)
-           observePeers 1h, observeLoop 1h, observeCertificates 1h, watchEtcd 1h, observeEtcd 1h,
-             observeMembers 1h
 Recent     1h  → etcd.up.starting  launchEtcd came back
            1h  → etcd.up.healthy, quorum.held, standing.voting, pulse.beating, succession.recent; b…
            1h  → succession.established  establishment has run out
@@ -68,22 +66,25 @@ Warning: etcd 3.4 is past its end of life`);
   });
 
   test('has the age of what is known of the members, where that is old', () => {
-    const lines = renderInspect({ ...suspecting, membersAgeMs: 30_000 }, chart, plain(100));
+    const lines = renderInspect({ ...suspecting, membersAgeMs: 30_000 }, plain(100));
     expect(lines).toContain('(as the members were 30s ago)');
   });
 
   test('of a node that waits for its operator, on 40 columns', () => {
-    expect(renderInspect(asking, chart, plain(40)).join('\n')).toBe(`Node a, no path taken yet
+    expect(renderInspect(asking, plain(40)).join('\n')).toBe(`Node a, no path taken yet
 cluster c1 · no known leader · quorum
   unknown for 5s
 etcd 3.6.14 stopped, member ma · e2d
   0.1.0, pid 4242
 
-● node                       5s
-└─ ● active                  5s  ○ prep…
-   └─ ● deciding             5s  ○ rest…
-      └─ ● awaitingOperator  5s  ○ surv…
-         └─ ● asking         5s  ○ besi…
+node
+     ● ….awaitingOperator.asking  5s
+     effect expireMovedAside for 5s:
+       data that was moved aside must
+       not fill up the disk (rule S3)
+     observers observePeers 5s,
+       observeLoop 5s, surveyHost 5s,
+       surveyCluster 5s, observeStore 5s
 
 Decision
   ask, until what it waits for is there
@@ -100,13 +101,6 @@ Waits for
     start a new, empty cluster instead,
     stop e2d, run "e2d reset", and start
     e2d again.
-Runs
-  expireMovedAside for 5s: data that was
-    moved aside must not fill up the
-    disk (rule S3)
-  observePeers 5s, observeLoop 5s,
-    surveyHost 5s, surveyCluster 5s,
-    observeStore 5s
 Recent
   5s  begins prepare (S18)  the node be…
   5s  decides to ask (S8); → deciding.a…
@@ -119,27 +113,27 @@ Warning: etcd 3.4 is past its end of
 
   test.each([20, 40, 59, 60, 80, 100, 200])('is never wider than %i columns', (columns) => {
     for (const report of [suspecting, asking]) {
-      for (const line of renderInspect(report, chart, plain(columns))) {
+      for (const line of renderInspect(report, plain(columns))) {
         expect([...line].length, line).toBeLessThanOrEqual(columns);
       }
     }
   });
 
   test('fits on a screen of 100 columns and 50 rows', () => {
-    expect(renderInspect(suspecting, chart, plain(100)).length).toBeLessThanOrEqual(50);
+    expect(renderInspect(suspecting, plain(100)).length).toBeLessThanOrEqual(50);
   });
 
   test.each([40, 100])('says the same with colours as without, on %i columns', (columns) => {
-    const coloured = renderInspect(suspecting, chart, { columns, colour: true });
-    expect(coloured.join('\n')).toContain('\u001b[32m● healthy\u001b[0m');
+    const coloured = renderInspect(suspecting, { columns, colour: true });
+    expect(coloured.join('\n')).toContain('\u001b[32m● etcd.up.healthy\u001b[0m');
     const without = coloured.map((line) => stripVTControlCharacters(line).trimEnd());
-    expect(without).toEqual(renderInspect(suspecting, chart, plain(columns)));
+    expect(without).toEqual(renderInspect(suspecting, plain(columns)));
   });
 
   test('takes no orders from names that come from elsewhere', () => {
     const [peer] = suspecting.peers;
     const peers = peer ? [{ ...peer, name: '\u001b[2Jb\u202e\n' }] : [];
-    const lines = renderInspect({ ...suspecting, peers }, chart, plain(100));
+    const lines = renderInspect({ ...suspecting, peers }, plain(100));
     expect(lines.join('')).not.toMatch(/\p{Cc}|\p{Cf}/u);
     expect(lines.join('')).toContain('?[2Jb??');
   });
@@ -148,9 +142,54 @@ Warning: etcd 3.4 is past its end of
     const other = { name: 'node', definitionHash: 'f'.repeat(64) } as const;
     const added = { id: 'node.active.dreaming', description: '', sinceMs: 1_000 };
     const active = [...suspecting.active, added];
-    const text = renderInspect({ ...suspecting, chart: other, active }, chart, plain(100));
-    expect(text).toContain('● node.active.dreaming  1s (not in the chart of this e2d)');
-    expect(text.join('\n')).toContain('Warning: the node runs another version of the chart');
+    const text = renderInspect({ ...suspecting, chart: other, active }, plain(100));
+    expect(text.join('\n')).toMatch(/● active.dreaming +1s \(unknown to this version of e2d\)/);
+    expect(text.join('\n')).toContain('Warning: the node runs another version of e2d');
+  });
+
+  test('of an older release has its states in today’s charts', () => {
+    const { charts: _, ...older } = asking;
+    const names = [
+      '',
+      '.active',
+      '.active.running',
+      '.active.running.space',
+      '.active.running.space.full',
+    ];
+    const report = withCurrentIds({
+      ...older,
+      active: names.map((name) => ({ id: `node${name}`, description: '', sinceMs: 2_000 })),
+      actors: [{ id: 'watchEtcd', src: 'watchEtcd', kind: 'observer', sinceMs: 0, reason: null }],
+      timers: [{ id: 't', name: 'retry', state: 'node.active.running.space.full', leftMs: 5 }],
+    });
+    expect(renderInspect(report, plain(100)).slice(4, 8)).toEqual([
+      expect.stringMatching(/^node +● active.running +2s$/),
+      '│    observers watchEtcd 0s',
+      expect.stringMatching(/^└─ defrag +● full +2s$/),
+      '     timer retry fires in 5ms (full)',
+    ]);
+  });
+
+  test('shows the last error below its chart', () => {
+    const error = { code: 'unavailable', message: 'no leader' };
+    const report = suspectingRun().fails('publishCertificates', error).after(3_000).report();
+    expect(report.charts?.filter((chart) => chart.error !== null)).toMatchObject([
+      { name: 'member', parent: 'node', running: true, error: { ...error, ageMs: 3_000 } },
+    ]);
+    expect(renderInspect(report, plain(100)).join('\n')).toMatch(
+      /├─ member [^├]+last error, 3s ago: no leader/,
+    );
+  });
+
+  test('of one chart lists all of its states', () => {
+    const lines = renderInspect(suspecting, plain(100), subjectNamed('membership'));
+    expect(lines.slice(4, 7)).toEqual(['membership', '├─ ○ watching', '├─ ● suspecting  4s']);
+    expect(renderInspect(suspecting, plain(100), subjectNamed('join'))).toContain(
+      'join  not running',
+    );
+    expect(() => subjectNamed('bakup')).toThrow(
+      '--chart "bakup" is not a chart. Did you mean backup?',
+    );
   });
 
   test('shows delays, and effects with their reasons', () => {
@@ -161,7 +200,7 @@ Warning: etcd 3.4 is past its end of
         {
           id: 't',
           name: 'restartBackoff',
-          state: 'node.active.running.etcd.backingOff',
+          state: 'node.active.deciding',
           leftMs: 300,
         },
       ],
@@ -170,12 +209,10 @@ Warning: etcd 3.4 is past its end of
       ],
       recording: { state: 'not-recording', file: null, problem: 'the disk is full' } as const,
     };
-    const lines = renderInspect(report, chart, plain(100));
+    const lines = renderInspect(report, plain(100));
+    expect(lines).toContain('     timer restartBackoff fires in 300ms (active.deciding)');
     expect(lines).toContain(
-      'Timers     restartBackoff in 300ms, unless running.etcd.backingOff is left before',
-    );
-    expect(lines).toContain(
-      'Runs       promote (changeMembership) for 2s: it has caught up (rule S13)',
+      '     effect promote (changeMembership) for 2s: it has caught up (rule S13)',
     );
     expect(lines).toContain('This life is not recorded: the disk is full.');
   });

@@ -12,7 +12,7 @@ describe('the shape of an inspection', () => {
 
   const report = suspectingRun().report();
   // Earlier versions do not send these.
-  const { membersAgeMs: _, pause: __, ...always } = report;
+  const { membersAgeMs: _, pause: __, charts: ___, ...always } = report;
   test.each(Object.keys(always))('a wrong value of "%s" is noticed', (field) => {
     expect(isInspectReport({ ...report, [field]: Symbol.for('wrong') })).toBe(false);
     expect(isInspectReport({ ...report, [field]: undefined })).toBe(false);
@@ -25,6 +25,7 @@ describe('the shape of an inspection', () => {
     ['a fact', { decision: { ...report.decision, facts: { cited: {} } } }],
     ['a rule of another version', { decision: { ...report.decision, rule: 'S99' } }],
     ['a state value', { state: { active: 7 } }],
+    ['a chart', { charts: [{ name: 'join' }] }],
     ['an active state', { active: [{ id: 'node' }] }],
   ])('%s that is otherwise is noticed', (_, wrong) => {
     expect(isInspectReport({ ...report, ...wrong })).toBe(false);

@@ -1,0 +1,11 @@
+import { charts } from '../../machines/index.ts';
+import type { Chart } from './chart.ts';
+import { readChart } from './read-chart.ts';
+
+let read: readonly Chart[] | undefined;
+
+/** Returns all charts of this e2d as plain data, the supervisor first. */
+export function ownCharts(): readonly Chart[] {
+  read ??= Object.entries(charts).map(([name, machine]) => readChart(name, machine));
+  return read;
+}

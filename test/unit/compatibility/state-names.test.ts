@@ -1,0 +1,33 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
+import { findTopics } from '../../../src/cli/explain/search.ts';
+import { topicsOf } from '../../../src/cli/explain/topics.ts';
+import { withDescendants } from '../../../src/visualize/chart.ts';
+import { ownCharts } from '../../../src/visualize/own-charts.ts';
+
+/** The states in `visualizations/node.md` of e8a18a6 and 3c31f5e0. Never remove a line. */
+const released = readFileSync(new URL('released-state-names.txt', import.meta.url), 'utf8')
+  .trim()
+  .split('\n');
+
+test('every state name of a release is still explained', () => {
+  expect(released).toHaveLength(214);
+  const topics = topicsOf(ownCharts());
+  for (const name of released) {
+    for (const word of [name, `node.${name}`]) {
+      const states = findTopics(word, topics).filter(({ kind }) => kind === 'state');
+      expect(new Set(states.map(({ id }) => publicNameOf(id))), word).toEqual(
+        new Set([retiredNames.get(name) ?? name]),
+      );
+    }
+  }
+});
+
+test('every state that a node can rest in has a public name, which leads back to it', () => {
+  const leaves = ownCharts()
+    .flatMap(({ root }) => withDescendants(root))
+    .filter(({ key, states }) => states.length === 0 && key !== 'inactive');
+  expect(leaves.length).toBeGreaterThan(150);
+  for (const { id } of leaves) expect(statesNamed(publicNameOf(id) ?? ''), id).toContain(id);
+});
