@@ -9,7 +9,6 @@ import {
   initialContext,
   isChartName,
 } from '../index.ts';
-import { noRestart } from '../rolling-restart/facts.ts';
 import { chartState } from '../state-names.ts';
 import { mapValues } from './chart-setup.ts';
 import { type NodeSnapshot, nodeSnapshot } from './snapshot.ts';
@@ -69,13 +68,17 @@ export function snapshotOf(checkpoint: Checkpoint, machines = charts): NodeSnaps
   return nodeSnapshot(Object.fromEntries(restored), context);
 }
 
+type CertificatesOfFormat1 = NodeContext['certificates'] &
+  Partial<Pick<NodeContext['restart'], 'turn' | 'lastTurn'> & { readonly vainTurns: number }>;
+
 /** Format 1 kept the restart lock among the certificate facts. */
 function ofFormat1(context: NodeContext): NodeContext {
-  const { reading, fault, activity: _, ...lock } = context.certificates;
+  const old: CertificatesOfFormat1 = context.certificates;
+  const { reading, fault, turn = null, lastTurn = null, vainTurns = 0 } = old;
   return {
     ...context,
     certificates: { reading, fault, activity: 'idle' },
-    restart: { ...noRestart, ...lock, isUnderWay: true },
+    restart: { turn, lastTurn, deniedRestarts: vainTurns, fault: null, isUnderWay: true },
   };
 }
 

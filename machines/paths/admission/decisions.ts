@@ -13,8 +13,8 @@ import { because, type EffectInput, ofDecision } from '../../runtime/effect-inpu
 /** Each of the three paths that request a membership change has a context of this shape. */
 export const admissionContext = defineContext({
   publishes: {},
-  keeps: { ...noFailedChanges, lastChange: null as ChangeOutcome | null },
-  reads: [...clusterView, 'data', 'decision', 'pid', 'adoptedPid'],
+  keeps: { ...noFailedChanges, lastOutcome: null as ChangeOutcome | null },
+  reads: [...clusterView, 'data', 'decision', 'lastChange', 'pid', 'adoptedPid'],
 });
 
 type AdmissionContext = ContextOf<typeof admissionContext>;
@@ -26,9 +26,9 @@ export function noSpareIsBetterPlaced({ answer, peers, settings }: AdmissionCont
   return spareInFreeZone({ zone: settings.zone, members, peers }) === undefined;
 }
 
-/** True once for each change, however often the change is retried. */
-export function changeNeedsSnapshot({ settings, failedChanges }: AdmissionContext): boolean {
-  return settings.snapshots !== null && failedChanges === 0;
+/** One snapshot covers all attempts at a change, even if they move from one path to another. */
+export function changeNeedsSnapshot({ settings, lastChange }: AdmissionContext): boolean {
+  return settings.snapshots !== null && (lastChange === null || lastChange.kind === 'done');
 }
 
 /**
@@ -78,15 +78,18 @@ export function addressRequest(context: AdmissionContext): EffectInput<'changeMe
  * elsewhere.
  */
 export function addressPinRequest(context: AdmissionContext): EffectInput<'writeIdentity'> {
-  const { identity, lastChange } = context;
+  const { identity, lastOutcome } = context;
   const { movedFrom: _, mayBeCopy: __, ...known } = identity;
-  return lastChange?.kind === 'refused'
-    ? { identity: { ...identity, mayBeCopy: true }, ...because('S22', lastChange.refusal.sentence) }
+  return lastOutcome?.kind === 'refused'
+    ? {
+        identity: { ...identity, mayBeCopy: true },
+        ...because('S22', lastOutcome.refusal.sentence),
+      }
     : { identity: known, ...because('S22', `the cluster finds this member at ${known.peerUrl}`) };
 }
 
 export function recordOutcome(context: AdmissionContext, outcome: ChangeOutcome): AdmissionUpdate {
-  return { ...recordChange(context, outcome), lastChange: outcome };
+  return { ...recordChange(context, outcome), lastOutcome: outcome };
 }
 
 export function recordAdmission(
@@ -107,8 +110,9 @@ export function forgetFailures(): AdmissionUpdate {
  * refuses a join for five seconds after another one, and then the retry must stay short.
  */
 export function changeRetryMs(context: AdmissionContext): number {
-  const { failedChanges, lastChange } = context;
-  const isTooSoon = lastChange?.kind === 'failed' && lastChange.fault.code === 'unhealthy-cluster';
+  const { failedChanges, lastOutcome } = context;
+  const isTooSoon =
+    lastOutcome?.kind === 'failed' && lastOutcome.fault.code === 'unhealthy-cluster';
   return backoffMs(failedChanges, [250, isTooSoon ? 500 : 3_000], context);
 }
 
