@@ -63,11 +63,11 @@ export function chartState(chart: ChartName, value: StateValue): StateValue {
   if (chart === 'node') return supervisorState(value, charts.node.root);
   return rows
     .filter((row) => row.chart === chart)
-    .reduce<StateValue>((whole, { state, inChart, inPublic }) => {
+    .reduce<StateValue>((whole, { publicName, state, inChart, inPublic }) => {
       const part = valueAt(value, inPublic);
       if (part === undefined) return whole;
-      const isShared = rows.filter((row) => row.inPublic.join() === inPublic.join()).length > 1;
-      const isOfOther = isShared && !exists(`${state}.${part}`);
+      const others = rows.filter((row) => row.publicName === publicName && row.state !== state);
+      const isOfOther = others.some((row) => exists(`${row.state}.${part}`));
       return withValueAt(whole, inChart, isOfOther ? sharedIdleState : part);
     }, 'inactive');
 }
