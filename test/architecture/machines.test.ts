@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { createMachine, fromEventObservable, fromPromise, setup } from 'xstate';
-import { charts } from '../../machines/index.ts';
+import { charts, isChartName } from '../../machines/index.ts';
 import { rules } from '../../machines/rules.ts';
 import { withDescendants } from '../../src/visualize/chart.ts';
 import { ANONYMOUS } from '../../src/visualize/names.ts';
@@ -62,15 +62,17 @@ const checks: Readonly<Record<string, (machine: AnyStateMachine) => readonly str
   'awaits every outcome of what it invokes': findUnawaited,
 
   'leaves every state by itself: time, a fact or an outcome leads out of it': findStuck,
-};
 
-/** Where a node may stay for good: it has come to what it is to be. */
-const restingPlaces = new Set(['node.active.running.standing.voting']);
+  'is small enough to read': (machine) => {
+    const count = statesOf(machine).length - 1;
+    return count > (machine.id === 'node' ? 30 : 55) ? [`${count} states`] : [];
+  },
+};
 
 /** Passing trouble is no state to stay in until a person comes. */
 function findStuck(machine: AnyStateMachine): readonly string[] {
   const leaves = statesOf(machine).filter(
-    ({ kind, states, id }) => kind !== 'final' && states.length === 0 && !restingPlaces.has(id),
+    ({ kind, states }) => kind !== 'final' && states.length === 0,
   );
   const isStuck = ({ id, transitions }: (typeof leaves)[number]) =>
     !transitions.some(
@@ -86,10 +88,11 @@ function statesOf(machine: AnyStateMachine) {
   return withDescendants(readChart(machine.id, machine).root);
 }
 
-/** A stream may fail; whatever else is invoked may also succeed. */
+/** A stream may fail, and an effect may also succeed. A child chart reports with messages. */
 function findUnawaited(machine: AnyStateMachine): readonly string[] {
   return nodesOf(machine.root).flatMap((node) =>
     node.invoke.flatMap(({ id, src }) => {
+      if (isChartName(id)) return [];
       const outcomes = isStream(machine, src) ? ['error'] : ['done', 'error'];
       return outcomes
         .filter((outcome) => !node.transitions.has(`xstate.${outcome}.actor.${id}`))
@@ -122,6 +125,10 @@ describe.each(Object.entries(charts))('the %s chart', (_, machine) => {
 
 describe('each of these checks', () => {
   const described = { description: 'x' };
+  const ofSize = (id: string, length: number) => {
+    const states = Object.fromEntries(Array.from({ length }, (_, at) => [`s${at}`, described]));
+    return createMachine({ id, initial: 's0', states });
+  };
 
   test.each<[string, AnyStateMachine]>([
     ['gives every state a description', createMachine({ id: 'x' })],
@@ -132,6 +139,8 @@ describe('each of these checks', () => {
       'can enter every state',
       createMachine({ initial: 'a', states: { a: described, b: described } }),
     ],
+    ['is small enough to read', ofSize('node', 31)],
+    ['is small enough to read', ofSize('duty', 56)],
     ['cites rules that exist', createMachine({ on: { go: { meta: { rule: 'S99' } } } })],
     [
       'leaves every state by itself: time, a fact or an outcome leads out of it',

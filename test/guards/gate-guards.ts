@@ -47,7 +47,7 @@ export const gateGuards: readonly Guard[] = [
     guard: 'what was seen of the cluster is forgotten where nobody watches it',
     prevents: 'Decisions and answers on a look that is hours old.',
     file: 'machines/member/machine.ts',
-    find: "exit: ['clearObservations'],",
+    find: "exit: 'clearObservations',",
     without: '',
     caughtBy: {
       file: 'test/unit/node/reports/status-age.test.ts',

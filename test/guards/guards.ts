@@ -16,6 +16,7 @@ import { restoreGuards } from './restore-guards.ts';
 import { secretGuards } from './secret-guards.ts';
 import { shutdownGuards } from './shutdown-guards.ts';
 import { sizeGuards } from './size-guards.ts';
+import { wiringGuards } from './wiring-guards.ts';
 
 /** Every guard that is taken out to see whether a test notices. */
 export const guards: readonly Guard[] = [
@@ -35,6 +36,7 @@ export const guards: readonly Guard[] = [
   ...sizeGuards,
   ...shutdownGuards,
   ...operationGuards,
+  ...wiringGuards,
 ];
 
 /** Rules that no code enforces yet, and why. */

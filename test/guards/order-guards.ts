@@ -99,8 +99,8 @@ export const orderGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'the last snapshot before a cluster goes back is taken anew after every wait',
     prevents: 'Writes of minutes or hours that are in no snapshot.',
-    file: 'machines/node/updates.ts',
-    find: "step.kind === 'wait' ?",
+    file: 'machines/paths/restore-from-snapshot/next-step.ts',
+    find: "update.planStep.kind === 'wait' ?",
     without: 'false ?',
     caughtBy: {
       file: 'test/unit/machines/paths/restore-from-snapshot.test.ts',

@@ -46,8 +46,8 @@ export const secretGuards: readonly Guard[] = [
     guard: 'files of the state dir are for their owner only',
     prevents: 'An identity that everybody on the machine can read.',
     file: 'src/etcd/data-dir/atomic-file.ts',
-    find: "'wx', 0o600",
-    without: "'wx', 0o644",
+    find: 'mode: 0o600',
+    without: 'mode: 0o644',
     caughtBy: {
       file: 'test/unit/etcd/data-dir/identity-file.test.ts',
       test: 'the file is private and nothing temporary is left',

@@ -46,7 +46,7 @@ export const shutdownGuards: readonly Guard[] = [
     rule: 'S29',
     guard: 'no stop is reported while a peer does not know this rule',
     prevents: 'An older e2d that restarts the cluster while its record is still valid.',
-    file: 'machines/node/shutdown-guards.ts',
+    file: 'machines/shutdown/decisions.ts',
     find: 'peersWithoutClaim(context).length === 0',
     without: 'true',
     caughtBy: inChart('no stop is reported while a peer does not know this rule'),

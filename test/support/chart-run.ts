@@ -2,6 +2,7 @@ import type { AnyEventObject } from 'xstate';
 import type { HostSurvey } from '../../machines/disk-facts.ts';
 import type { NodeEffects, NodeObservers } from '../../machines/effects.ts';
 import type { Identity, MembersObservation } from '../../machines/facts.ts';
+import type { ChartName } from '../../machines/index.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
@@ -40,6 +41,11 @@ export class ChartRun {
 
   get snapshot(): NodeSnapshot {
     return this.#snapshot;
+  }
+
+  /** The context of one chart, with its private fields. */
+  contextOf(chart: ChartName): object {
+    return this.#snapshot.charts[chart].context;
   }
 
   /** The ids of effects and observers that run now. */

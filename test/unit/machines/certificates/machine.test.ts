@@ -179,7 +179,7 @@ describe('a restart for other authorities', () => {
     const run = itsTurn().elapse('handOverDeadline').fails('endBeforeRestart', 'deadline');
     expect(stateOf(run, 'etcd')).toEqual({ up: 'healthy' });
     expect(stateOf(run, 'certificates')).toBe('pausing');
-    expect(run.context.certificates.turn).toBeNull();
+    expect(run.context.restart.turn).toBeNull();
   });
 
   test('ends once etcd has quorum again, and not before it was asked', () => {
@@ -217,7 +217,7 @@ describe('a restart for other authorities', () => {
   test('that gets no quorum gives its turn up in the end, and the lock ends by itself', () => {
     const run = startedAnew().elapse('turnDeadline');
     expect(stateOf(run, 'certificates')).toBe('pausing');
-    expect(startedAnew().send(probed()).fails('yieldTurn').context.certificates.turn).toBeNull();
+    expect(startedAnew().send(probed()).fails('yieldTurn').context.restart.turn).toBeNull();
   });
 
   test('is given back although etcd was killed as it started', () => {

@@ -37,7 +37,7 @@ test('a database full of live data waits for a person', () => {
   const full: SpaceOutcome = { kind: 'full', inUseBytes: 15, quotaBytes: 16 };
   const run = fullRun().done('freeSpace', full);
   expect(run.state).toContain('space.full');
-  expect(run.snapshot.tags).toContain('waitsForOperator');
+  expect(run.snapshot.hasTag('waitsForOperator')).toBe(true);
 });
 
 test.each([

@@ -254,8 +254,9 @@ describe('the five paths', () => {
     const steady = delays[0] ?? 0;
     expect(delays.slice(0, 4)).toEqual([steady, 2 * steady, 4 * steady, 8 * steady]);
     expect(delays.slice(6)).toEqual([12 * steady, 12 * steady]);
+    expect(run.contextOf('remove-dead-then-rejoin')).toMatchObject({ failedChanges: 8 });
     run.send(surveyed()).done('replaceMember', admitted);
-    expect(run.context.failedChanges).toBe(0);
+    expect(run.contextOf('remove-dead-then-rejoin')).toMatchObject({ failedChanges: 0 });
   });
 
   test('a node that etcd lets join only some seconds after another does not wait for longer', () => {

@@ -383,7 +383,8 @@ describe('a step of a restore that fails', () => {
     run.fails(id);
     expect(run.state).toBe(restoring('faltering'));
     expect(run.context.identity).toEqual(before);
-    expect(run.context).toMatchObject({ choice: null, stagedPlan: null, failedRestores: 1 });
+    const reset = { choice: null, stagedPlan: null, failedRestores: 1 };
+    expect(run.contextOf('restore-from-snapshot')).toMatchObject(reset);
     expect(run.running.filter((one) => /install|stop|move/.test(one))).toEqual([]);
     run.elapse('restoreRetry');
     expect(run.state).toMatch(/active\.(deciding|running)/);

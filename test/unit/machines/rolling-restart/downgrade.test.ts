@@ -44,7 +44,7 @@ test('S23: an earlier minor version starts only after etcd has taken its data th
 test('S23: what etcd has against it is told, and nothing restarts', () => {
   const run = last().fails('lowerStorage');
   expect(run.running).not.toContain('takeTurn');
-  expect(run.context.certificates.fault).toMatchObject({ work: 'order' });
+  expect(run.context.restart.fault).toMatchObject({ work: 'order' });
   expect(run.elapse('certificateRetry').running).toContain('lowerStorage');
 });
 

@@ -5,7 +5,6 @@ import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
 import { markOf } from '../../../../machines/rolling-restart/next-settings.ts';
 import { restartsUnderWay } from '../../../../machines/rolling-restart/progress.ts';
-import { forgetRequestError, takeTurn } from '../../../../machines/rolling-restart/results.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 import { expectIntendedChange, replacing } from '../../../support/intended-change.ts';
@@ -22,9 +21,23 @@ function leader(
   orders: Partial<ClusterOrders> = { wantedSettings },
   own: Partial<NodeSettings> = {},
 ) {
-  const run = seen(settledVoter(settings('a', own)), others);
+  return request(seen(settledVoter(settings('a', own)), others), orders);
+}
+
+function request(run: ChartRun, orders: Partial<ClusterOrders>): ChartRun {
   const size = { lineage: 'l1', requiredSize: 3, ...orders };
   return run.send(probed({ size })).done('recordCluster', size).writes('rememberIdentity');
+}
+
+const upgrade: EtcdSettings = { flags: {}, version: '3.6.15' };
+const taken = { kind: 'taken', id: 's1', revision: 9, storedBytes: 1, atMs: 0 } as const;
+
+/** The first member to get a new version. It is taking the snapshot that goes before. */
+function upgrading(): ChartRun {
+  const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
+  const run = leader({}, { wantedSettings: upgrade }, { snapshots }).done('fetchEtcd', '3.6.15');
+  run.send(probed({ status: status('a', { leaderId: 'mb' }) }));
+  return seen(run, { etcdFetched: '3.6.15' });
 }
 
 function seen(run: ChartRun, others: Told, answering = names): ChartRun {
@@ -81,8 +94,22 @@ describe('S25: settings for every member', () => {
   });
 
   test('of another version get a new snapshot when they are requested again', () => {
-    const secured = { ...leader({}).context, securedSettings: mark };
-    expect(forgetRequestError(secured)).toMatchObject({ securedSettings: null });
+    const run = upgrading().done('takeSnapshot', taken, 'secureBeforeUpgrade');
+    expect(run.running).toContain('takeTurn');
+    run.done('takeTurn', { kind: 'busy', holder: 'b' });
+    expect(run.elapse('certificateRetry').running).not.toContain('secureBeforeUpgrade');
+    run.done('takeTurn', { kind: 'busy', holder: 'b' });
+    request(request(run, {}), { wantedSettings: upgrade });
+    expect(run.elapse('certificateRetry').running).toContain('secureBeforeUpgrade');
+  });
+
+  test('S6: of another version get their snapshot while a renewal is blocked', () => {
+    const run = upgrading().fails('secureBeforeUpgrade');
+    const reading = { due: ['peer'], rotation: null, inFiles: 'x', inEtcd: 'x' } as const;
+    run.send({ type: 'certificates.read', atMs: 0, reading }).elapse('certificateRetry');
+    expect(run.running).not.toContain('secureBeforeUpgrade');
+    expect(run.fails('renewCertificates').running).not.toContain('takeTurn');
+    expect(run.done('takeSnapshot', taken, 'secureBeforeUpgrade').running).toContain('takeTurn');
   });
 
   test('of another version are watched for a while, unless nobody comes after this member', () => {
@@ -216,12 +243,16 @@ describe('S27: a blocker in the preflight of a node', () => {
 
   test('outlasts a restart for certificates, and ends with the next request', () => {
     const run = leader({ settingsMark: mark });
-    expect(forgetRequestError(run.context)).not.toHaveProperty('settingsBlocker');
-    run.done('takeTurn', { kind: 'blocked', mark, cause: 'Bad flag.' });
-    const granted = { kind: 'granted', leaseId: '7', untilMs: 15_000 } as const;
-    const later = { ...run.context, ...takeTurn(run.context, granted) };
-    expect(restartsUnderWay(later)?.fallbacks).toEqual(['etcd on a was not restarted: Bad flag.']);
-    expect(forgetRequestError(later)).toMatchObject({ settingsBlocker: null });
+    expect(run.context.settingsBlocker).toBeNull();
+    run.done('takeTurn', { kind: 'blocked', mark, cause: 'Bad flag.' }).elapse('certificateRetry');
+    const reading = { due: [], rotation: null, inFiles: 'y', inEtcd: 'x' };
+    run.send({ type: 'certificates.read', atMs: 0, reading });
+    run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 15_000 });
+    expect(restartsUnderWay(run.context)?.fallbacks).toEqual([
+      'etcd on a was not restarted: Bad flag.',
+    ]);
+    request(run, { wantedSettings: { flags: { 'max-txn-ops': '10' } } });
+    expect(run.context.settingsBlocker).toBeNull();
   });
 
   test('is a download that fails three times, and ends when it succeeds', () => {

@@ -1,39 +1,29 @@
-import { expect, test } from 'vitest';
-import { checkpointOf, snapshotOf } from '../../../../machines/runtime/checkpoint.ts';
-import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
-import type { NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
+import { describe, expect, test } from 'vitest';
+import type { AnyEventObject } from 'xstate';
+import { chartNames } from '../../../../machines/index.ts';
+import { checkpointOf } from '../../../../machines/runtime/checkpoint.ts';
+import { effectOf, type StepEffect } from '../../../../machines/runtime/run-chart.ts';
+import { isActive, ownerOf, timerState } from '../../../../machines/runtime/snapshot.ts';
 import { firstStep, nextStep } from '../../../../machines/runtime/step.ts';
-import { settings } from '../../../support/builders.ts';
-import { observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
+import { timerEvent } from '../../../../machines/runtime/timers.ts';
+import { identity, member, settings } from '../../../support/builders.ts';
+import { ChartRun, prepared, settledVoter } from '../../../support/chart-run.ts';
+import {
+  admitted,
+  certificatesRead,
+  chartWalks,
+  failed,
+  stepsOf,
+  surveyed,
+} from '../../../support/chart-walks.ts';
 
-const eventsAfter = [
-  probed({ linearizable: { code: 'deadline', message: 'no answer' } }),
-  observed(5_000, { members: [], statuses: {} }),
-  { type: 'etcd.exited', atMs: 6_000, reason: { kind: 'crashed', sentence: 'it crashed' } },
-  { type: 'operator.stop.requested' },
-];
+const stop = { type: 'operator.stop.requested' } as const;
+const granted = { kind: 'granted', leaseId: '7', untilMs: 15_000 } as const;
 
-function fold(snapshot: NodeSnapshot): readonly unknown[] {
-  let current = snapshot;
-  return eventsAfter.map((event) => {
-    const step = nextStep(current, event);
-    current = step.snapshot;
-    return { value: current.value, context: current.context, effects: step.effects };
-  });
-}
-
-test('a chart goes on from a checkpoint as it would have gone on itself', () => {
-  const { snapshot } = settledVoter();
-  const restored = snapshotOf(JSON.parse(JSON.stringify(checkpointOf(snapshot))));
-  expect(restored.value).toEqual(snapshot.value);
-  expect([...restored.tags]).toEqual([...snapshot.tags]);
-  expect(fold(restored)).toEqual(fold(snapshot));
-});
-
-test('a checkpoint of a state that the chart does not have is refused', () => {
-  const checkpoint = checkpointOf(settledVoter().snapshot);
-  expect(() => snapshotOf({ ...checkpoint, value: { active: 'elsewhere' } })).toThrow('elsewhere');
-});
+const renewing = () => settledVoter().send(certificatesRead({ due: ['peer'] }));
+const askingForLock = () => settledVoter().send(certificatesRead({ inFiles: 'y' }));
+const deciding = () => new ChartRun().done('prepare', prepared());
+const isRequest = ({ kind }: StepEffect) => kind === 'start' || kind === 'schedule';
 
 test('the effects of a step are plain data, with the reason they are asked for', () => {
   const first = firstStep(settings());
@@ -43,5 +33,118 @@ test('the effects of a step are plain data, with the reason they are asked for',
   const done = { type: 'xstate.done.actor.prepare', output: prepared(), actorId: 'prepare' };
   const { effects } = nextStep(first.snapshot, done);
   expect(JSON.parse(JSON.stringify(effects))).toEqual(effects);
-  expect(effects.map(({ kind }: StepEffect) => kind)).toContain('schedule');
+  expect(effects.map(({ kind }) => kind)).toContain('schedule');
+});
+
+test('a chart pauses after a message, and its next guard sees the facts that result', () => {
+  // The path reports each written identity to the supervisor, and reads it back in the same step.
+  const alone = { requiredSize: 1 };
+  const run = new ChartRun(settings('a', alone));
+  run.done('prepare', prepared({ identity: identity('a', alone) }));
+  const written = [1, 2, 3].map(() => {
+    const stage = run.input('writeIdentity').identity.plan?.stage;
+    run.writes('writeIdentity');
+    return stage;
+  });
+  expect(written).toEqual(['acknowledged', 'committed', 'launched']);
+  expect(run.running).toContain('launchEtcd');
+});
+
+test('an effect or a timer that is cancelled in the step that requested it never begins', () => {
+  const dropped: string[] = [];
+  for (const walk of Object.values(chartWalks)) {
+    const run = walk();
+    for (const [at, { snapshot }] of stepsOf(run).slice(0, -1).entries()) {
+      const asked: StepEffect[] = [];
+      const { effects } = nextStep(snapshot, run.events[at] as AnyEventObject, (action) => {
+        asked.push(...[effectOf(action) ?? []].flat().filter(isRequest));
+      });
+      const begun = effects.filter(isRequest);
+      for (const one of begun) expect(effects.findLast(({ id }) => id === one.id)).toBe(one);
+      dropped.push(...asked.map(({ id }) => id).filter((id) => !begun.some((it) => it.id === id)));
+    }
+  }
+  expect(dropped).toContain('surveyCluster');
+});
+
+describe('a chart that is stopped', () => {
+  test.each<[string, () => ChartRun]>([
+    ['a renewal', renewing],
+    ['a blocked renewal', () => renewing().fails('renewCertificates')],
+    ['a request for the restart lock', askingForLock],
+    ['a restart', () => askingForLock().done('takeTurn', granted)],
+    ['a join', () => deciding().send(surveyed())],
+  ])('requests nothing on the way out of %s', (_, reach) => {
+    const run = reach();
+    const before = run.running;
+    const { snapshot, effects } = nextStep(run.snapshot, stop);
+    const active = chartNames.filter((name) => isActive(snapshot.charts[name]));
+    expect(active.filter((name) => name !== 'node' && name !== 'shutdown')).toEqual([]);
+    const owners = effects
+      .filter(isRequest)
+      .map(({ id }) => ownerOf(snapshot, id) ?? timerState(snapshot, id)?.split('.')[0]);
+    expect(owners.filter((owner) => owner !== 'shutdown')).toEqual([]);
+    expect(effects.flatMap(({ kind, id }) => (kind === 'stop' ? [id] : []))).toEqual(
+      expect.arrayContaining([...before]),
+    );
+  });
+
+  test('keeps its error and its counter for the next start', () => {
+    const run = deciding().send(surveyed()).fails('addLearner').elapse('changeRetry');
+    run.send(surveyed()).done('addLearner', failed);
+    const firstMs = run.delayOf('changeRetry') ?? 0;
+    expect(isActive(run.elapse('changeRetry').snapshot.charts.join)).toBe(false);
+    const error = { message: 'addLearner failed' };
+    expect(run.contextOf('join')).toMatchObject({ failedChanges: 1, error });
+    expect(run.send(surveyed()).done('addLearner', failed).delayOf('changeRetry')).toBe(
+      2 * firstMs,
+    );
+  });
+});
+
+describe('a late input changes nothing', () => {
+  const answer = { type: 'xstate.done.actor.takeTurn', output: granted };
+  const error = { type: 'xstate.error.actor.takeTurn', error: failed.fault };
+  const blocked = () => renewing().fails('renewCertificates');
+
+  test.each<[string, () => ChartRun, AnyEventObject]>([
+    ['an answer for a stopped chart', () => askingForLock().send(stop), answer],
+    ['an error for a stopped chart', () => askingForLock().send(stop), error],
+    ['a second answer', () => askingForLock().fails('takeTurn'), answer],
+    ['an error after the answer', () => askingForLock().done('takeTurn', granted), error],
+    ['a timer of a stopped chart', () => blocked().send(stop), timerEvent('obstructionRetry')],
+    ['a cancelled timer', () => blocked().send(certificatesRead()), timerEvent('obstructionRetry')],
+    ['a fact for a stopped chart', () => blocked().send(stop), certificatesRead()],
+  ])('%s', (_, reach, event) => {
+    const before = reach().snapshot;
+    const { snapshot, effects } = nextStep(before, event);
+    expect(effects).toEqual([]);
+    expect(checkpointOf(snapshot)).toEqual(checkpointOf(before));
+  });
+});
+
+describe('each chart has its own back-off', () => {
+  test('failed joins do not delay a rejoin', () => {
+    const run = deciding();
+    const delays = [1, 2, 3].map(() => {
+      const delayMs = run.send(surveyed()).done('addLearner', failed).delayOf('changeRetry');
+      run.elapse('changeRetry');
+      return delayMs;
+    });
+    expect(new Set(delays).size).toBe(3);
+    run.send(surveyed(member('a'))).done('replaceMember', failed);
+    expect(run.delayOf('changeRetry')).toBe(delays[0]);
+  });
+
+  test('failures before the launch do not delay the next start of etcd', () => {
+    const run = deciding().send(surveyed()).done('addLearner', admitted);
+    const delays = [1, 2, 3].map(() => {
+      const delayMs = run.fails('rememberAdmission').delayOf('restartBackoff');
+      run.elapse('restartBackoff');
+      return delayMs;
+    });
+    expect(new Set(delays).size).toBe(3);
+    run.writes('rememberAdmission').fails('launchEtcd');
+    expect(run.delayOf('restartBackoff')).toBe(delays[0]);
+  });
 });

@@ -1,0 +1,104 @@
+import type { AnyEventObject } from 'xstate';
+import type { CertificateReading } from '../../machines/certificates/facts.ts';
+import type { Member } from '../../machines/facts.ts';
+import type { ChangeOutcome } from '../../machines/membership/effects.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
+import { firstStep, nextStep, type Step } from '../../machines/runtime/step.ts';
+import { failing, mates, plan } from './bound-to-go-back.ts';
+import { identity, member, peer } from './builders.ts';
+import { ChartRun, launchedAlone, observed, prepared, probed, settledVoter } from './chart-run.ts';
+
+const silent = { code: 'unavailable', message: 'nobody answers' } as const;
+const data = { kind: 'readable', member: { memberId: 'ma', clusterId: 'c1' } } as const;
+
+export const failed = { kind: 'failed', fault: silent } as const;
+
+export const admitted = {
+  kind: 'done',
+  clusterId: 'c1',
+  members: [member('b'), member('c'), member('a', { name: '', learner: true, id: 'mnew' })],
+  memberId: 'mnew',
+} as const satisfies ChangeOutcome;
+
+/** The answer of a running cluster that has the members b, c and these. */
+export function surveyed(...more: readonly Member[]) {
+  const members = [...more, member('b'), member('c')];
+  const record = { lineage: 'l1', requiredSize: 3 };
+  const answering = ['mb', 'mc'];
+  const answer = { kind: 'answers', clusterId: 'c1', members, answering, record } as const;
+  return { type: 'cluster.surveyed', atMs: 0, answer } as const;
+}
+
+export function certificatesRead(changes: Partial<CertificateReading> = {}) {
+  const nothing = { due: [], rotation: null, inFiles: 'x', inEtcd: 'x' };
+  return { type: 'certificates.read', atMs: 0, reading: { ...nothing, ...changes } } as const;
+}
+
+/** Short runs that together start every chart. */
+export const chartWalks: Readonly<Record<string, () => ChartRun>> = {
+  'a new cluster': () => launchedAlone().send(probed()),
+  'a join': () =>
+    new ChartRun()
+      .done('prepare', prepared())
+      .send(surveyed())
+      .done('addLearner', failed)
+      .elapse('changeRetry')
+      .send(surveyed())
+      .done('addLearner', failed),
+  'a rejoin': () =>
+    new ChartRun()
+      .done('prepare', prepared())
+      .send(surveyed(member('a')))
+      .done('replaceMember', admitted)
+      .fails('rememberAdmission')
+      .elapse('restartBackoff')
+      .writes('rememberAdmission'),
+  'a new address': () => {
+    const movedFrom = 'http://old:2380';
+    const moved = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1', movedFrom });
+    return new ChartRun()
+      .done('prepare', prepared({ identity: moved, data }))
+      .send(surveyed(member('a', { peerUrls: [movedFrom] })))
+      .done('changeMembership', failed, 'registerAddress');
+  },
+  'a restore that fails': () => failing(1).send(mates()),
+  'a restore that is undone': () => {
+    const launched = identity('a', { plan: { stage: 'launched', plan } });
+    const old = { data: 'readable', lineage: 'l1', clusterId: 'c1', status: 'starting' } as const;
+    return new ChartRun()
+      .done('prepare', prepared({ identity: launched, data: { ...data, member: null } }))
+      .done('launchEtcd', { pid: 7 })
+      .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b', old), peer('c')] })
+      .done('stopEtcd', null, 'endUnfollowedEtcd');
+  },
+  'a renewal and a restart': () =>
+    settledVoter()
+      .send(certificatesRead({ due: ['peer'] }))
+      .fails('renewCertificates')
+      .send(probed())
+      .send(certificatesRead({ due: ['peer'], inFiles: 'y' }))
+      .done('renewCertificates', null)
+      .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 15_000 })
+      .send(certificatesRead({ due: ['peer'], inFiles: 'y' }))
+      .done('handOverLeadership', { moved: true }, 'handOverBeforeRestart')
+      .done('stopEtcd', null, 'endBeforeRestart'),
+  'a crash and a stop': () =>
+    settledVoter()
+      .send(probed({ linearizable: silent }))
+      .send(observed(5_000, { members: [], statuses: {} }))
+      .send({ type: 'etcd.exited', atMs: 6_000, reason: { kind: 'killed', sentence: 'killed' } })
+      .send({ type: 'operator.stop.requested' })
+      .send({ type: 'operator.hurry.requested' }),
+};
+
+export function stepsFrom(from: NodeSnapshot, events: readonly AnyEventObject[]): readonly Step[] {
+  const steps: Step[] = [];
+  for (const event of events) steps.push(nextStep(steps.at(-1)?.snapshot ?? from, event));
+  return steps;
+}
+
+/** Repeats a run. The step at index `n` is the state before the event at index `n`. */
+export function stepsOf({ context, events }: ChartRun): readonly Step[] {
+  const first = firstStep(context.settings);
+  return [first, ...stepsFrom(first.snapshot, events)];
+}

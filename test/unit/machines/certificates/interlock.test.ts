@@ -1,0 +1,64 @@
+import { describe, expect, test } from 'vitest';
+import type { CertificateReading } from '../../../../machines/certificates/facts.ts';
+import { probed, settledVoter } from '../../../support/chart-run.ts';
+
+/** etcd trusts other CAs than its files name, so a restart is due. */
+function outdated(work: Partial<CertificateReading> = {}) {
+  const reading = { due: [], rotation: null, inFiles: 'y', inEtcd: 'x', ...work };
+  return { type: 'certificates.read', atMs: 0, reading } as const;
+}
+
+const busy = { kind: 'busy', holder: 'b' } as const;
+
+describe.each([
+  ['a renewal', 'renewCertificates', { due: ['peer'] }],
+  ['a rotation step', 'followRotation', { rotation: { work: 'trust-both' } }],
+] as const)('%s', (_, effect, work) => {
+  const active = ({ running }: { readonly running: readonly string[] }) =>
+    running.filter((id) => id === effect || id === 'takeTurn');
+
+  test('delays a restart until it is done', () => {
+    const run = settledVoter().send(outdated(work));
+    expect(active(run)).toEqual([effect]);
+    expect(active(run.send(probed()))).toEqual([effect]);
+    expect(active(run.done(effect, null))).toEqual(['takeTurn']);
+  });
+
+  test('waits until the restart is over', () => {
+    const run = settledVoter().send(outdated()).send(outdated(work));
+    for (const step of [
+      () => run,
+      () => run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 15_000 }),
+      () => run.done('handOverLeadership', { moved: true }, 'handOverBeforeRestart'),
+      () => run.done('stopEtcd', null, 'endBeforeRestart'),
+      () => run.done('launchEtcd', { pid: 8 }),
+      () => run.send(probed()),
+    ]) {
+      expect(step().running).not.toContain(effect);
+    }
+    expect(active(run.done('yieldTurn', null))).toEqual([effect]);
+  });
+
+  test('lets a restart go first while it is blocked', () => {
+    const run = settledVoter().send(outdated(work)).fails(effect);
+    expect(active(run)).toEqual(['takeTurn']);
+    expect(active(run.elapse('obstructionRetry'))).toEqual(['takeTurn']);
+  });
+
+  test('runs between two requests for the restart lock', () => {
+    const run = settledVoter().send(outdated()).send(outdated(work));
+    for (let round = 0; round < 3; round += 1) {
+      expect(active(run.done('takeTurn', busy).elapse('certificateRetry'))).toEqual([effect]);
+      expect(active(run.fails(effect).elapse('obstructionRetry'))).toEqual(['takeTurn']);
+    }
+  });
+
+  test('keeps its error apart from that of a restart', () => {
+    const run = settledVoter().send(outdated(work)).fails(effect).fails('takeTurn');
+    expect(run.context.certificates.fault).toMatchObject({ message: `${effect} failed` });
+    expect(run.context.restart.fault).toMatchObject({ message: 'takeTurn failed' });
+    run.elapse('obstructionRetry').elapse('certificateRetry').done(effect, null);
+    expect(run.context.certificates.fault).toBeNull();
+    expect(run.context.restart.fault).toMatchObject({ message: 'takeTurn failed' });
+  });
+});

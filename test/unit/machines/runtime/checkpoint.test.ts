@@ -1,0 +1,92 @@
+import { describe, expect, test } from 'vitest';
+import { chartNames } from '../../../../machines/index.ts';
+import type { Checkpoint } from '../../../../machines/runtime/checkpoint.ts';
+import { checkpointOf, snapshotOf } from '../../../../machines/runtime/checkpoint.ts';
+import { isActive, type NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
+import type { Step } from '../../../../machines/runtime/step.ts';
+import { settledVoter } from '../../../support/chart-run.ts';
+import { chartWalks, stepsFrom, stepsOf } from '../../../support/chart-walks.ts';
+
+function stored(checkpoint: object): Checkpoint {
+  return JSON.parse(JSON.stringify(checkpoint));
+}
+
+/** Format 1 had one context, which included the private fields and the restart lock. */
+function inFormat1(snapshot: NodeSnapshot): Checkpoint {
+  const { actors, context, ...rest } = checkpointOf(snapshot);
+  const { restart, certificates, ...facts } = context;
+  const { isUnderWay: _, ...lock } = restart;
+  const kept = Object.entries(actors ?? {}).flatMap(([name, actor]) =>
+    Object.entries(actor.context).map(([key, value]) => ({ name, key, value })),
+  );
+  // Of the charts that have a field of the same name, the one that has used it counts.
+  const fields = kept.toSorted((a, b) => Number(Boolean(a.value)) - Number(Boolean(b.value)));
+  const { reading, fault } = certificates;
+  const own = Object.fromEntries(fields.map(({ key, value }) => [key, value]));
+  return stored({
+    ...rest,
+    context: { ...own, ...facts, certificates: { ...lock, reading, fault } },
+  });
+}
+
+function statesOf({ charts, value }: NodeSnapshot) {
+  const inCharts = chartNames.map((name) => [charts[name].value, [...charts[name].tags]]);
+  return { value, inCharts };
+}
+
+function decisionsOf({ snapshot, effects }: Step) {
+  return { ...statesOf(snapshot), effects };
+}
+
+describe.each(Object.entries(chartWalks))('%s continues from every checkpoint', (_, walk) => {
+  function compare(save: (snapshot: NodeSnapshot) => Checkpoint, view: (step: Step) => object) {
+    const run = walk();
+    const steps = stepsOf(run);
+    for (const [at, { snapshot }] of steps.entries()) {
+      const restored = snapshotOf(save(snapshot));
+      expect(statesOf(restored), `at ${at}`).toEqual(statesOf(snapshot));
+      const continued = stepsFrom(restored, run.events.slice(at));
+      expect(continued.map(view), `from ${at}`).toEqual(steps.slice(at + 1).map(view));
+    }
+  }
+
+  test('with the same effects, states and contexts', () => {
+    compare(
+      (snapshot) => stored(checkpointOf(snapshot)),
+      (step) => {
+        const { children, ...checkpoint } = checkpointOf(step.snapshot);
+        return { ...decisionsOf(step), checkpoint, children: children.toSorted() };
+      },
+    );
+  });
+
+  test('of format 1 with the same effects and states', () => {
+    compare(inFormat1, decisionsOf);
+  });
+});
+
+test('these checkpoints include every chart that lasts longer than a step', () => {
+  const steps = Object.values(chartWalks).flatMap((walk) => stepsOf(walk()));
+  const missed = chartNames.filter(
+    (name) => !steps.some(({ snapshot }) => isActive(snapshot.charts[name])),
+  );
+  expect(missed).toEqual(['restart-existing']);
+});
+
+describe('a checkpoint with an unknown state is refused', () => {
+  test.each(['node', 'defrag'])('in the %s chart', (name) => {
+    const checkpoint = checkpointOf(settledVoter().snapshot);
+    const unknown = { value: { active: 'elsewhere' }, context: {} };
+    const actors = { ...checkpoint.actors, [name]: unknown };
+    expect(() => snapshotOf({ ...checkpoint, actors })).toThrow('elsewhere');
+  });
+
+  test.each([
+    { active: 'elsewhere' },
+    { active: { running: { space: 'elsewhere' } } },
+    { active: { running: { certificates: 'elsewhere' } } },
+  ])('in format 1: %j', (value) => {
+    const checkpoint = inFormat1(settledVoter().snapshot);
+    expect(() => snapshotOf({ ...checkpoint, value })).toThrow('elsewhere');
+  });
+});
