@@ -1,17 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { initialTransition } from 'xstate';
 import type { CertificateReading } from '../../../machines/certificates/facts.ts';
-import { charts } from '../../../machines/index.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { electorateOf } from '../../../machines/quorum.ts';
 import { rules } from '../../../machines/rules.ts';
-import { transition } from '../../../machines/runtime/step.ts';
+import { firstStep, nextStep } from '../../../machines/runtime/step.ts';
 import {
   Coverage,
   countMarks,
   guardNames,
-  markedChart,
+  markedCharts,
   stateNames,
   transitionNames,
 } from '../../../src/simulation/coverage.ts';
@@ -279,16 +277,12 @@ function learning(): ChartRun {
 /** What the walks reach, by the names of the page. */
 function walked(): Coverage {
   const coverage = new Coverage();
-  const chart = markedChart(coverage);
+  const machines = markedCharts(coverage);
   for (const walk of Object.values(walks)) {
     const run = walk();
-    const first = initialTransition(chart, run.context.settings);
-    let [snapshot, actions]: ReturnType<typeof transition> = first;
-    for (const event of run.events) {
-      countMarks(coverage, actions);
-      [snapshot, actions] = transition(chart, snapshot, event);
-    }
-    countMarks(coverage, actions);
+    let { snapshot } = firstStep(run.context.settings, machines);
+    for (const event of run.events)
+      ({ snapshot } = nextStep(snapshot, event, countMarks(coverage)));
   }
   return coverage;
 }
@@ -410,8 +404,8 @@ const howTo = 'npm run simulate -- --seeds 450 --coverage docs/simulation-covera
 
 describe('the page of what the simulation reaches', () => {
   test.each([
-    ['States', stateNames(charts.node)],
-    ['Transitions', transitionNames(charts.node)],
+    ['States', stateNames()],
+    ['Transitions', transitionNames()],
     ['Guards', guardNames()],
     ['Rules', Object.keys(rules)],
     ['Faults', [...faultKinds]],
