@@ -15,14 +15,13 @@ function stored(checkpoint: object): Checkpoint {
 function inFormat1(snapshot: NodeSnapshot): Checkpoint {
   const { actors, context, ...rest } = checkpointOf(snapshot);
   const { restart, certificates, ...facts } = context;
-  const { isUnderWay: _, ...lock } = restart;
-  const kept = Object.entries(actors ?? {}).flatMap(([name, actor]) =>
-    Object.entries(actor.context).map(([key, value]) => ({ name, key, value })),
-  );
+  const { turn, lastTurn, deniedRestarts } = restart;
+  const lock = { turn, lastTurn, vainTurns: deniedRestarts };
+  const kept = Object.values(actors ?? {}).flatMap((actor) => Object.entries(actor.context));
   // Of the charts that have a field of the same name, the one that has used it counts.
-  const fields = kept.toSorted((a, b) => Number(Boolean(a.value)) - Number(Boolean(b.value)));
+  const fields = kept.toSorted(([, a], [, b]) => Number(Boolean(a)) - Number(Boolean(b)));
   const { reading, fault } = certificates;
-  const own = Object.fromEntries(fields.map(({ key, value }) => [key, value]));
+  const own = Object.fromEntries(fields);
   return stored({
     ...rest,
     context: { ...own, ...facts, certificates: { ...lock, reading, fault } },
