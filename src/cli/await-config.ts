@@ -9,33 +9,33 @@ import { loadNodeConfig } from './load-node-config.ts';
 const firstPauseMs = 250;
 const longestPauseMs = 5_000;
 const tellAgainAfterMs = 60_000;
-/** The time after which an address is not late any more, but lost. */
+/** After this time, a missing address is no longer expected to appear. */
 const lateMs = 60_000;
 
 export interface Waiting {
   readonly stop: AbortSignal;
-  /** Called with what is missing: at once, whenever that changes, and once a minute. */
+  /** Reports what is missing: immediately, on every change, and once a minute. */
   readonly onMissing: (sentence: string) => Promise<void>;
 }
 
 /**
- * Waits until this machine has all that the configuration names, and returns the configuration: at
- * boot, addresses, names and disks come late. Returns null when `stop` aborts first. Rejects with
- * `E2D_BAD_CONFIG`, and with `E2D_NOT_READY` where the machine has not had an address for a minute:
- * whoever starts e2d anew may know another one by then, as Kubernetes does.
+ * Returns the configuration once everything that it refers to exists. At boot, addresses, DNS names
+ * and disks can appear late. Returns null if `stop` aborts first. Rejects with `E2D_BAD_CONFIG`, or
+ * with `E2D_NOT_READY` if an address is missing for a minute, because a supervisor such as
+ * Kubernetes may restart e2d with a different address.
  */
 export async function awaitConfig(
   flags: CommandLine,
   environment: HostEnvironment,
   { stop, onMissing }: Waiting,
 ): Promise<NodeConfig | null> {
-  // A resolver that does not answer must not keep the process.
+  // An unresponsive resolver must not delay shutdown.
   const stopped = new Promise<null>((resolve) => {
     stop.addEventListener('abort', () => resolve(null), { once: true });
   });
   let told = '';
   let sinceToldMs = 0;
-  /** For how long this very thing has been missing. */
+  /** How long the same thing has been missing. */
   let waitedMs = 0;
   for (let pauseMs = firstPauseMs; !stop.aborted; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
     const found = await Promise.race([configOrMissing(flags, environment, waitedMs), stopped]);

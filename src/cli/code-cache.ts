@@ -22,8 +22,8 @@ const requireAnother = createRequire(import.meta.url);
 const loaded = new Map<string, Loaded>();
 
 /**
- * Loads a file of the bundle, with the code that V8 made of it at the build: to compile it would be
- * a fifth of a start. Another version of Node.js ignores that code, and compiles.
+ * Loads a bundle file with the V8 code cache from the build, because compiling takes a fifth of the
+ * start-up time. A different Node.js version ignores the cache and compiles.
  */
 export function load(name: string): object {
   const known = loaded.get(name);
@@ -40,7 +40,7 @@ export function load(name: string): object {
     },
   );
   const module = { exports: {} };
-  // Files of the bundle may need each other: what there is of one by then is what it exports.
+  // Register the module before it runs, because bundle files may import each other in a cycle.
   loaded.set(name, { script, exports: module.exports });
   const run = script.runInThisContext() as ModuleFunction;
   run(module.exports, required, module, filename, folder);
@@ -51,10 +51,10 @@ function required(id: string): unknown {
   return id.startsWith('./') ? load(id.slice(2)) : requireAnother(id);
 }
 
-/** V8 does not check that code is for its kind of processor. */
+/** V8 does not check that a code cache matches the CPU architecture. */
 const pathOfCode = (filename: string) => `${filename}.${process.arch}.code`;
 
-/** V8 does not check that code and source belong together: only a name with a hash tells it. */
+/** V8 does not check that a code cache matches the source, so the name must contain a hash. */
 const isNamedByContent = (name: string) => /-[\w-]{8}\.cjs$/.test(name);
 
 function codeOf(filename: string): Buffer | null {
@@ -69,7 +69,7 @@ function codeOf(filename: string): Buffer | null {
 /** A smaller file compiles quickly, and its cache can differ between two builds. */
 const smallestCachedBytes = 50_000;
 
-/** Writes the code of all that is loaded beside it, with every function that ran until now. */
+/** Writes a code cache next to each loaded file. It covers every function that has run so far. */
 export function keepCode(): void {
   for (const [name, { script }] of loaded) {
     const filename = join(folder, name);

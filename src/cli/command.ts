@@ -2,34 +2,34 @@ import type { CommandLine } from '../config/load-config.ts';
 import type { Option } from '../config/option.ts';
 import type { Terminal } from './output/terminal.ts';
 
-/** A command of e2d: its help, its completion and the reading of its arguments need only this. */
+/** A command definition. It is all that help, completion and argument parsing need. */
 export interface Command {
-  /** The words that call it: `['etcd', 'install']`. */
+  /** The words that invoke it, such as `['etcd', 'install']`. */
   readonly words: readonly string[];
   readonly summary: string;
-  /** Its flags by name, without dashes. `--help` is not among them: every command has it. */
+  /** Its flags by name, without dashes. Omits `--help`, which every command has. */
   readonly flags: Readonly<Record<string, Option>>;
-  /** The argument after the words of the command; absent when it takes none. */
+  /** The positional argument. Absent if the command takes none. */
   readonly argument?: Argument;
   readonly examples: readonly Example[];
-  /** Set when flags may also be written `-name`, as in the first tools of that kind. */
+  /** Set if flags may also be written `-name`, as in the tools that the command replaces. */
   readonly singleDash?: true;
-  /** Its code, loaded when it is called: starting e2d must stay fast. */
+  /** Loads the implementation on demand, to keep start-up fast. */
   readonly load: () => Promise<{ readonly run: RunCommand }>;
 }
 
 export interface Argument {
   readonly name: string;
-  /** The only words that are allowed; any text is when this is absent. */
+  /** The allowed values. If absent, any text is allowed. */
   readonly choices?: readonly string[];
-  /** Words that a shell may offer for completion; other words are accepted too. */
+  /** Suggestions for shell completion. Other values are accepted too. */
   readonly offers?: readonly string[];
-  /** Set when it names files: a shell may then complete file names. */
+  /** Set if the argument is a file, so that shells complete file names. */
   readonly isFile?: true;
-  /** Set when it may be given any number of times, or not at all. */
+  /** Set if the argument may be given zero or more times. */
   readonly many?: true;
   readonly optional?: true;
-  /** The exact number of words that have to be given for it. */
+  /** The exact number of values required. */
   readonly count?: number;
 }
 
@@ -38,7 +38,7 @@ interface Example {
   readonly line: string;
 }
 
-/** Does the work and gives the exit code; throws `E2dError` for what the user should be told. */
+/** Runs the command and returns its exit code. Throws `E2dError` for errors to show the user. */
 type RunCommand = (invocation: Invocation) => Promise<number>;
 
 export interface Invocation {
@@ -46,7 +46,7 @@ export interface Invocation {
   /** All commands, for the commands that describe others. */
   readonly commands: readonly Command[];
   readonly flags: CommandLine;
-  /** The first argument, and all of them. */
+  /** The first positional argument. `args` has all of them. */
   readonly argument: string | undefined;
   readonly args: readonly string[];
   readonly terminal: Terminal;

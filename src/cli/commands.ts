@@ -38,7 +38,7 @@ import { resetCommand } from './reset/command.ts';
 import { restoreCommands } from './restore/commands.ts';
 import { snapshotCommands } from './snapshot/commands.ts';
 
-/** Every command, in the order of help. */
+/** All commands, in the order that help lists them. */
 export const commands: readonly Command[] = [
   {
     words: ['run'],

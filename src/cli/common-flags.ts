@@ -10,18 +10,17 @@ export const commonFlags = {
   verbose: optionOf('verbose'),
 };
 
-/** The flag `--json` of commands that answer both people and programs. */
 export const json = option(toggle, { group: 'Output', help: 'print JSON for a program' });
 
-/** Options of the node, as flags of a command. */
+/** Reuses node options as flags of a command. */
 export function pick(...names: readonly OptionName[]): Readonly<Record<string, Option>> {
   return Object.fromEntries(names.map((name) => [name, optionOf(name)]));
 }
 
-/** The flags by which a command finds the node that is meant. */
+/** Flags that select the node. */
 export const whichNode = pick('config', 'cluster-name', 'data-dir', 'state-dir');
 
-/** The flags for the node's certificates, and for the authorities that it trusts. */
+/** Flags for the node's certificates and the CAs that it trusts. */
 export const tls = pick(
   'ca-cert',
   'peer-ca-cert',
@@ -37,10 +36,10 @@ export const tls = pick(
 /** The flags that a command needs to reach this node's own etcd. */
 export const ownEtcd = { ...pick('host', 'client-addr', 'required-cluster-size'), ...tls };
 
-/** The flags to reach it with the rights of e2d, or of root when the authority's key is at hand. */
+/** Flags to access that etcd as e2d's user, or as root if the CA key is available. */
 export const etcdAsE2d = { ...ownEtcd, ...pick('ca-key'), ...whichNode };
 
-/** The flags for a store of snapshots: its place, and the keys to it. */
+/** Flags for the location and credentials of the backup store. */
 export const store = pick(
   'snapshot-backup-url',
   's3-endpoint',
@@ -57,7 +56,7 @@ export const store = pick(
   'do-spaces-secret',
 );
 
-/** The flags to read snapshots that are encrypted. */
+/** Flags for the keys that decrypt snapshots. */
 export const readingKeys = pick(
   'ca-key',
   'snapshot-encryption-key-file',

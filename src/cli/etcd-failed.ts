@@ -1,9 +1,9 @@
 import { E2dError } from '../errors/e2d-error.ts';
 import type { EtcdFault } from '../etcd/client/etcd-fault.ts';
 
-/** Returns the error, for a person, of a command that etcd did not carry out. */
+/** Converts a failed etcd request into an error for the operator. */
 export function etcdFailed(fault: EtcdFault): E2dError {
-  // The flags led to an etcd, and it answered.
+  // etcd answered, so the connection flags are correct.
   if (fault.code === 'no-leader') {
     return new E2dError(
       `etcd has no leader, and serves nothing that takes a quorum: ${fault.message}.`,

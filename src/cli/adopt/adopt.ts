@@ -25,7 +25,7 @@ import {
   uninterrupted,
 } from './take-over.ts';
 
-/** Has e2d look after the etcd that runs on this machine, which its manager loses for good. */
+/** Runs `e2d adopt`: e2d permanently takes over the etcd on this machine from its manager. */
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   return untilStopped(invocation.command, async (signal) => {
@@ -76,18 +76,18 @@ async function askFor(
   });
 }
 
-/** Returns where an etcd answers as it runs; without a flag for that it does so at localhost. */
+/** Returns the client URL of a running etcd. Without the flag, etcd uses localhost. */
 function clientUrlOf({ flags }: FoundEtcd): string {
   return flags.get('advertise-client-urls')?.split(',')[0] ?? 'http://localhost:2379';
 }
 
 interface Adopting {
   readonly own: EtcdEndpoint;
-  /** The same member once e2d has started it, which may be at another address. */
+  /** The same member after e2d has restarted it, possibly at another address. */
   readonly anew: EtcdEndpoint;
-  /** Null while etcd does not run. */
+  /** Null if etcd is not running. */
   readonly seen: ClusterSight | null;
-  /** Looks at the cluster anew. */
+  /** Probes the cluster again. */
   readonly look: () => Promise<ClusterSight>;
   readonly signal: AbortSignal;
 }

@@ -9,7 +9,7 @@ const asked = {
   yes: option(toggle, { group: 'Output', help: 'do not ask' }),
 };
 
-/** The ways to e2d from another manager of etcd, and away again. */
+/** Commands to migrate to e2d from another etcd manager, and away from e2d. */
 export const adoptCommands: readonly Command[] = [
   {
     words: ['adopt'],

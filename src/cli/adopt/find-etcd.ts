@@ -11,28 +11,28 @@ import { allPids, readCommandLine, readProcessLink } from '../../etcd/process/pr
 import { readStartedFlags, type StartedFlags } from '../../etcd/process/started-flags.ts';
 import { type OwnCluster, refused } from './node-options.ts';
 
-/** An etcd of this machine, with the paths in its flags as this machine has them. */
+/** An etcd on this machine. The paths in its flags are translated to host paths. */
 export interface FoundEtcd {
-  /** Null where only its data is there. */
+  /** Null if etcd is not running and only its data was found. */
   readonly pid: number | null;
   readonly flags: StartedFlags;
   readonly dataDir: string;
 }
 
-/** The flags that name a file or a folder. */
+/** Flags whose value is a file or directory. */
 const pathFlags = [
   ...['data-dir', 'wal-dir', 'cert-file', 'key-file', 'trusted-ca-file'],
   ...['peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'],
 ];
 
 /**
- * Finds the etcd that is meant: the only one that runs here, or that of a data dir, whether it runs
- * or not. Null when none runs, and no data dir is named. Throws `E2D_ADOPT_REFUSED`.
+ * Finds the etcd to adopt: the one that uses `dataDir`, running or not, or else the only one
+ * running here. Returns null if none runs and no `dataDir` is given. Throws `E2D_ADOPT_REFUSED`.
  */
 export async function findEtcdHere(dataDir: string | null): Promise<FoundEtcd | null> {
   const looks = await Promise.allSettled((await allPids()).map(runningEtcd));
   const running = looks.flatMap((look) => (look.status === 'fulfilled' ? (look.value ?? []) : []));
-  // Only where it is the one that is meant does it matter what cannot be told of one.
+  // A failure to inspect a process matters only if the wanted etcd is not found.
   const failed = looks.find((look) => look.status === 'rejected');
   if (dataDir !== null) {
     const folder = await memberFolderIn(dataDir);
@@ -59,11 +59,11 @@ async function runningEtcd(pid: number): Promise<FoundEtcd | null> {
   return { pid, flags, dataDir: flags.get('data-dir') ?? '' };
 }
 
-/** Returns the path at which this machine has what a process, maybe in a container, calls so. */
+/** Translates a path of a process, which may run in a container, to the path on the host. */
 async function pathHere(pid: number, path: string): Promise<string> {
   const there = resolve((await readProcessLink(pid, 'cwd')) ?? '/', path);
   const wanted = await stat(`/proc/${pid}/root${there}`).catch(() => null);
-  // etcd-manager has the whole machine below that folder.
+  // etcd-manager mounts the host's file system at /rootfs.
   for (const here of [there, there.replace(/^\/rootfs(?=\/)/, '')]) {
     const found = await stat(here).catch(() => null);
     if (found !== null && found.ino === wanted?.ino && found.dev === wanted.dev) return here;
@@ -75,8 +75,8 @@ async function pathHere(pid: number, path: string): Promise<string> {
 }
 
 /**
- * Returns the folder with the data of a member: the named one, or the one that etcd-manager keeps
- * in it for the cluster that it runs.
+ * Returns the directory that holds the member's data: `dataDir` itself, or the subdirectory that
+ * etcd-manager uses for its current cluster.
  */
 async function memberFolderIn(dataDir: string): Promise<string> {
   const tokens = await readdir(join(dataDir, 'data')).catch(() => []);
@@ -91,8 +91,8 @@ async function memberFolderIn(dataDir: string): Promise<string> {
 }
 
 /**
- * Reads from the data of a member, whose etcd does not run, what it was started with. Throws
- * `E2D_ADOPT_REFUSED` where one runs after all, and `problem` may be why it was not recognised.
+ * Reconstructs the flags of a stopped etcd from its data. Throws `E2D_ADOPT_REFUSED` if an etcd is
+ * running after all. `problem` may explain why that process was not recognised.
  */
 async function stoppedEtcd(dataDir: string, problem: unknown): Promise<FoundEtcd> {
   const { own } = await clusterInData(dataDir);
@@ -108,7 +108,7 @@ async function stoppedEtcd(dataDir: string, problem: unknown): Promise<FoundEtcd
   return { pid: null, flags, dataDir };
 }
 
-/** Tells whether a process, wherever it runs, has a file locked as etcd has its database. */
+/** Checks whether any process, even in a container, holds the lock that etcd takes on a file. */
 async function isLocked(path: string): Promise<boolean> {
   const environment = { PATH: process.env['PATH'] ?? '' };
   const run = { args: ['-n', '-s', path, 'true'], environment, timeoutMs: 5_000 };
@@ -116,7 +116,7 @@ async function isLocked(path: string): Promise<boolean> {
   return code !== 0;
 }
 
-/** Reads the members of a cluster from the data of one. Throws `E2D_ADOPT_REFUSED`. */
+/** Reads the member list from one member's data. Throws `E2D_ADOPT_REFUSED`. */
 export async function clusterInData(dataDir: string): Promise<OwnCluster> {
   const { data } = await surveyDataDir(dataDir);
   const database = join(dataDir, 'member', 'snap', 'db');
@@ -131,7 +131,7 @@ export async function clusterInData(dataDir: string): Promise<OwnCluster> {
   throw refused(why, 'Name the data dir of the etcd that is meant with --data-dir.');
 }
 
-/** The certificates that etcd-manager has issued for the etcd on this data; none for others. */
+/** Returns the TLS flags for the certificates that etcd-manager issued for this data, if any. */
 async function managersCertificates(dataDir: string): Promise<readonly [string, string][]> {
   const folder = join(dataDir, '../../pki', basename(dataDir));
   if ((await stat(join(folder, 'peers/me.crt')).catch(() => null)) === null) return [];

@@ -10,22 +10,21 @@ import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
 import type { StartedFlags } from '../../etcd/process/started-flags.ts';
 import { hostOf } from '../../runtime/host-of.ts';
 
-/** Options of a node as its configuration file has them. */
+/** A node's options, as written in its config file. */
 export type NodeOptions = Readonly<Partial<Record<OptionName, string | readonly string[]>>>;
 
-/** The members of a cluster, and the one on this machine. */
+/** The members of a cluster. `own` is the one on this machine. */
 export interface OwnCluster {
   readonly own: Omit<Member, 'learner'>;
   readonly members: readonly Omit<Member, 'learner'>[];
 }
 
-/** The sizes that `--required-cluster-size` takes. */
+/** The valid values of `--required-cluster-size`. */
 const sizes = [1, 3, 5, 7];
 
 /**
- * Returns the options with which `e2d run` goes on with a member as it was started: under its name,
- * at the addresses where the others look for it, with its certificates and its other flags. Throws
- * `E2D_ADOPT_REFUSED` where e2d could not.
+ * Returns the options with which `e2d run` keeps a member's name, addresses, certificates and other
+ * flags. Throws `E2D_ADOPT_REFUSED` if e2d cannot run the member that way.
  */
 export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptions {
   const { own, members } = cluster;
@@ -44,7 +43,7 @@ export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptio
     name: own.name,
     'data-dir': flags.get('data-dir') ?? '',
     host,
-    // Damaged data need not tell it: then it is that of the file, or the usual one.
+    // Damaged data may lack the client URL. The config file or the default then applies.
     ...(clientUrl === undefined
       ? {}
       : { 'client-addr': listener(clientUrl, flags.get('listen-client-urls'), host) }),
@@ -58,12 +57,12 @@ export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptio
   };
 }
 
-/** Returns where a listener binds and what it is told as, by its advertised URL. */
+/** Derives the value of `--client-addr` or `--peer-addr` from an advertised URL. */
 function listener(advertised: string, listens = '', host: string): string {
   const url = new URL(advertised);
   const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
   const told = hostOf(advertised);
-  // What only this machine finds is put right: clients get the address of the peers.
+  // An address that only works on this machine is replaced with the host of the peer URL.
   if (told !== host && !isEverybodys(advertised)) return hostPort(told, port);
   const everywhere = listens
     .split(',')
@@ -84,7 +83,7 @@ function tlsOptions(flags: StartedFlags): NodeOptions {
   };
   if (files['server-cert'] === undefined) return {};
   const isOneAuthority = files['ca-cert'] === files['peer-ca-cert'];
-  // etcd's own gateway shows that certificate to clients' ports, too.
+  // etcd's own gateway also uses the server certificate as its client certificate.
   const client = { 'client-cert': files['server-cert'], 'client-key': files['server-key'] };
   const asksClients = flags.get('client-cert-auth') === 'true' || files['ca-cert'] !== undefined;
   const all = {
@@ -95,11 +94,11 @@ function tlsOptions(flags: StartedFlags): NodeOptions {
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }
 
-/** Returns the flags that e2d passes on to etcd as they are. */
+/** Returns the flags that e2d passes to etcd unchanged. */
 function extraFlags(flags: StartedFlags): readonly string[] {
   return (
     [...flags]
-      // Later versions of etcd do not know it, and none has it switched on by itself.
+      // Newer etcd versions reject this flag, and it is off by default in every version.
       .filter(([flag, value]) => flag !== 'enable-v2' || value === 'true')
       .map(([flag, value]) => `--${flag}=${value}`)
       .filter((argument) => extraArgumentProblems([argument]).length === 0)
@@ -152,7 +151,7 @@ function refuseUnfitMembers({ own, members }: OwnCluster): void {
   );
 }
 
-/** Throws `E2D_ADOPT_REFUSED` where a member speaks TLS, which e2d would end. */
+/** Throws `E2D_ADOPT_REFUSED` if the member uses TLS, because e2d would turn it off. */
 export function refuseSecured({ own }: Pick<OwnCluster, 'own'>): void {
   if (![...own.peerUrls, ...own.clientUrls].some((url) => url.startsWith('https:'))) return;
   throw refused(
@@ -161,7 +160,7 @@ export function refuseSecured({ own }: Pick<OwnCluster, 'own'>): void {
   );
 }
 
-/** Returns the refusal to take an etcd over; `why` is a clause. */
+/** Returns the error for a refused adoption. `why` is a clause, not a full sentence. */
 export function refused(why: string, remedy: string): E2dError {
   return new E2dError(`etcd stays with its manager: ${why}.`, {
     code: 'E2D_ADOPT_REFUSED',
@@ -169,7 +168,7 @@ export function refused(why: string, remedy: string): E2dError {
   });
 }
 
-/** The file beside the certificate of an authority that has its key, where it is there at all. */
+/** Returns the usual path of the CA key, next to the CA certificate. It may not exist. */
 export function keyBeside(caCert: string): string {
   return join(dirname(caCert), 'ca.key');
 }

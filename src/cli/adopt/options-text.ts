@@ -1,15 +1,12 @@
 import { Document, isMap, parseDocument } from 'yaml';
 import type { NodeOptions } from './node-options.ts';
 
-/** `restart` has a change of the file take effect. */
+/** `restart` is the command that applies a change to the file. */
 const introduction = (restart: string) =>
   ` The options of this machine's e2d, which "e2d run" and every command read.
  "e2d run --help" shows all there are. After a change: ${restart}`;
 
-/**
- * Returns the text of a configuration file with these options in it. What else it has stays, its
- * comments too.
- */
+/** Sets these options in the text of a config file, and keeps its other options and comments. */
 export function withOptions(before: string | null, options: NodeOptions, restart: string): string {
   const read = parseDocument(before ?? '', { schema: 'failsafe' });
   const isEmpty = !isMap(read.contents);

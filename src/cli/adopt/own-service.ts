@@ -11,12 +11,12 @@ import type { Invocation } from '../command.ts';
 import { hasSystemd, propertyOf, systemctl } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';
 
-/** What the service does not see, by `ProtectHome` and `PrivateTmp`. */
+/** `ProtectHome` and `PrivateTmp` hide these directories from the service. */
 const hiddenFolders = ['/root', '/home', '/run/user', '/tmp', '/var/tmp'];
 
 /**
- * Throws `E2D_ADOPT_REFUSED` where something of a node lies in a folder that its service does not
- * see: it would take the data for lost.
+ * Throws `E2D_ADOPT_REFUSED` if one of the node's paths is hidden from its service. The service
+ * would otherwise conclude that the data is lost.
  */
 export async function refuseHidden({
   dataDir,
@@ -37,7 +37,7 @@ export async function refuseHidden({
   }
 }
 
-/** Returns the configuration file of the node that is meant, whether it is there or not. */
+/** Returns the path of the selected node's config file, which may not exist yet. */
 export function configFileOf(
   { flags }: Pick<Invocation, 'flags'>,
   { env, cwd }: Pick<HostEnvironment, 'env' | 'cwd'>,
@@ -48,7 +48,7 @@ export function configFileOf(
   return resolve(cwd, chosen?.path ?? ownFile);
 }
 
-/** Returns the service that runs the node of a configuration file; null where there is none. */
+/** Returns the systemd unit that runs e2d with this config file, or null if there is none. */
 export async function serviceOf(file: string, signal: AbortSignal): Promise<string | null> {
   if (!hasSystemd()) return null;
   const [, cluster] = /^\/etc\/e2d\/(.+)\.yaml$/.exec(file) ?? [];
@@ -57,7 +57,7 @@ export async function serviceOf(file: string, signal: AbortSignal): Promise<stri
   return (await propertyOf(unit, 'LoadState', signal)) === 'loaded' ? unit : null;
 }
 
-/** Tells whether a service runs, or is on its way to that. */
+/** Checks whether a service is running or starting. */
 export async function isActive(unit: string | null, signal: AbortSignal): Promise<boolean> {
   if (unit === null) return false;
   return ['active', 'activating'].includes(await propertyOf(unit, 'ActiveState', signal));
@@ -67,12 +67,12 @@ const ofRoot = `# Without these, root cannot use what belongs to others.
 CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_FOWNER
 `;
 
-/** Returns the settings by which a service runs as the user whose data it is, where that lies. */
+/** Returns a systemd drop-in that runs e2d as the owner of the data, with write access to it. */
 export function settingsOfService(
   { dataDir, tls, caKeyFile }: Pick<NodeConfig, 'dataDir' | 'tls' | 'caKeyFile'>,
   { uid, gid, groups }: Credentials,
 ): string {
-  // Who has the key of the authority renews certificates where they are.
+  // A node that has the CA key renews its certificates in place.
   const renewed = tls === null || caKeyFile === null ? [] : [tls.server, tls.peer, tls.client];
   const written = new Set([dataDir, ...renewed.map(({ certFile }) => dirname(certFile))]);
   return `# Written by "e2d adopt": the data of etcd stays where it was, and its user's.
@@ -87,13 +87,13 @@ ReadWritePaths=${[...written].map((path) => `"-${path}"`).join(' ')}
 `;
 }
 
-/** Writes them down for the service. */
+/** Installs the drop-in from `settingsOfService`. */
 export async function setUpService(
   unit: string,
   { config, owner, file }: { config: NodeConfig; owner: Credentials; file: string },
   signal: AbortSignal,
 ): Promise<void> {
-  // The folder of several clusters is closed to all but one group.
+  // Only one group can read the directory that holds the config files of several clusters.
   const { gid } = await stat(dirname(file));
   const folder = `/etc/systemd/system/${unit}.d`;
   await mkdir(folder, { recursive: true, mode: 0o755 });
@@ -104,7 +104,7 @@ export async function setUpService(
   await systemctl(['daemon-reload'], signal);
 }
 
-/** Writes a configuration file that the owner of the data can read, and nobody else but root. */
+/** Writes a config file that only root and the group of the data's owner can read. */
 export async function writeOptions(
   file: string,
   text: string,
@@ -117,14 +117,14 @@ export async function writeOptions(
   await chmod(file, 0o640);
 }
 
-/** Returns the command line that starts the node of a configuration file. */
+/** Returns the command that starts e2d with this config file. */
 export function startCommand(file: string, unit: string | null): string {
   return unit === null
     ? `e2d run --config ${file}`
     : `systemctl start ${basename(unit, '.service')}`;
 }
 
-/** Returns what has a change of its configuration file take effect, as a person is told it. */
+/** Returns the instruction for the operator to apply a change to the config file. */
 export function restartCommand(file: string, unit: string | null): string {
   return unit === null
     ? `end e2d, and start it again: ${startCommand(file, unit)}`

@@ -39,29 +39,29 @@ import {
   type Supervisor,
 } from './supervisor.ts';
 
-/** How one etcd of this machine comes to be looked after by e2d. */
+/** The plan for e2d to take over one etcd on this machine. */
 export interface AdoptionPlan {
   readonly found: FoundEtcd;
   readonly supervisor: Supervisor;
-  /** A unit that waits to start it, where nobody runs it now; null for none. */
+  /** An enabled unit that would start this etcd later but does not run it now, or null. */
   readonly waiting: string | null;
-  /** True when the process goes on as it runs. */
+  /** True if the etcd process keeps running without a restart. */
   readonly isKept: boolean;
-  /** The configuration file, its new text, and what is set in it. */
+  /** The config file, its new text, and the options that the adoption sets in it. */
   readonly file: string;
   readonly text: string;
   readonly options: NodeOptions;
-  /** The same as `e2d run` reads it. */
+  /** The new config file as `e2d run` will read it. */
   readonly config: NodeConfig;
-  /** The service that runs e2d; null where a person starts it. */
+  /** The systemd unit that runs e2d, or null if an operator starts e2d. */
   readonly unit: string | null;
-  /** As whom etcd runs. */
+  /** The user that etcd runs as. */
   readonly owner: Credentials;
-  /** True when the service runs already, for this very data. */
+  /** True if the e2d service is already running on this data. */
   readonly isOurs: boolean;
 }
 
-/** Finds the etcd that is meant, and plans its adoption. Throws `E2D_ADOPT_REFUSED`. */
+/** Finds the etcd to adopt and plans its adoption. Throws `E2D_ADOPT_REFUSED`. */
 export async function planAdoption(
   invocation: Invocation,
   environment: HostEnvironment,
@@ -117,7 +117,9 @@ export async function planAdoption(
   };
 }
 
-/** The folder above the data may have been given to another user, who cannot read it. */
+/**
+ * Uses the database's owner, because the data directory may belong to a user who cannot read it.
+ */
 async function ownerOf({ pid, dataDir }: FoundEtcd): Promise<Credentials> {
   const running = pid === null ? null : await readCredentials(pid);
   if (running !== null) return running;
@@ -127,15 +129,15 @@ async function ownerOf({ pid, dataDir }: FoundEtcd): Promise<Credentials> {
 
 interface FileMeant {
   readonly file: string;
-  /** Null where it is not there yet. */
+  /** The current text of the file, or null if it does not exist yet. */
   readonly before: string | null;
-  /** The data dir in it that has data of a member; null for none. */
+  /** The data directory set in the file, if it holds a member's data. Otherwise null. */
   readonly known: string | null;
-  /** The data dir that is meant; null: that of the only etcd here. */
+  /** The data directory to adopt. Null means that of the only running etcd. */
   readonly named: string | null;
 }
 
-/** Returns the configuration file of the node, its text, and the data dir that is named for it. */
+/** Returns the node's config file, its text, and the data directory to adopt. */
 async function fileMeant(
   { command, flags }: Invocation,
   { env, cwd }: HostEnvironment,
@@ -151,23 +153,23 @@ async function fileMeant(
   const told = written.find(({ option }) => option === 'data-dir')?.text;
   const hasData = told !== undefined && (await surveyDataDir(told)).data.kind === 'readable';
   const known = hasData ? told : null;
-  // An adoption that was cut short goes on with the data that it was about.
+  // An interrupted adoption continues with the same data directory.
   return { file, before, known, named: given === undefined ? known : resolve(cwd, given) };
 }
 
-/** The options that were given with the command. */
+/** Returns the node options that were passed on the command line. */
 function givenOptions({ flags }: Invocation, { cwd }: HostEnvironment): NodeOptions {
   const ofNode = flags.given.filter(
     ({ option }) => findOption(option) === option && ![...whereabouts, 'verbose'].includes(option),
   );
-  // The service looks for files from another folder.
+  // Paths must be absolute, because the service has another working directory.
   const isPath = (option: string) => optionOf(option as OptionName).kind.completes !== undefined;
   return Object.fromEntries(
     ofNode.map(({ option, text }) => [option, isPath(option) ? resolve(cwd, text) : text]),
   );
 }
 
-/** The key of the cluster's authority lies beside its certificate where kubeadm made both. */
+/** kubeadm keeps the CA key next to the CA certificate. */
 async function keyOfAuthority({ flags }: FoundEtcd): Promise<NodeOptions> {
   const authority = flags.get('trusted-ca-file');
   if (authority === undefined || authority !== flags.get('peer-trusted-ca-file')) return {};
@@ -179,7 +181,7 @@ async function keyOfAuthority({ flags }: FoundEtcd): Promise<NodeOptions> {
   return isThere ? { 'ca-key': key } : {};
 }
 
-/** The folders where a service looks for etcd by itself. */
+/** Directories where the service finds etcd without `--etcd-bin-dir`. */
 const usualFolders = [
   '/usr/local/sbin',
   '/usr/local/bin',
@@ -189,13 +191,13 @@ const usualFolders = [
   '/bin',
 ];
 
-/** Returns where e2d finds the program of etcd: where it is, or else where it may install it. */
+/** Returns the options that tell e2d where the etcd binary is, or where it may install one. */
 async function placesOfEtcd({ pid }: FoundEtcd, unit: string | null): Promise<NodeOptions> {
   const cache = unit === null ? {} : { 'etcd-cache-dir': '/var/cache/e2d' };
   const program = pid === null ? null : await readProcessLink(pid, 'exe');
   const folder = dirname(program ?? '/usr/bin/etcd');
   if (usualFolders.includes(folder)) return cache;
-  // What runs in a container is not there for others.
+  // A binary inside a container is not accessible from the host.
   const isHere = await access(join(folder, 'etcdctl')).then(
     () => true,
     () => false,
@@ -203,11 +205,11 @@ async function placesOfEtcd({ pid }: FoundEtcd, unit: string | null): Promise<No
   return isHere ? { ...cache, 'etcd-bin-dir': folder } : cache;
 }
 
-/** Reads a text as `e2d run` will. Throws as `loadConfig` does. */
+/** Parses a config file's text as `e2d run` will. Throws the same errors as `loadConfig`. */
 function configIn(file: string, text: string, environment: HostEnvironment): Promise<NodeConfig> {
   const findings = openFindings();
   const given = fromFile(file, text, findings);
-  // The service has no variables of ours.
+  // The service does not inherit this command's environment variables.
   const env = Object.fromEntries(
     Object.entries(environment.env).filter(([name]) => !name.startsWith('E2D_')),
   );
@@ -229,7 +231,7 @@ async function supervisorOf(
   );
 }
 
-/** Tells whether e2d would start this process as it is: with the same name, addresses and TLS. */
+/** Checks whether the process already has the name, addresses and TLS flags that e2d would use. */
 async function fits(pid: number, config: NodeConfig): Promise<boolean> {
   const args = (await readCommandLine(pid)) ?? [];
   const isAt = (flag: string, wanted: string) =>

@@ -7,7 +7,7 @@ import { startCommand } from './own-service.ts';
 import type { AdoptionPlan } from './plan.ts';
 import { keptManifest } from './take-over.ts';
 
-/** Shows what was found, and each step of its adoption. `seen` is null while etcd does not run. */
+/** Describes the etcd that was found and the adoption steps. `seen` is null if etcd is stopped. */
 export function renderPlan(plan: AdoptionPlan, seen: ClusterSight | null): string {
   const { config, found, options, file } = plan;
   const runs = found.pid === null ? 'does not run' : `runs as process ${found.pid}`;
@@ -27,14 +27,14 @@ export function renderPlan(plan: AdoptionPlan, seen: ClusterSight | null): strin
   ].join('\n');
 }
 
-/** The data of a member has its name and its addresses, and no more. */
+/** A member's data records only its name and addresses, not its other flags. */
 function unknownFlags({ file, options }: AdoptionPlan): string {
   const isPortKnown = options['client-addr'] !== undefined;
   const port = isPortKnown ? '' : ' Nor does it tell its port for clients: give --client-addr.';
   return `Its data does not tell its other flags, such as --quota-backend-bytes: those that matter belong in etcd-extra-args of ${file}.${port}`;
 }
 
-/** Returns the value of an option without what may be secret: flags of etcd have their names. */
+/** Redacts an option's value if it may be secret. The names of etcd flags stay visible. */
 function shown(name: string, values: readonly string[]): string {
   const isSecret = name in known && optionOf(name as OptionName).secret === true;
   const told = isSecret ? values.map((one) => one.replace(/(^[^=]*=|^).*$/s, '$1...')) : values;
@@ -83,7 +83,7 @@ function mainStepsOf(plan: AdoptionPlan): readonly string[] {
   }
 }
 
-/** Says what is done, and what comes next. */
+/** Describes the result and the next step. */
 export function renderDone(plan: AdoptionPlan, seen: ClusterSight | null): string {
   const { config, unit, file } = plan;
   if (unit === null) {

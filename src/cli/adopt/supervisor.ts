@@ -5,21 +5,21 @@ import { readCommandLine } from '../../etcd/process/proc.ts';
 import { hasSystemd, propertyOf } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';
 
-/** Whoever starts an etcd again when it ends. */
+/** Whatever restarts an etcd when it exits. */
 export type Supervisor =
   | { readonly kind: 'unit'; readonly name: string }
-  /** The kubelet, by this file. */
+  /** The kubelet, through this static pod manifest. */
   | { readonly kind: 'manifest'; readonly path: string }
   | { readonly kind: 'nobody' }
-  /** One that e2d cannot disable, named by a clause. */
+  /** A supervisor that e2d cannot disable. `who` is a clause that describes it. */
   | { readonly kind: 'other'; readonly who: string };
 
 const manifestFolder = '/etc/kubernetes/manifests';
 
-/** The first process of a machine, or of a container, starts nobody again. */
+/** PID 1 of a machine or container does not restart the processes that it inherits. */
 const firstPid = 1;
 
-/** Finds who would start the etcd of this process and this data dir again. */
+/** Finds what would restart the etcd with this pid and data directory. */
 export async function findSupervisor(
   { pid, dataDir }: { readonly pid: number | null; readonly dataDir: string },
   signal: AbortSignal,
@@ -31,7 +31,7 @@ export async function findSupervisor(
   const parent = await parentOf(pid);
   const [, unit] = /\/system\.slice\/(?:.*\/)?([^/]+\.service)(?:\/|$)/m.exec(groups) ?? [];
   if (unit !== undefined && hasSystemd()) {
-    // A service may also have left it behind, as that of ssh does, or look after others besides.
+    // The unit may not be etcd's own: ssh leaves processes behind, and some units run several.
     const main = Number(await propertyOf(unit, 'MainPID', signal));
     const isAll = main === pid || (main === parent && (await childrenOf(parent)).length === 1);
     if (isAll) return { kind: 'unit', name: unit };
@@ -44,7 +44,7 @@ export async function findSupervisor(
   return { kind: 'other', who: `process ${parent} (${program}) has started it, and may again` };
 }
 
-/** The manifest of a static pod that names this data dir. */
+/** Finds the static pod manifest that mentions this data directory. */
 async function findManifest(dataDir: string): Promise<string | null> {
   const names = await readdir(manifestFolder).catch(() => []);
   for (const name of names.filter((one) => !one.startsWith('.'))) {
@@ -59,8 +59,8 @@ async function findManifest(dataDir: string): Promise<string | null> {
 const unitFolders = ['/etc/systemd/system', '/usr/lib/systemd/system', '/lib/systemd/system'];
 
 /**
- * Finds a unit that does not run the etcd of this data dir, and would when the machine starts, or
- * when the one that runs ends. Null when there is none.
+ * Finds an enabled unit that would start etcd on this data directory at boot, or when the running
+ * etcd exits. Returns null if there is none.
  */
 export async function findWaitingUnit(
   dataDir: string,
@@ -79,7 +79,7 @@ export async function findWaitingUnit(
   return null;
 }
 
-/** The words in the settings of a unit, and in the files that these name for etcd. */
+/** Returns the words in a unit's settings, its environment files and its etcd config file. */
 async function settingsOf(unit: string, signal: AbortSignal): Promise<readonly string[]> {
   const own = await propertyOf(unit, 'ExecStart,Environment,EnvironmentFiles', signal);
   const named = /^(\/.+) \(ignore_errors=|(?:--?config-file[= ]|ETCD_CONFIG_FILE=)([^\s;]+)/gm;
@@ -92,8 +92,8 @@ async function settingsOf(unit: string, signal: AbortSignal): Promise<readonly s
 const dependencies = 'RequiredBy,RequisiteOf,BoundBy,ConsistsOf,UpheldBy,WantedBy';
 
 /**
- * Throws `E2D_ADOPT_REFUSED` where other services need a unit, and would end with it, or want it,
- * and would start it again. Targets let go of it once it is disabled.
+ * Throws `E2D_ADOPT_REFUSED` if other services would stop with this unit, or would start it again.
+ * Targets do not count, because they drop the unit once it is disabled.
  */
 export async function refuseDependents(unit: string, signal: AbortSignal): Promise<void> {
   const units = (await propertyOf(unit, dependencies, signal)).split(/\s+/);

@@ -33,8 +33,8 @@ const endsWithinMs = 120_000;
 export const servesWithinMs = 300_000;
 
 /**
- * S14: throws `E2D_ADOPT_REFUSED` while another member is away, or none may be. A cluster of one
- * has nobody to wait for.
+ * S14: throws `E2D_ADOPT_REFUSED` if another member is down, or if stopping this one would lose
+ * quorum. A single-member cluster is allowed.
  */
 export function refuseWithoutMargin(
   name: string,
@@ -65,7 +65,7 @@ export function refuseWithoutMargin(
   );
 }
 
-/** Writes down what e2d needs to go on with this member. etcd runs on as before. */
+/** Writes the configuration that e2d needs to run this member. etcd keeps running. */
 export async function prepareAdoption(plan: AdoptionPlan, signal: AbortSignal): Promise<void> {
   const { config, owner, file, text, unit, waiting } = plan;
   if (waiting !== null) await systemctl(['disable', '--now', waiting], signal);
@@ -73,9 +73,7 @@ export async function prepareAdoption(plan: AdoptionPlan, signal: AbortSignal): 
   if (unit !== null) await setUpService(unit, { config, owner, file }, signal);
 }
 
-/**
- * Writes the process down as one that e2d looks after, so that the next e2d adopts it as it runs.
- */
+/** Writes a pid file for the running etcd, so that e2d adopts it without a restart. */
 export async function handOverProcess(
   { found: { pid, flags }, config, owner }: AdoptionPlan,
   version: string,
@@ -101,28 +99,28 @@ export async function handOverProcess(
       config.tls,
       systemClock.wallTime().getTime(),
     ),
-    // This process logs elsewhere, so an earlier etcd's last words must not explain its exit.
+    // This process logs elsewhere, so an earlier etcd's log must not be used to explain its exit.
     logOffset: (await stat(new EtcdLog(stateDir).path).catch(() => null))?.size ?? 0,
   });
   if (process.geteuid?.() !== 0) return;
   for (const path of [stateDir, pidFilePath(stateDir)]) await chown(path, owner.uid, owner.gid);
 }
 
-/** A member whose etcd is to be away for a while. */
+/** A member whose etcd is about to be stopped for a while. */
 interface Leaving {
   readonly own: EtcdEndpoint;
   readonly name: string;
-  /** Looks at its cluster anew. */
+  /** Probes its cluster again. */
   readonly look: () => Promise<ClusterSight>;
 }
 
-/** The only turn in a cluster for a restart (S14). */
+/** The cluster-wide restart lock (S14). */
 interface Turn {
-  /** Gives it back by this etcd; where that does not work, it ends by itself, only later. */
+  /** Releases the lock through this endpoint. If that fails, the lock expires later. */
   readonly giveBack: (etcd: EtcdEndpoint) => Promise<void>;
 }
 
-/** Takes the turn, if nobody else is away. Throws `E2D_ADOPT_REFUSED`. */
+/** Acquires the restart lock if no other member is down. Throws `E2D_ADOPT_REFUSED`. */
 export async function takeTurn({ own, name, look }: Leaving, signal: AbortSignal): Promise<Turn> {
   const lock = await takeLock(own, name, signal);
   const giveBack = async (etcd: EtcdEndpoint) => {
@@ -130,7 +128,7 @@ export async function takeTurn({ own, name, look }: Leaving, signal: AbortSignal
   };
   try {
     if (lock !== null) refuseUnfitLock(lock);
-    // Whoever had the turn before may have left a member that is not back yet.
+    // The member of the previous lock holder may not be back yet.
     refuseWithoutMargin(name, await look());
   } catch (problem) {
     await giveBack(own);
@@ -139,7 +137,7 @@ export async function takeTurn({ own, name, look }: Leaving, signal: AbortSignal
   return { giveBack };
 }
 
-/** S14: one without a lease keeps nobody else from a restart, and a pause forbids them all. */
+/** S14: a lock without a lease does not block other restarts, and a pause forbids all restarts. */
 function refuseUnfitLock(lock: MembershipLock): void {
   const refusal = lock.leaseId === null ? noTurns : refusePaused(lock);
   if (refusal === null) return;
@@ -152,8 +150,8 @@ function refuseUnfitLock(lock: MembershipLock): void {
 }
 
 /**
- * Waits for the lock for as long as somebody may have it who was killed. Null where that was this
- * very node.
+ * Waits for the lock, long enough for the lease of a killed holder to expire. Returns null if this
+ * node already holds it.
  */
 async function takeLock(
   own: EtcdEndpoint,
@@ -175,8 +173,8 @@ async function takeLock(
 }
 
 /**
- * Does work for which etcd is away: neither Ctrl-C nor the end of a session may leave it so. They
- * abort only the signal that the work gets, for waits on what goes on by itself.
+ * Runs work during which etcd is down. Ctrl-C or a hang-up must not leave etcd stopped, so they
+ * only abort the `waiting` signal. Use it to wait for things that finish without this command.
  */
 export async function uninterrupted(
   signal: AbortSignal,
@@ -190,12 +188,12 @@ export async function uninterrupted(
   }
 }
 
-/** For what must not be cut short, and ends within its own time-outs. */
+/** A signal that never aborts, for steps that must finish and have their own timeouts. */
 export const never = new AbortController().signal;
 
 /**
- * Disables whoever started etcd so far, for good, and resolves once etcd has ended. Throws
- * `E2D_ADOPT_UNFINISHED` where it does not end, or comes back.
+ * Permanently disables etcd's previous supervisor, and waits for etcd to exit. Throws
+ * `E2D_ADOPT_UNFINISHED` if etcd does not exit or is restarted.
  */
 export async function disableSupervisor({
   supervisor,
@@ -203,7 +201,7 @@ export async function disableSupervisor({
   config,
 }: AdoptionPlan): Promise<void> {
   if (supervisor.kind === 'unit') {
-    // systemd gives up to stop what somebody starts at the same time.
+    // systemd cancels a stop if something starts the unit at the same time.
     await systemctl(['disable', '--now', supervisor.name], never).catch((cause) => {
       throw comesBack(config.dataDir, cause);
     });
@@ -215,7 +213,7 @@ export async function disableSupervisor({
   const isThere = pid !== null && (await pidOfEtcdOn(config.dataDir)) === pid;
   if (supervisor.kind === 'nobody' && isThere) process.kill(pid, 'SIGTERM');
   const untilMs = systemClock.nowMs() + endsWithinMs;
-  // One that is started again at once is seen within that time.
+  // Several checks in a row catch an etcd that is restarted immediately.
   for (let looks = 0; looks < 4; looks += 1) {
     const isLeft = pid !== null && (await identifyProcess(pid)) !== null;
     const running = isLeft ? pid : await pidOfEtcdOn(config.dataDir);
@@ -226,7 +224,7 @@ export async function disableSupervisor({
   }
 }
 
-/** The place of a manifest that the kubelet is to read no more. */
+/** Returns the path to which a manifest is moved so that the kubelet no longer reads it. */
 export function keptManifest(path: string): string {
   return join(dirname(dirname(path)), `${basename(path)}.before-e2d`);
 }
@@ -240,12 +238,12 @@ function comesBack(dataDir: string, cause?: unknown): E2dError {
   );
 }
 
-/** Returns the error that a way was begun, and is not done. */
+/** Returns the error for an operation that was started but not completed. */
 export function unfinished(sentence: string, remedy: string, cause?: unknown): E2dError {
   return new E2dError(sentence, { code: 'E2D_ADOPT_UNFINISHED', remedy, cause });
 }
 
-/** Starts e2d as a service, unless it runs, and resolves once its etcd serves with quorum. */
+/** Starts the e2d service if it is not running, and waits until its etcd has quorum. */
 export async function startService(
   { unit, file, config, isOurs }: AdoptionPlan & { readonly unit: string },
   signal: AbortSignal,

@@ -18,7 +18,9 @@ import { nodeLines, nodeRecord } from './summary.ts';
 import { segmentBudget } from './take-segments.ts';
 import { encodeBundle, refuseTakenPath, writeBundle } from './write-bundle.ts';
 
-/** Runs `e2d inspect --bundle`. It exits with 0 once the file is written, even without a peer. */
+/**
+ * Runs `e2d inspect --bundle`. Exits with 0 once the file is written, even if peers are missing.
+ */
 export async function createBundle(invocation: Invocation): Promise<number> {
   refuseWrongFlags(invocation);
   const path = String(ownFlag('bundle', invocation));

@@ -7,7 +7,7 @@ import { takeSegments } from './take-segments.ts';
 /** One node's part of a bundle, before its event log is read. */
 export interface NodePart extends Omit<BundleNode, 'headline' | 'status' | 'segments'> {
   readonly status: StatusReport | null;
-  /** Null if the node's files are out of reach. */
+  /** Null if the node's files are not accessible. */
   readonly eventLog: {
     readonly names: readonly string[];
     readonly read: (name: string) => Promise<Buffer>;
@@ -45,7 +45,7 @@ export async function withSegments(part: NodePart, budgetBytes: number): Promise
 
 const endpoint = z.object({ host: z.string(), port: z.int().min(1).max(65_535) });
 
-/** The fields of a redacted configuration that the collection needs. Any version wrote them. */
+/** The fields of a redacted configuration that collection needs. Any e2d version may write it. */
 const settingsSchema = z
   .object({
     dataDir: z.string(),

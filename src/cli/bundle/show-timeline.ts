@@ -44,7 +44,7 @@ export async function showTimeline(
   }
 }
 
-/** The other views keep their output as it is, so these go to standard error. */
+/** These warnings go to standard error, so that the output of the other views does not change. */
 export function bundleWarnings(bundles: readonly OpenBundle[]): readonly string[] {
   return bundles
     .flatMap(({ nodes }) => nodes)

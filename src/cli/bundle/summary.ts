@@ -2,7 +2,7 @@ import { harmless } from '../../errors/shown.ts';
 import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
 import { countOf } from '../output/amounts.ts';
 
-/** Says what a bundle holds of a node, and what is missing. */
+/** Describes what a bundle contains for a node, and what is missing. */
 export function nodeLines(node: BundleNode): readonly string[] {
   const { name, source, headline, segments, etcdLog, warnings } = node;
   const events = countOf(segments.length, 'event log segment');
@@ -15,7 +15,7 @@ export function nodeLines(node: BundleNode): readonly string[] {
   ].map(harmless);
 }
 
-/** The same as JSON. */
+/** The JSON form of `nodeLines`. */
 export function nodeRecord(node: BundleNode): object {
   return {
     name: node.name,

@@ -14,8 +14,8 @@ import { type NodeAddress, placeOf, type RemoteNode } from './remote-node.ts';
 import { fits, maybeNumber, maybeText, type Shape } from './shape.ts';
 
 /**
- * Asks the e2d of a state dir, or one on another machine, for its status. Throws as `askNode` does,
- * and `E2D_CONTROL_MISMATCH`.
+ * Gets the status of a local or remote e2d. Throws `E2D_CONTROL_MISMATCH` and the errors of
+ * `askNode`.
  */
 export async function askStatus(node: NodeAddress, options: AskOptions): Promise<StatusReport> {
   const report = await askNode(wayTo(node), { method: 'status' }, options);
@@ -23,13 +23,13 @@ export async function askStatus(node: NodeAddress, options: AskOptions): Promise
   throw otherVersion(node);
 }
 
-/** A missing e2d fails at once. One on a busy machine must not be mistaken for it. */
+/** A missing e2d fails immediately, so the timeout can be long enough for a busy machine. */
 const answerWithinMs = 5_000;
 
 /**
- * Asks the e2d that runs here what it was started with, so that nobody has to repeat it: its store,
- * the address of its etcd. Null when none answers. Throws `E2D_CONTROL_DENIED` where one runs that
- * this user may not ask: what it would say must not be guessed.
+ * Gets the status of the local e2d, so that the operator need not repeat settings such as its
+ * backup store or etcd address. Returns null if no e2d answers. Throws `E2D_CONTROL_DENIED` if this
+ * user may not query it, because its settings must not be guessed.
  */
 export async function askHere(stateDir: string): Promise<StatusReport | null> {
   return askStatus(stateDir, { timeoutMs: answerWithinMs }).catch((problem) => {
@@ -54,8 +54,8 @@ const logPositionShape = {
 } satisfies Shape<LogPosition>;
 
 /**
- * Has a node ask its etcd at this moment how far the cluster has come. Returns null when there is
- * no answer: then the latest writes are not known.
+ * Asks a node to read the cluster's current log position from its etcd. Returns null if there is no
+ * answer, in which case the latest writes are unknown.
  */
 export async function askLogPosition(
   node: NodeAddress,
@@ -86,9 +86,7 @@ const comparisonShape = {
   },
 } satisfies Shape<MemberComparison>;
 
-/**
- * Has a node ask every member of its cluster. Throws as `askNode` does, and `E2D_CONTROL_MISMATCH`.
- */
+/** Asks a node to query every member. Throws `E2D_CONTROL_MISMATCH` and the errors of `askNode`. */
 export async function askMembers(
   node: NodeAddress,
   { isBrief, ...options }: AskOptions & { readonly isBrief?: boolean },
@@ -100,8 +98,9 @@ export async function askMembers(
 }
 
 /**
- * Returns the reason why a node would refuse an order now, so that no operator has to confirm it in
- * vain. Returns null when the node would not refuse, or does not say: the order itself decides.
+ * Asks why a node would refuse a restore request now, so that the operator is not asked to confirm
+ * it needlessly. Returns null if the node would accept it or does not answer. The node checks the
+ * real request again.
  */
 export async function askObstacle(
   node: NodeAddress,
@@ -124,7 +123,7 @@ const restoreDiskShape = {
   },
 } satisfies Shape<RestoreDisk>;
 
-/** Returns null if the node does not say, as with older versions. It checks the space later. */
+/** Returns null if the node does not answer, as with older versions. It checks disk space later. */
 export async function askRestoreDisk(
   node: NodeAddress,
   options: AskOptions,
@@ -159,8 +158,8 @@ const receiptShape = {
 } satisfies Shape<WrittenReceipt>;
 
 /**
- * Returns the receipt that a node has written of the restore that began its lineage. Returns null
- * when there is none, or no answer.
+ * Returns the node's receipt for the restore that started its lineage. Returns null if there is no
+ * receipt or no answer.
  */
 export async function askReceipt(
   node: NodeAddress,
@@ -171,11 +170,11 @@ export async function askReceipt(
 }
 
 export interface InspectionOptions extends AskOptions {
-  /** Only what happened after the step with this number; absent for all that is kept. */
+  /** Returns only what happened after this step number. If absent, returns all retained history. */
   readonly since?: number;
 }
 
-/** Asks for the live chart. Throws as `askNode` does, and `E2D_CONTROL_MISMATCH`. */
+/** Gets the live statechart. Throws `E2D_CONTROL_MISMATCH` and the errors of `askNode`. */
 export async function askInspection(
   node: NodeAddress,
   { since, ...options }: InspectionOptions,
@@ -189,12 +188,12 @@ export async function askInspection(
   throw otherVersion(node);
 }
 
-/** Returns the address that `askNode` takes: for a state dir, the control socket in it. */
+/** Returns the address for `askNode`. For a state directory, that is its control socket. */
 export function wayTo(node: NodeAddress): string | RemoteNode {
   return typeof node === 'string' ? controlSocketOf(node) : node;
 }
 
-/** Tells whether the e2d there is too old to know the method. */
+/** Checks whether the node's e2d is too old to support the method. */
 function isTooOld(error: unknown): boolean {
   return (
     error instanceof E2dError &&

@@ -4,7 +4,7 @@ import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 import { type NodeAddress, nodeAddressOf } from './remote-node.ts';
 
-/** The node that a command asks, and the longest wait for its answer. */
+/** The node that a command queries, and the timeout for its answer. */
 interface AskedNode {
   readonly node: NodeAddress;
   readonly timeoutMs: number;
@@ -12,8 +12,8 @@ interface AskedNode {
 }
 
 /**
- * Finds the node that a command asks, by its flags and the configuration of this machine. Throws as
- * `loadValues` and `nodeAddressOf` do.
+ * Selects the node from the command's flags and the local configuration. Throws the errors of
+ * `loadValues` and `nodeAddressOf`.
  */
 export async function askedNode(invocation: Invocation): Promise<AskedNode> {
   const { command, flags } = invocation;

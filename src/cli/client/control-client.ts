@@ -13,38 +13,35 @@ import { examineSocket } from './control-socket.ts';
 import { connectTo, remoteFault } from './remote-connection.ts';
 import { placeOf, type RemoteNode } from './remote-node.ts';
 
-/**
- * The longest answer that is read, in bytes: longer than any real one, so that a wrong socket
- * cannot fill the memory.
- */
+/** In bytes. Larger than any real answer, and stops a wrong socket from exhausting memory. */
 const longestAnswer = 16 * 1024 * 1024;
 
 export interface ControlRequest {
   readonly method: string;
-  /** For `inspect`: only what happened after the step with this number. */
+  /** For `inspect`: return only what happened after this step number. */
   readonly since?: number;
   /** For `bundle`: how far back to collect, or else the event log segment to send. */
   readonly sinceMs?: number;
   readonly segment?: string;
-  /** For `preflight`: the launches of etcd to check. */
+  /** For `preflight`: the etcd launches to check. */
   readonly launches?: LaunchPlan;
-  /** For `restore`: what an operator asks for. */
+  /** For `restore`: the operator's request. */
   readonly order?: RestoreOrder;
-  /** For `restore`: the revisions that it is known to leave behind, for the receipt. */
+  /** For `restore`: the revisions known to be discarded, which go into the receipt. */
   readonly leftBehind?: RestoreReceipt['leftBehind'];
 }
 
 export interface AskOptions {
   readonly timeoutMs: number;
-  /** Gives up at once; the promise is then rejected with the signal's reason. */
+  /** Cancels the request immediately. The promise rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * Asks an e2d, behind the control socket at this path or on another machine, and returns its
- * result. The request is one line of JSON, and so is the answer: `{"result": ...}` or `{"error":
- * {"message", "remedy"?, "code"?}}`. Throws an `E2dError` with a sentence of its own for each way
- * this can fail. Nothing is sent before it is known who answers.
+ * Sends a request to a local control socket or a remote e2d, and returns the result. Request and
+ * response are one line of JSON each. The response is `{"result": ...}` or `{"error": {"message",
+ * "remedy"?, "code"?}}`. Each kind of failure throws its own `E2dError`. Nothing is sent until the
+ * other side's identity is verified.
  */
 export async function askNode(
   node: string | RemoteNode,
@@ -83,7 +80,7 @@ export async function askNode(
 interface Way {
   readonly place: string;
   readonly opened: () => Socket;
-  /** The socket event after which it is known who answers. */
+  /** The socket event after which the other side's identity is verified. */
   readonly ready: 'connect' | 'secureConnect';
   readonly fault: (place: string, cause: NodeJS.ErrnoException) => E2dError;
 }
@@ -132,8 +129,8 @@ function parse(line: string, socketPath: string): object {
 }
 
 /**
- * Returns the error for a state dir on a disk that is not mounted: an e2d that waits for it has no
- * socket there (S1). Null when no disk is known to be missing.
+ * Returns the error for a state directory on an unmounted disk. An e2d that waits for the disk has
+ * no socket there (S1). Returns null if no disk is known to be missing.
  */
 async function lacksDisk(
   socketPath: string,
@@ -152,7 +149,7 @@ async function lacksDisk(
   });
 }
 
-/** Returns the error for an e2d that has left word of why it ended; null where there is none. */
+/** Returns the error for an e2d that recorded why it exited, or null if there is no such record. */
 async function hasEnded(
   socketPath: string,
   cause: NodeJS.ErrnoException,
@@ -168,7 +165,7 @@ async function hasEnded(
   const first = problem === null ? '' : `${problem.remedy ?? 'Its log says more.'} `;
   return new E2dError(`No e2d runs with this state dir: ${ended}`, {
     code: 'E2D_NOT_RUNNING',
-    // A start that fails in its configuration has no state dir yet to leave word in.
+    // A start that fails on its configuration has no state directory to record the failure in.
     remedy:
       `${first}Start it again with ${howToStart}. If somebody has tried since, the log of e2d ` +
       'says why that failed.',
@@ -249,7 +246,7 @@ function refused(error: unknown): E2dError {
     : new E2dError(sentence, { code: 'E2D_CONTROL_REFUSED', ...why });
 }
 
-/** The codes of errors that may pass: e2d waits, is being started again, or is busy. */
+/** Codes of transient errors: e2d is waiting, restarting or busy. */
 const passing: ReadonlySet<string> = new Set([
   'E2D_NOT_READY',
   'E2D_NOT_RUNNING',
@@ -257,7 +254,7 @@ const passing: ReadonlySet<string> = new Set([
   'E2D_CONTROL_TIMEOUT',
 ]);
 
-/** Tells whether a node that has not answered may do so later; everything else is a mistake. */
+/** Checks whether a request may succeed later. Retrying does not help with other errors. */
 export function mayAnswerLater(problem: unknown): problem is E2dError {
   return problem instanceof E2dError && passing.has(problem.code);
 }

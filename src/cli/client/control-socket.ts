@@ -4,16 +4,16 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 
 /**
- * Checks that a control socket can be trusted before anything is sent to it: one that another user
- * has put there must learn nothing. Returns the token that its e2d asks for; null when there is
- * none, as with earlier versions. Throws `E2D_CONTROL_UNTRUSTED`, or the error of the system.
+ * Checks that a control socket is trustworthy, so that nothing is sent to one that another user
+ * created. Returns the token that its e2d requires, or null if there is none, as with older
+ * versions. Throws `E2D_CONTROL_UNTRUSTED` or a system error.
  */
 export async function examineSocket(path: string): Promise<{ readonly token: string | null }> {
   const folder = dirname(path);
   const [socket, around] = [await lstat(path), await stat(folder)];
   const ownUid = process.geteuid?.() ?? 0;
   const trusted = [ownUid, 0];
-  // Root may look after an e2d that runs as another user, whose folder that is.
+  // Root may manage an e2d that runs as the user who owns the directory.
   if (ownUid === 0) trusted.push(around.uid);
   if (!trusted.includes(around.uid)) throw untrusted(`${folder} belongs to user ${around.uid}`);
   if ((around.mode & 0o022) !== 0) throw untrusted(`others may write to ${folder}`);

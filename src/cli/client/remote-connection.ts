@@ -5,13 +5,13 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { RemoteNode } from './remote-node.ts';
 
 /**
- * Connects over TLS. Trusts only certificates of the given authority, for the host that was asked
- * for. Throws `E2D_TLS_FILE`.
+ * Connects over TLS. Trusts only certificates that the given CA issued for the requested host.
+ * Throws `E2D_TLS_FILE`.
  */
 export function connectTo({ host, port, ca, certificate, key }: RemoteNode): TLSSocket {
   const shown = { ca, cert: certificate, key, minVersion: 'TLSv1.2' } as const;
   try {
-    // An authority that holds no certificate would have Node trust every public one instead.
+    // If the CA file held no certificate, Node.js would trust every public CA instead.
     new X509Certificate(ca);
     return connect({ host, port, ...shown, ...(isIP(host) === 0 ? { servername: host } : {}) });
   } catch (cause) {
@@ -26,7 +26,7 @@ export function connectTo({ host, port, ca, certificate, key }: RemoteNode): TLS
   }
 }
 
-/** Turns the failure of a TLS connection into an error with a sentence for a person. */
+/** Converts a failed TLS connection into an error for the operator. */
 export function remoteFault(place: string, cause: NodeJS.ErrnoException): E2dError {
   const { code = '' } = cause;
   if (code === 'ECONNREFUSED') {

@@ -11,7 +11,7 @@ import { readTlsFile } from '../../errors/tls-file.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 
-/** An e2d on another machine, with the certificates and the key to connect to it, all PEM. */
+/** An e2d on another machine, with the PEM certificates and key needed to connect to it. */
 export interface RemoteNode {
   readonly host: string;
   readonly port: number;
@@ -20,10 +20,10 @@ export interface RemoteNode {
   readonly key: Buffer;
 }
 
-/** The state dir of the node on this machine, or a node on another machine. */
+/** The state directory of the local node, or a remote node. */
 export type NodeAddress = string | RemoteNode;
 
-/** The flags of commands that ask a node: the one on this machine, or another. */
+/** Flags that let a command query a remote node instead of the local one. */
 export const remoteFlags = {
   endpoint: option(address, {
     group: 'TLS',
@@ -40,7 +40,7 @@ export const remoteFlags = {
   'client-key': option(file, { group: 'TLS', help: 'private key of --client-cert' }),
 };
 
-/** Returns the node that a command is about. Throws `E2D_BAD_CONFIG` and `E2D_TLS_FILE`. */
+/** Returns the node that a command targets. Throws `E2D_BAD_CONFIG` and `E2D_TLS_FILE`. */
 export async function nodeAddressOf(
   invocation: Invocation,
   values: OptionValues,
@@ -67,7 +67,7 @@ export async function nodeAddressOf(
   };
 }
 
-/** Returns the name of a node for a sentence: its path, or its host and port. */
+/** Names a node in a message: by its path, or by its host and port. */
 export function placeOf(node: NodeAddress): string {
   return typeof node === 'string' ? node : hostPort(node.host, node.port);
 }

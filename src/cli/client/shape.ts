@@ -1,9 +1,8 @@
 import type { StateValue } from 'xstate';
 
 /**
- * The description of all values of a type. It is complete by construction: it does not compile when
- * a field is left out that every version sends. It is used instead of zod because `e2d status`
- * must start without loading a package.
+ * A runtime schema for a type. It fails to compile if it omits a field that every version sends. It
+ * replaces zod here because `e2d status` must start without loading a package.
  */
 export type Shape<T> = [T] extends [string]
   ? 'text'
@@ -44,12 +43,12 @@ export type AnyShape =
 export const maybeText = { maybe: 'text' } as const;
 export const maybeNumber = { maybe: 'number' } as const;
 
-/** Tells whether a value has a shape. The value may have more fields than the shape. */
+/** Checks whether a value matches a shape. Extra fields are allowed. */
 export function fits<T>(value: unknown, shape: Shape<T> & AnyShape): value is T {
   try {
     return fitsAll(value, shape);
   } catch (error) {
-    // It nests deeper than anything that e2d sends.
+    // The value is nested more deeply than anything that e2d sends.
     if (error instanceof RangeError) return false;
     throw error;
   }

@@ -24,8 +24,8 @@ const answerSchema = z.object({
 const checkWithinMs = 11 * 60_000;
 
 /**
- * Has the node's e2d run the preflight, because only it knows its flags, binaries and data. If it
- * cannot be asked, the request goes ahead: each node repeats these checks before it stops etcd.
+ * Runs the preflight in the node's e2d, because only it knows its flags, binaries and data. If it
+ * is unreachable, the request proceeds: each node repeats these checks before it stops etcd.
  */
 export async function checkNode(
   launches: LaunchPlan,

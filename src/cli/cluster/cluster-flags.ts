@@ -1,5 +1,5 @@
 import { remoteFlags } from '../client/remote-node.ts';
 import { ownEtcd, whichNode } from '../common-flags.ts';
 
-/** The flags to reach a cluster through the node of this machine, or through another. */
+/** Flags to reach a cluster through the local node or a remote one. */
 export const clusterFlags = { ...ownEtcd, endpoint: remoteFlags.endpoint, ...whichNode };

@@ -6,7 +6,7 @@ import type { Command } from '../command.ts';
 import { json } from '../common-flags.ts';
 import { clusterFlags } from './cluster-flags.ts';
 
-/** A pause that nobody ends must end by itself, before it is forgotten. */
+/** A pause must expire, in case the operator forgets to resume. */
 const lengthKind: Kind<number> = {
   allowed: 'a duration from 1s to 1d, such as 30m or 2h',
   placeholder: 'DURATION',
@@ -16,7 +16,7 @@ const lengthKind: Kind<number> = {
   },
 };
 
-/** `heartbeat-interval=300 quota-backend-bytes=`: an empty value takes a flag back. */
+/** Parses `heartbeat-interval=300 quota-backend-bytes=`. An empty value unsets the flag. */
 const sharedFlags: Kind<Readonly<Record<string, string>>> = {
   allowed: 'flags of etcd without dashes, such as "heartbeat-interval=300"',
   placeholder: 'FLAG=VALUE',
@@ -30,7 +30,7 @@ const sharedFlags: Kind<Readonly<Record<string, string>>> = {
 
 const reasonKind = matching(/^\P{Cc}{1,200}$/u, 'one line of at most 200 characters', 'TEXT');
 
-/** For commands that show steps, ask, and may wait. */
+/** Flags of commands that show a plan, ask for confirmation, and can wait. */
 const asked = {
   'dry-run': option(toggle, {
     group: 'Output',
@@ -40,7 +40,7 @@ const asked = {
   yes: option(toggle, { group: 'Output', help: 'do not ask' }),
 };
 
-/** The family of `e2d cluster`, in the order of help. */
+/** The `e2d cluster` subcommands, in the order that help lists them. */
 export const clusterCommands: readonly Command[] = [
   {
     words: ['cluster', 'show'],

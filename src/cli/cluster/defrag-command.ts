@@ -4,7 +4,6 @@ import type { Command } from '../command.ts';
 import { json } from '../common-flags.ts';
 import { clusterFlags } from './cluster-flags.ts';
 
-/** `e2d defrag` */
 export const defragCommand: Command = {
   words: ['defrag'],
   summary: 'give what is free in the databases back to the disks, one member after the other',

@@ -32,9 +32,9 @@ import { type Reached, throughQuorum } from './through-quorum.ts';
 
 /** What `--json` prints. */
 interface DefragmentationReport {
-  /** The databases as they were found, in the order in which they are defragmented. */
+  /** The databases before defragmentation, in the order in which they are processed. */
   readonly databases: readonly MemberDatabase[];
-  /** Those that were defragmented; empty for a dry run. */
+  /** The members that were defragmented. Empty for a dry run. */
   readonly done: readonly Defragmented[];
   /** The blockers and warnings of the preflight. */
   readonly findings: readonly Finding[];
@@ -96,7 +96,7 @@ function databaseLines(databases: readonly MemberDatabase[]): readonly string[] 
   return table(['MEMBER', 'DATABASE', 'IN USE', 'GIVES BACK', 'STALLS FOR'], rows);
 }
 
-/** Where live data takes up most of the quota, no defragmentation helps for long. */
+/** If live data takes up most of the quota, defragmentation helps only briefly. */
 async function liveDataLines({ etcd, bounds }: Reached): Promise<readonly string[]> {
   const room = await etcd.room(bounds).catch(() => null);
   if (room === null || isComfortable(room)) return [];
@@ -108,7 +108,7 @@ async function liveDataLines({ etcd, bounds }: Reached): Promise<readonly string
   ];
 }
 
-/** Returns the databases of the members that are named or, where none is, those worth a stall. */
+/** Returns the named members' databases or, without names, those with much space to free. */
 async function databasesMeant(
   databases: readonly MemberDatabase[],
   names: readonly string[],
@@ -166,7 +166,7 @@ function carryOut(
 ): Promise<DefragmentationOutcome> {
   return defragment(deps, {
     memberIds: meant.map(({ memberId }) => memberId),
-    // What somebody has agreed to, though clients write on meanwhile.
+    // Stay near the stall that the operator confirmed, although clients keep writing.
     maxStallMs: 2 * longestOf(meant),
     onBegin: ({ name, expectedMs }) =>
       tell([`${name} is at work, for about ${formatDuration(expectedMs)}.`]),

@@ -24,13 +24,13 @@ const documentSchema = z.strictObject({
     .default(null),
 });
 
-/** What the cluster is to be, as a person edits it. */
+/** The desired state of the cluster, as the operator edits it. */
 interface Wanted {
   readonly size: number;
   readonly etcd: EtcdSettings['flags'];
 }
 
-/** Opens what the cluster is to be in an editor, and orders what was changed there. */
+/** Opens the cluster's desired state in an editor, and requests the changes made there. */
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   return inSession(invocation, (session) =>
@@ -60,7 +60,7 @@ const head = `# What the cluster is to be. What you change here is shown as step
 # "size" is the number of members: 1, 3, 5 or 7. "etcd" has flags for every member, without dashes.
 `;
 
-/** An editor that somebody names may do without a terminal; `vi` would wait for ever. */
+/** An editor named by the user may work without a terminal, but `vi` would hang. */
 function editorIn(env: Readonly<Record<string, string | undefined>>): string {
   const named = env['VISUAL'] || env['EDITOR'];
   if (named) return named;

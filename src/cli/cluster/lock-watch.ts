@@ -6,7 +6,7 @@ import { parseHolder } from '../../etcd/membership/membership-lock.ts';
 /** An ordinary step releases the lock sooner, and is not worth a message. */
 const quietMs = 15_000;
 
-/** Explains a `--wait` that stalls on the membership lock, which outlives a holder that dies. */
+/** Explains a `--wait` that is blocked by the membership lock, which outlives a dead holder. */
 export class LockWatch {
   readonly #print: (text: string) => void;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -17,7 +17,7 @@ export class LockWatch {
     this.#clock = clock;
   }
 
-  /** Call this at each poll. Prints one message for each lock that stays. Never rejects. */
+  /** Call this at each poll. Prints one message for each long-held lock. Never rejects. */
   async check(members: readonly EtcdEndpoint[], bounds: CallOptions): Promise<void> {
     const read = members.map(async (etcd) => ({ etcd, lock: await etcd.get(lockKey, bounds) }));
     const found = await Promise.any(read).catch(() => null);

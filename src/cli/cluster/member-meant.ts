@@ -3,7 +3,7 @@ import { memberName } from '../../../machines/quorum.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { KnownHere } from './through-quorum.ts';
 
-/** Finds the member by its name, or else that of the node here. Throws `E2D_UNKNOWN_MEMBER`. */
+/** Finds a member by name. Defaults to this node's own member. Throws `E2D_UNKNOWN_MEMBER`. */
 export function memberMeant(
   name: string | undefined,
   members: readonly Member[],

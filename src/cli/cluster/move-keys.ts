@@ -12,8 +12,9 @@ import { checkNode } from './check-node.ts';
 import type { Reached } from './through-quorum.ts';
 
 /**
- * Has the keys of a cluster go on in a new one, of a version that etcd has no way to. The nodes do
- * it, as when a cluster goes back to a snapshot: this command shows, asks, orders and watches.
+ * Copies all keys into a new cluster, for a version that etcd cannot migrate to in place. The nodes
+ * do the work, as in a restore. This command shows the plan, asks for confirmation, sends the
+ * request and follows its progress.
  */
 export async function moveKeys(
   { from, to, why }: NoWay,

@@ -5,14 +5,14 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { type Clock, systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
-/** A node can report for a moment that it needs an operator, for example while peers restart. */
+/** A node can briefly report that it needs an operator, for example while peers restart. */
 const confirmMs = 5_000;
 /** A missing node may be rebooting or about to be started, and lost quorum may return. */
 const graceMs = 60_000;
 /** An autoscaler often needs several minutes to start a machine. */
 const newMachineMs = 15 * 60_000;
 
-/** S28: ends `--wait` with the reason once only an operator can let the request continue. */
+/** S28: ends `--wait` with the reason when the request cannot continue without an operator. */
 export class OperatorWatch {
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #since = new Map<number, number>();
@@ -53,7 +53,7 @@ export class OperatorWatch {
 }
 
 function ownWait({ node, waitingFor, needsOperator, peers, next }: StatusReport): Finding | null {
-  // A node whose member has left stands by, but it does not hold up the cluster.
+  // A node whose member was removed is on standby, and does not block the cluster.
   const standsBy = node.state.includes('deciding') && peers.some(runsWithQuorum);
   if (!needsOperator || standsBy) return null;
   const cause = `${node.name}: ${waitingFor?.sentence ?? next}`.replace(/\.?$/, '.');
@@ -72,13 +72,13 @@ function clusterWait({ pause, peers, members }: StatusReport): Finding | null {
     : blocker(`etcd on ${stuck.name} is down.`, `Run "e2d status" on ${stuck.name} for the cause.`);
 }
 
-/** Returns a finding if a member has no live e2d, which alone could restart or repair it. */
+/** Returns a finding if a member has no running e2d to restart or repair it. */
 export function unmanagedMember(report: StatusReport | null, leaving?: string): Finding | null {
   if (report === null) return null;
   const live = report.peers.filter(({ liveness }) => liveness === 'alive');
   const names = report.members
     .filter(({ id, name }) => id !== report.etcd.memberId && name !== '' && name !== leaving)
-    // A healthy member needs no e2d for another one to leave.
+    // Removing one member does not require e2d on the other members, if they are healthy.
     .filter(({ health }) => leaving === undefined || health !== 'healthy')
     .filter(({ name }) => !live.some((peer) => peer.name === name))
     .map(({ name }) => name);

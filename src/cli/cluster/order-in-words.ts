@@ -20,7 +20,7 @@ export function orderInWords(
   return `${at}  ${by}: ${what}${outcome === undefined ? '' : end[outcome]}`;
 }
 
-/** Names the order about the same thing that is under way, for it may be somebody else's. */
+/** Describes an active request of the same kind, because another operator may have made it. */
 export function underWayInWords(
   orders: readonly ClusterOrder[],
   about?: 'settings',

@@ -23,17 +23,17 @@ import { type Awaited, restartsInWords, untilRestarted, withRestarts } from './r
 import type { Reached } from './through-quorum.ts';
 
 export interface Change extends Pick<SettingsOrder, 'what' | 'changed' | 'since'> {
-  /** Sentences on what is changed, before those on the restarts that it costs. */
+  /** Lines that describe the change. They are printed before the list of restarts. */
   readonly told?: readonly string[];
-  /** What is told apart from an order of somebody else; absent for a restart. */
+  /** The values to wait for, used to detect a conflicting request. Absent for a plain restart. */
   readonly awaited?: Omit<Awaited, 'edition'>;
-  /** What somebody has to agree to; null where it harms nobody. */
+  /** The confirmation prompt, or null if the change is harmless. */
   readonly question?: string | null;
 }
 
 /**
- * Shows what a change of the settings of every etcd costs, asks, orders it, and waits where that is
- * wanted.
+ * Changes the etcd settings of every member: shows the restarts needed, asks for confirmation,
+ * sends the request, and waits if `--wait` is given.
  */
 export async function orderChange(
   {
@@ -100,8 +100,8 @@ export async function orderChange(
 }
 
 /**
- * Returns the change itself or, where it changes nothing, one that has those members restart whose
- * etcd did not start with these settings: what was in the way may be gone.
+ * Returns the change as it is, unless it changes nothing. In that case, returns one that restarts
+ * the members whose etcd failed to start with these settings, since the cause may be fixed.
  */
 async function againWhereRefused(
   changed: SettingsOrder['changed'],

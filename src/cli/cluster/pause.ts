@@ -14,7 +14,7 @@ import { inSession } from '../session.ts';
 import { callerOf } from './caller.ts';
 import { throughQuorum } from './through-quorum.ts';
 
-/** Whoever has the lock on membership has it for a minute at most. */
+/** The membership lock is held for at most a minute. */
 const waitMs = { atMost: 90_000, betweenLooks: 500 };
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -59,8 +59,8 @@ function sentenceOn({ lastsMs }: PauseOrder, { replaced }: BegunPause): string {
 }
 
 /**
- * Waits until a lock on membership is given back. Whoever took it before the pause does not know of
- * that, and may still change or restart a member, maybe the very one that is asked here.
+ * Waits until the membership lock is released. A node that took it before the pause does not know
+ * about the pause. It may still change or restart a member, even the one queried here.
  */
 async function isReleased(
   etcd: EtcdEndpoint,

@@ -3,7 +3,6 @@ import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
 import { clusterFlags } from './cluster-flags.ts';
 
-/** `e2d restart` */
 export const restartCommand: Command = {
   words: ['restart'],
   summary: 'restart etcd on one member, or on all of them, one after the other',

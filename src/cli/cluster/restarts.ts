@@ -20,7 +20,7 @@ import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
 import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
 
-/** Says which members restart their etcd for what a record orders, one by one, and at what risk. */
+/** Describes which members restart for the requested settings, in what order, and at what risk. */
 export async function restartsInWords(
   record: ClusterRecord,
   { etcd, bounds, known: { endpoints } }: Reached,
@@ -56,7 +56,7 @@ export async function restartsInWords(
   ];
 }
 
-/** Returns settings with the number of an order to restart for the members that it means. */
+/** Returns settings that ask the members in `meant` to restart, by storing the request number. */
 export function withRestarts(
   before: EtcdSettings,
   {
@@ -74,18 +74,18 @@ export function withRestarts(
 
 const lookEveryMs = 1_000;
 
-/** What is waited for. */
+/** The request that `--wait` waits for. */
 export interface Awaited {
-  /** The number of the order. */
+  /** The request number. */
   readonly edition: number;
-  /** The flags that it is about; an empty value takes one back. */
+  /** The flags that the request changes. An empty value unsets a flag. */
   readonly flags?: EtcdSettings['flags'];
   readonly version?: string;
 }
 
 /**
- * Shows which members run as ordered, until all do, or until somebody wants one of the flags
- * otherwise. What was ordered goes on without this.
+ * Shows progress until every member runs with the requested settings, or until another request
+ * changes one of the flags. The request continues even if this command exits.
  */
 export async function untilRestarted(
   { edition, flags = {}, version }: Awaited,

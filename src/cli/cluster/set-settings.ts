@@ -19,7 +19,7 @@ const quotaFlag = 'quota-backend-bytes';
 const ofQuota = defaultFlags.find(({ spellings }) => spellings[0]?.flag === quotaFlag);
 const defaultQuota = ofQuota?.value ?? '0';
 
-/** Orders flags that every member's etcd is to run with. An empty value takes a flag back. */
+/** Requests etcd flags for every member. An empty value unsets a flag. */
 export async function setSettings(
   changes: Flags,
   invocation: Invocation,
@@ -38,7 +38,7 @@ export async function flagChange(
   const { record } = await readOrders(reached.etcd, reached.bounds);
   const flags = withChanges(settingsOrdered(record).flags, changes);
   const quota = changes[quotaFlag];
-  // Whoever takes it back has e2d's own again.
+  // Unsetting the quota restores e2d's default.
   const refusal =
     quota === undefined ? null : refuseQuota(quota || defaultQuota, await largestDatabase(reached));
   refuseBadSettings(flags, refusal, invocation);

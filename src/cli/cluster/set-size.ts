@@ -28,7 +28,7 @@ import { underWayInWords } from './order-in-words.ts';
 import { standingBy } from './standing-by.ts';
 import type { Bounds, KnownHere, Reached } from './through-quorum.ts';
 
-/** Orders a number of members: shows the steps, asks, and waits where that is wanted. */
+/** Requests a cluster size: shows the steps, asks for confirmation, and waits with `--wait`. */
 export async function setSize(
   size: number,
   invocation: Invocation,
@@ -53,7 +53,7 @@ export async function setSize(
   if (isOn('wait', invocation)) await untilReached(size, known, { bounds, terminal });
 }
 
-/** For a command that changes settings first: it must not stop halfway at a known blocker. */
+/** Checks the size up front, so that a command that also changes settings does not stop halfway. */
 export async function refuseBlockedSize(size: number, { etcd, bounds, known }: Reached) {
   const { record } = await readOrders(etcd, bounds);
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
@@ -108,7 +108,7 @@ async function askFor(size: number, invocation: Invocation, signal: AbortSignal)
 
 const lookEveryMs = 1_000;
 
-/** Shows each step as it is done. What was ordered goes on without this command. */
+/** Shows each step as it completes. The request continues even if this command exits. */
 async function untilReached(
   size: number,
   { everywhere: asked, askAgain }: KnownHere,
@@ -118,7 +118,7 @@ async function untilReached(
   const watch = new OperatorWatch();
   const lock = new LockWatch(terminal.err);
   for (;;) {
-    // Any of them may be the one that leaves.
+    // Query every member, because any of them may be the one that is removed.
     const found = await Promise.any(asked.map((etcd) => look(etcd, bounds))).catch(() => null);
     if (found !== null) {
       const { record, members } = found;

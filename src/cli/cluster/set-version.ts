@@ -9,8 +9,8 @@ import { type Change, orderChange } from './order-settings.ts';
 import type { Reached } from './through-quorum.ts';
 
 /**
- * Requests a version of etcd for every member. Flags that change with it go into the same request,
- * because they may suit only the new version. Throws as `planVersion` does.
+ * Requests an etcd version for every member. Flag changes go into the same request, because they
+ * may be valid only for the new version. Throws the errors of `planVersion`.
  */
 export async function setVersion(
   { asked, flags }: { readonly asked: string; readonly flags: Change | undefined },
@@ -45,7 +45,7 @@ export async function setVersion(
   await orderChange(change, invocation, session, reached);
 }
 
-/** Sentences on what can be taken back, and until when. */
+/** Describes whether the version change can be rolled back, and until when. */
 function wayBack(from: string, to: string): readonly string[] {
   const [before, after] = [minorOf(from), minorOf(to)];
   if (before === after) return [];

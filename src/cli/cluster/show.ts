@@ -45,7 +45,7 @@ export async function run(invocation: Invocation): Promise<number> {
   );
 }
 
-/** Says how many members a cluster is to have, and has; the drain script of BOSH reads it. */
+/** Describes the desired and actual cluster size. The BOSH drain script parses this text. */
 export function inWords({ record }: OrderedMembers, members: readonly Member[]): readonly string[] {
   const names = members.map(memberName).toSorted();
   const size = seatsOf(record);

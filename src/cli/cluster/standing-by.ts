@@ -2,7 +2,7 @@ import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { isBeside } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 
-/** The nodes that would join, by what the e2d here hears in gossip; it may be one itself. */
+/** Returns the standby nodes that could join, according to gossip. May include the queried node. */
 export function standingBy(
   report: StatusReport | null,
   members: readonly Member[],

@@ -4,7 +4,6 @@ import type { Command } from '../command.ts';
 import { json } from '../common-flags.ts';
 import { clusterFlags } from './cluster-flags.ts';
 
-/** `e2d switchover` */
 export const switchoverCommand: Command = {
   words: ['switchover'],
   summary: 'hand the leadership of etcd to another member, before work on the leader’s machine',

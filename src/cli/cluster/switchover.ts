@@ -18,15 +18,15 @@ import { refuseChangeByShadow, withOwnCluster } from '../etcd/own-cluster.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 
-/** What `--json` prints. Members are named. */
+/** What `--json` prints. Members are identified by name. */
 interface SwitchoverReport {
-  /** The leader that was found. */
+  /** The leader before the switchover. */
   readonly from: string;
-  /** The member that is to lead; it leads already where it is the same. */
+  /** The intended leader. Equals `from` if that member already leads. */
   readonly to: string;
-  /** The leader now. */
+  /** The current leader. */
   readonly leader: string;
-  /** The longest time for which there may have been no leader; null where nothing was done. */
+  /** An upper bound on the time without a leader. Null if nothing was done. */
   readonly leaderlessMs: number | null;
 }
 
@@ -70,7 +70,7 @@ async function switchOver(
   const order = { seen, from: decision.leader.id, to: decision.to.id };
   const outcome = await handOver(order, { ...cluster, clock: systemClock, signal });
   const leader = seen.members.find(({ id }) => id === outcome.leaderId);
-  // Without --to the point is that the old leader is free to go.
+  // Without --to, any new leader counts as success.
   const isDone = wanted === undefined ? order.from !== leader?.id : order.to === leader?.id;
   if (leader === undefined || !isDone) throw failed({ from, to, leader, outcome });
   const { leaderlessMs } = outcome;

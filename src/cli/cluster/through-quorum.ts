@@ -17,19 +17,19 @@ export interface Bounds {
   readonly timeoutMs: number;
 }
 
-/** What else is known here of the cluster. */
+/** What else the command knows about the cluster. */
 export interface KnownHere {
   readonly endpoints: EndpointPool;
-  /** The members that may be asked, the one that is given first: it may leave meanwhile. */
+  /** All members that can be queried, this node's first. Any of them may be removed meanwhile. */
   readonly everywhere: readonly EtcdEndpoint[];
-  /** The word of the e2d that was asked; null where none answers. */
+  /** The status of the queried e2d, or null if it did not answer. */
   readonly report: StatusReport | null;
   readonly address: NodeAddress;
-  /** Asks that one anew. */
+  /** Gets that status again. */
   readonly askAgain: () => Promise<StatusReport | null>;
 }
 
-/** A member that reaches the quorum, as the parts of one command share it. */
+/** A connection to a member that has quorum, shared by the steps of one command. */
 export interface Reached {
   readonly etcd: EtcdEndpoint;
   readonly bounds: Bounds;
@@ -37,9 +37,9 @@ export interface Reached {
 }
 
 /**
- * Runs `work` with a member that reaches the quorum of a node's cluster: its own one, or else one
- * that its e2d knows of, for its etcd may be what people work on. Rejects with `E2D_ETCD_FAILED`
- * when there is none, and as `refuseChangeByShadow` does.
+ * Runs `work` with a member that has quorum. Tries the node's own member first, then the others
+ * that its e2d knows, because its own etcd may be under maintenance. Rejects with `E2D_ETCD_FAILED`
+ * if there is none, and with the error of `refuseChangeByShadow`.
  */
 export async function throughQuorum<T>(
   invocation: Invocation,
@@ -52,7 +52,7 @@ export async function throughQuorum<T>(
     const askAgain = async () => (await node()).report;
     const { report, address, clusterId: remembered } = await node();
     const { clientUrls, ...told } = placesIn(report);
-    // S22: another etcd may answer at the address of this node.
+    // S22: a different etcd may answer at this node's address.
     const clusterId = told.clusterId ?? remembered;
     const faults: unknown[] = [];
     const everywhere = [...new Set([own.url, ...clientUrls])].map((url) => endpoints.at(url));
@@ -76,25 +76,25 @@ export async function throughQuorum<T>(
 }
 
 interface Places {
-  /** Null where it is not known. */
+  /** Null if unknown. */
   readonly clusterId: ClusterId | null;
   readonly clientUrls: readonly string[];
 }
 
-/** Returns where else the cluster of a node may be asked. A new node is of none: it sees one. */
+/** Returns the other client URLs of a node's cluster. A new node uses the cluster that it sees. */
 function placesIn(report: StatusReport | null): Places {
   if (report === null) return { clusterId: null, clientUrls: [] };
   const running = report.peers.filter(runsWithQuorum);
   const seen = report.cluster.id === null ? running.map((peer) => peer.clusterId) : [];
   const [clusterId = null, ...others] = new Set([report.cluster.id, ...seen].filter(Boolean));
-  // S22: which of several clusters is meant, nobody here knows.
+  // S22: if several clusters are visible, the intended one cannot be determined.
   if (clusterId === null || others.length > 0) return { clusterId: null, clientUrls: [] };
   const mates = running.filter((peer) => peer.clusterId === clusterId);
   const clientUrls = [...report.members, ...mates].flatMap(({ clientUrl }) => clientUrl ?? []);
   return { clusterId, clientUrls };
 }
 
-/** Where neither an e2d nor what one remembers is found, the command has looked elsewhere. */
+/** With neither a running e2d nor a stored identity, the data directory is probably wrong. */
 function nobodyHere(url: string): E2dError {
   return new E2dError(`No e2d has this data dir, and no etcd that serves is at ${url}.`, {
     code: 'E2D_ETCD_FAILED',

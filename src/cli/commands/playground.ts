@@ -22,7 +22,7 @@ import { ownFlag } from '../own-flags.ts';
 import { isStatusReport } from '../status/report-shape.ts';
 import { listenForHangUp, listenForStop } from '../stop-signals.ts';
 
-/** The smallest number of nodes for a story: a leader, and others that go on without it. */
+/** A story needs a leader, and enough other nodes to keep quorum without it. */
 const leastForStories = 3;
 
 type Start = (onFeed: (line: FeedLine) => void) => Promise<Playground>;
@@ -31,12 +31,12 @@ export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   const script = scriptNames.find((name) => name === ownFlag('script', invocation));
   const { stop, release } = listenForStop();
-  // A terminal that was closed must not leave a cluster behind.
+  // Closing the terminal must not leave a cluster running.
   const terminalEnd = listenForHangUp();
   const { hangUp } = terminalEnd;
   const signal = anySignal([stop.orderly, hangUp.signal]);
   try {
-    // Also finds what is wrong with the flags, before anything else is done.
+    // This also validates the flags before anything else happens.
     const search = await etcdSearch(invocation, signal, { isOfNode: false });
     if (script === 'list') return list(terminal.out);
     const size = Number(ownFlag('nodes', invocation));
@@ -104,14 +104,14 @@ async function tell(script: ScriptName, { start, signal, out }: Telling): Promis
   return failed === 0 ? 0 : 1;
 }
 
-/** Returns the streams of a terminal. Throws `E2D_NO_TERMINAL` when there is none to draw on. */
+/** Returns the terminal's streams. Throws `E2D_NO_TERMINAL` if there is no usable terminal. */
 function terminalOrRefusal() {
   const { stdin: input, stdout: output } = process;
   if (input.isTTY === true && output.isTTY === true && process.env['TERM'] !== 'dumb') {
     return {
       input,
       output: new WriteStream(output.fd),
-      // A terminal of size 0 is one that nobody has told its size.
+      // A terminal reports size 0 if its size was never set.
       size: () => ({ columns: output.columns || 80, rows: output.rows || 24 }),
       colour: (process.env['NO_COLOR'] ?? '') === '',
     };

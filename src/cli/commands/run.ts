@@ -19,17 +19,14 @@ import { remedyOf } from '../present-error.ts';
 import { leadHere } from '../status/lead-here.ts';
 import { listenForStop } from '../stop-signals.ts';
 
-/**
- * The longest time that a process may stay after its work is done, because a resource was not
- * closed.
- */
+/** How long the process may stay alive after its work is done, if a resource was not closed. */
 const lingerMs = 5000;
 
 const reloadWithinMs = 2000;
 
 export async function run(invocation: Invocation): Promise<number> {
   const { flags } = invocation;
-  // Whatever e2d and its etcd make from here on is their user's alone, also where nobody says so.
+  // Make every file that e2d and etcd create private by default.
   process.umask(0o077);
   const environment = thisMachine();
   const { stop, release } = listenForStop();
@@ -50,7 +47,7 @@ export async function run(invocation: Invocation): Promise<number> {
         log ??= await openLog(await earlyLogging(flags, environment), complete);
         log.warn(`Waiting for what the configuration names: ${sentence}`);
         const ways = await loadWays(flags, environment).catch(() => null);
-        // A shadow makes no folder for anybody's data.
+        // In observe mode, e2d must not create a data directory.
         if (ways === null || ways.observes) return;
         control ??= await openControl(log);
         await control.waitFor({ sentence }, ways);
@@ -58,12 +55,12 @@ export async function run(invocation: Invocation): Promise<number> {
     });
     if (config === null) {
       const ways = await loadWays(flags, environment).catch(() => null);
-      // What runs beside a shadow is another manager's.
+      // In observe mode, a running etcd belongs to another manager.
       if (ways !== null && !ways.observes) await endLeftOver(ways);
       return 0;
     }
     log = await openLog(config, complete);
-    // What is missing or wrong in it by now keeps nobody who waits with the one of before.
+    // If the configuration is now incomplete or invalid, the caller keeps the previous one.
     const reload = () =>
       awaitConfig(flags, environment, {
         stop: deadline(reloadWithinMs, stop.orderly),
@@ -84,7 +81,7 @@ interface NoticeOptions {
   readonly complete: (text: string) => string;
 }
 
-/** Has systemd be told how the node is; null where it did not ask for that. */
+/** Reports the node's state to systemd. Returns null if systemd did not ask for notifications. */
 async function noticesOf(control: NodeControl, options: NoticeOptions) {
   if ((options.env['NOTIFY_SOCKET'] ?? '') === '') return null;
   const { tellSystemd } = await import('../systemd/tell-systemd.ts');
@@ -103,7 +100,7 @@ async function runConfigured(config: NodeConfig, log: Log, parts: RunParts): Pro
     return await runNode(config, log, parts);
   } catch (thrown) {
     const error = explainDiskTrouble(thrown);
-    // Whoever collects lines gets the last one as the others; a person at a terminal as text.
+    // Log collectors get the fatal error as a log line. A terminal gets it as plain text.
     if (config.logFormat === 'pretty' || !(error instanceof E2dError)) throw error;
     log.fatal({ code: error.code, remedy: remedyOf(error) }, error.message);
     return error.exit;
@@ -121,8 +118,8 @@ async function openLog(
 }
 
 /**
- * Returns what adds flags to the commands in the log. Whoever reads it has neither the flags of
- * this process nor its variables.
+ * Returns a function that adds flags to the commands suggested in the log, because the reader does
+ * not have this process's flags or environment.
  */
 function completeFor(
   { commands, flags }: Invocation,
@@ -132,9 +129,7 @@ function completeFor(
   return (text) => leadHere(text, { commands, flags: { ...flags, given } });
 }
 
-/**
- * Returns the settings of the log. They are the defaults while the configuration file is missing.
- */
+/** Returns the log settings, or the defaults while the config file is missing. */
 async function earlyLogging(flags: CommandLine, environment: HostEnvironment): Promise<Logging> {
   const values = await loadValues({ help: 'e2d run --help', flags }, environment).catch(() => ({
     'log-level': undefined,
@@ -144,12 +139,12 @@ async function earlyLogging(flags: CommandLine, environment: HostEnvironment): P
   return loggingOf(values, environment);
 }
 
-/** Ends the process after `lingerMs`; does nothing when it ends by itself before. */
+/** Forces the process to exit if it is still alive after `lingerMs`. */
 function endThoughSomethingIsLeft(log: Log | null): void {
   const timer = setTimeout(() => {
     const left = process.getActiveResourcesInfo();
     log?.error({ left }, 'Something did not end with the node.');
-    // Node's own exit waits for its threads: one that a hung share holds may never come back.
+    // `process.exit` waits for I/O threads, and one blocked on a hung mount may never return.
     if (left.some((name) => /^F(SReq|ileHandle)/i.test(name))) process.kill(process.pid, 'SIGKILL');
     process.exit();
   }, lingerMs);

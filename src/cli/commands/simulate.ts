@@ -36,7 +36,7 @@ async function runOne(seed: number, invocation: Invocation): Promise<number> {
   return 1;
 }
 
-/** Leaves out the samples of the chart: they are large, and only the coverage page needs them. */
+/** Omits the statechart samples, which are large and only needed for the coverage page. */
 function withoutSamples({ samples: _, ...counts }: CoverageData): Omit<CoverageData, 'samples'> {
   return counts;
 }
@@ -100,7 +100,7 @@ function hasFailed({ violations }: ScenarioResult): boolean {
   return violations.length > 0;
 }
 
-/** The sum of the results of a campaign, seed by seed. It reports each failure as it comes. */
+/** Accumulates the results of a campaign, and reports each failure as it arrives. */
 class Sum {
   readonly failed: ScenarioResult[] = [];
   readonly #all: Pick<

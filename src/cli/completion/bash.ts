@@ -2,7 +2,7 @@ import type { Option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
 import { allFlags, familyWords, spellings } from './words.ts';
 
-/** A bash completion script; needs nothing but bash 4. */
+/** Generates a bash completion script that needs only bash 4. */
 export function bashCompletion(commands: readonly Command[]): string {
   return `# bash completion for e2d: source <(e2d completion bash)
 _e2d() {
@@ -20,7 +20,7 @@ complete -F _e2d e2d
 `;
 }
 
-/** `e2d etcd` is completed with `install` and `list`. */
+/** Completes subcommands, such as `install` and `list` after `e2d etcd`. */
 function subFamilies(commands: readonly Command[]): string {
   const firsts = new Set(
     commands.filter(({ words }) => words.length > 1).map(({ words }) => words[0]),

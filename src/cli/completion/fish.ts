@@ -2,7 +2,6 @@ import type { Option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
 import { allFlags } from './words.ts';
 
-/** A fish completion script. */
 export function fishCompletion(commands: readonly Command[]): string {
   const lines = commands.flatMap(commandLines);
   return `# fish completion for e2d: e2d completion fish > ~/.config/fish/completions/e2d.fish
@@ -34,7 +33,7 @@ function commandLines(command: Command): string[] {
 function flagWords(name: string, { short, kind, help }: Option): string {
   const words = [`-l ${name}`];
   if (short !== undefined) words.push(`-s ${short}`);
-  // -x: a value is needed, and no file is one.
+  // -x means that the flag requires a value that is not a file.
   if (kind.placeholder !== null) words.push(kind.completes === 'files' ? '-r -F' : '-x');
   if (kind.placeholder !== null && kind.choices !== undefined) {
     words.push(`-a ${quote(kind.choices.join(' '))}`);

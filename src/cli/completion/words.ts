@@ -7,7 +7,7 @@ export function allFlags(flags: Command['flags']): Readonly<Record<string, Optio
   return { ...flags, ...commonFlags };
 }
 
-/** `--name`, and `-n` where there is one. Former spellings are not offered. */
+/** Returns `--name`, and `-n` if it exists. Former flag names are not offered. */
 export function spellings(name: string, option: Option): readonly string[] {
   return [...(option.short === undefined ? [] : [`-${option.short}`]), `--${name}`];
 }

@@ -5,7 +5,7 @@ import { store, whichNode } from '../common-flags.ts';
 
 const { 'snapshot-backup-url': _, ...keysToStore } = store;
 
-/** The tool of etcd-manager, with its own commands and flags. */
+/** A replacement for etcd-manager-ctl, with the same commands and flags. */
 export const ctlCommand: Command = {
   words: ['ctl'],
   summary: 'what etcd-manager-ctl does: orders that lie in the store, for --control-store',

@@ -19,7 +19,7 @@ import { inSession, type Session } from '../session.ts';
 import { chooseStore, explainMissing } from '../snapshot/choose-store.ts';
 import { commandAsText, specAsText } from './proto-text.ts';
 
-/** An open store, and the name by which it was called. */
+/** An open backup store. `named` is its location as it was given. */
 interface Calling {
   readonly objects: ObjectStore;
   readonly bounds: { readonly signal: AbortSignal };
@@ -66,7 +66,7 @@ async function storeMeant(
   return here?.snapshots?.storeUrl ?? '/backups';
 }
 
-/** Opens the store by any name that etcd-manager knows it by: a folder may be a mere path. */
+/** Opens the backup store from any location that etcd-manager accepts, including a plain path. */
 async function open(named: string, session: Session, invocation: Invocation) {
   const url = named
     .replace(/^(?=\/)/, 'file://')
@@ -82,7 +82,7 @@ async function open(named: string, session: Session, invocation: Invocation) {
   return { objects: (await openStore(url, config.store)).objects, missing };
 }
 
-/** The variables by which etcd-manager is told of a service that speaks S3. */
+/** Reads the variables with which etcd-manager configures an S3-compatible service. */
 function keysOf(env: NodeJS.ProcessEnv): Partial<OptionValues> {
   const { S3_ENDPOINT: endpoint, S3_REGION: region } = env;
   const { S3_ACCESS_KEY_ID: id, S3_SECRET_ACCESS_KEY: secret } = env;
@@ -106,7 +106,7 @@ async function get(calling: Calling): Promise<void> {
 
 async function configureCluster(calling: Calling): Promise<void> {
   const { objects, bounds, invocation } = calling;
-  // One that says nothing of the version leaves that to the cluster.
+  // A stored spec without a version leaves the version to the cluster.
   const newest = { memberCount: 1, etcdVersion: releasedVersions()[0] ?? '' };
   const { memberCount, etcdVersion } = (await storedSpec(calling)) ?? newest;
   const count = ownFlag('member-count', invocation) as number | undefined;
@@ -168,7 +168,7 @@ async function restoreBackup(calling: Calling): Promise<void> {
   print(`added restore-backup command: ${commandAsText(added)}`, calling);
 }
 
-/** Returns the names of all backups, the oldest first: a folder with the last file is one. */
+/** Returns all backup names, oldest first. A directory counts once it has `META_FILE`. */
 async function backupsIn({ objects, bounds }: Calling): Promise<readonly string[]> {
   const found = await objects.list('', bounds);
   return found

@@ -1,7 +1,7 @@
 import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
 import { harmless } from '../../errors/shown.ts';
 
-/** `member_count:3 etcd_version:"3.5.7"`, as etcd-manager's tool prints a specification. */
+/** Formats a spec as etcd-manager-ctl does: `member_count:3 etcd_version:"3.5.7"`. */
 export function specAsText({ memberCount, etcdVersion }: ClusterSpec): string {
   const fields = [
     ...(memberCount === 0 ? [] : [`member_count:${memberCount}`]),

@@ -25,7 +25,7 @@ const which = {
   }),
 };
 
-/** The family of `e2d db`, which looks into the tables of applications that use e2db. */
+/** The `e2d db` subcommands, which inspect the tables of applications that use e2db. */
 export const dbCommands: readonly Command[] = [
   {
     words: ['db', 'tables'],

@@ -9,14 +9,14 @@ import { wayToEtcd } from '../etcd/own-cluster.ts';
 import { ownFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 
-/** Runs `work` with a look at the tables in the etcd of a node. */
+/** Runs `work` with an inspector for the e2db tables in a node's etcd. */
 export async function inspecting(
   invocation: Invocation,
   work: (inspector: Inspector) => Promise<void>,
 ): Promise<number> {
   return inSession(invocation, async (session) => {
     const { url, tls } = await wayToEtcd(invocation, session);
-    // With certificates, etcd3 would talk TLS to a plain port.
+    // If given credentials, etcd3 would use TLS even on a plain HTTP port.
     const shown = url.startsWith('https:') &&
       tls && {
         credentials: {
@@ -81,7 +81,7 @@ const comparisons: Readonly<Record<string, (value: unknown) => unknown>> = {
   '>=': atLeast,
 };
 
-/** Reads `COLUMN=VALUE` by the type of the column. */
+/** Parses `COLUMN=VALUE` according to the column's type. */
 function termOf(text: string, { name: table, table: { columns } }: FoundTable): object {
   const [, name = '', comparison = '', given = ''] = /^([\w-]+)([<>]?=?)(.*)$/s.exec(text) ?? [];
   const column = Object.hasOwn(columns, name) ? columns[name] : undefined;
@@ -107,7 +107,7 @@ function valueFrom(given: string, type: string): unknown {
   }
 }
 
-/** Returns what `JSON.stringify` takes: big integers as texts, and bytes in Base64. */
+/** Prepares a row for `JSON.stringify`: bigints become strings, and bytes become Base64. */
 export function plainRow(row: Row): Row {
   return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, plain(value)]));
 }

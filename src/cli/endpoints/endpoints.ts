@@ -10,7 +10,7 @@ import { type EndpointFormat, renderEndpoints, servingMembers } from './render.t
 
 const lookEveryMs = 1_000;
 
-/** Prints where clients find the cluster; with `--watch` again whenever that has changed. */
+/** Prints the cluster's client endpoints. With `--watch`, prints them again on every change. */
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   const { node, timeoutMs } = await askedNode(invocation);
@@ -25,7 +25,7 @@ export async function run(invocation: Invocation): Promise<number> {
     for (;;) {
       await pause(lookEveryMs, undefined, { signal: stop.orderly }).catch(() => undefined);
       if (stop.orderly.aborted) return 0;
-      // While nobody answers, clients are best off with the addresses that they have.
+      // While no member answers, clients should keep the endpoints that they have.
       const text = await askStatus(node, { timeoutMs }).then(textOf, () => null);
       if (text === null || text === told) continue;
       terminal.out(text);

@@ -4,7 +4,7 @@ export const endpointFormats = ['etcdctl', 'env', 'json'] as const;
 
 export type EndpointFormat = (typeof endpointFormats)[number];
 
-/** Returns the voters that answered when they were last asked: a learner serves no clients. */
+/** Returns the voters that passed their last health check. Learners do not serve clients. */
 export function servingMembers({
   members,
 }: Pick<StatusReport, 'members'>): readonly MemberReport[] {
@@ -14,8 +14,8 @@ export function servingMembers({
 }
 
 /**
- * Writes the client URLs of members, for a program to read: a value for `etcdctl --endpoints`, a
- * line for a shell, or JSON. Null where there are none.
+ * Formats the members' client URLs as a value for `etcdctl --endpoints`, a shell variable, or JSON.
+ * Returns null if there are no members.
  */
 export function renderEndpoints(
   members: readonly MemberReport[],

@@ -14,27 +14,26 @@ import type { Session } from '../session.ts';
 import { issueFor } from './issue-user.ts';
 import { nodeConfigOf } from './own-cluster.ts';
 
-/** This node's etcd, asked with one certificate. */
+/** A connection to this node's etcd with one client certificate. */
 export interface EtcdAsUser {
   readonly tls: EndpointTls;
   readonly endpoint: EtcdEndpoint;
   readonly admin: UserAdmin;
-  /** The etcd user of this node's e2d, even when another user's certificate is shown. */
+  /** The etcd user of this node's e2d, even if the connection uses another user's certificate. */
   readonly ownUser: string;
   readonly bounds: CallOptions;
 }
 
 /**
- * The longest time for the whole work, with or without quorum. The tool that e2d grew from allowed
- * as much.
+ * The deadline for the whole operation, with or without quorum. e2d's predecessor used the same.
  */
 const limitMs = 60_000;
 const rootLifeMs = 5 * 60_000;
 
 /**
- * Works on etcd's users with the rights of this node's e2d, for at most a minute. Where etcd
- * refuses that, works as root, if the key of the authority is at hand. Rejects with
- * `E2D_AUTH_UNSAFE` when no certificates are given, or when clients of etcd need none.
+ * Runs `work` on etcd's users as this node's e2d, for at most a minute. If etcd denies access and
+ * the CA key is available, retries as root. Rejects with `E2D_AUTH_UNSAFE` if no certificates are
+ * given, or if etcd does not require client certificates.
  */
 export async function withUsersOf<T>(
   invocation: Invocation,
@@ -75,7 +74,7 @@ export async function withUsersOf<T>(
   }
 }
 
-/** Returns the error for a command that was given no certificates; the node may well have them. */
+/** Returns the error for a command that was given no certificates. The node may still have them. */
 function withoutCertificates({ words }: Invocation['command']): E2dError {
   return new E2dError(
     `"e2d ${words.join(' ')}" was given no certificates, so that etcd cannot be asked for its users.`,

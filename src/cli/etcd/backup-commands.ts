@@ -3,7 +3,7 @@ import { option } from '../../config/option.ts';
 import type { Command } from '../command.ts';
 import { ownEtcd, store, whichNode } from '../common-flags.ts';
 
-/** The commands for backups that CKE has, or had, in the order of help. */
+/** Backup commands compatible with current and former CKE versions, in help order. */
 export const etcdBackupCommands: readonly Command[] = [
   {
     words: ['etcd', 'local-backup'],

@@ -2,7 +2,6 @@ import { clusterFlags } from '../cluster/cluster-flags.ts';
 import type { Command } from '../command.ts';
 import { json } from '../common-flags.ts';
 
-/** `e2d etcd check` */
 export const checkCommand: Command = {
   words: ['etcd', 'check'],
   summary: 'say what is known against the etcd that runs, and compare the members’ data',

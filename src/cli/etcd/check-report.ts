@@ -9,14 +9,14 @@ import { countOf } from '../output/amounts.ts';
 
 /** What `--json` prints. */
 export interface CheckReport {
-  /** True when nothing is known against the cluster's etcd, and all members answered. */
+  /** True if all members answered and the cluster's etcd has no known problem. */
   readonly isSound: boolean;
-  /** The day of what is known: it is built into e2d. */
+  /** The date of the list of known problems that is built into e2d. */
   readonly knownOn: string;
-  /** The members by name, with the version of their etcd; null for one that does not answer. */
+  /** Each member's name and etcd version. The version is null if the member does not answer. */
   readonly members: readonly { readonly name: string; readonly version: string | null }[];
   readonly versions: readonly VersionReport[];
-  /** The alarms of etcd that stand, such as `corrupt`. */
+  /** Active etcd alarms, such as `corrupt`. */
   readonly alarms: readonly string[];
   readonly data: DataVerdict & { readonly revision: number | null };
 }
@@ -24,14 +24,14 @@ export interface CheckReport {
 interface VersionReport {
   readonly version: string;
   readonly findings: readonly Finding[];
-  /** The version to order, which nothing is known against; null where e2d knows of none. */
+  /** A version without known problems to upgrade to, or null if e2d knows of none. */
   readonly mendedBy: string | null;
 }
 
 interface Checked {
   readonly alarms: readonly Alarm[];
   readonly comparison: MemberComparison;
-  /** Gives the newest patch level of a minor version that e2d can install. */
+  /** Returns the newest patch release of a minor version that e2d can install. */
   readonly newestOf: (minor: string) => string | null;
 }
 
@@ -61,7 +61,7 @@ export function checkReport({ alarms, comparison, newestOf }: Checked): CheckRep
   };
 }
 
-/** Writes a sentence for each member, and then what is known of each version that runs. */
+/** Prints one line for each member, then the known problems of each running version. */
 export function renderCheck(report: CheckReport): string {
   const lines = [
     ...report.members.map((member) => memberInWords(member, report)),

@@ -6,7 +6,7 @@ import { isOn, refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 import { checkReport, renderCheck } from './check-report.ts';
 
-/** Exits with 0 when nothing is known against the cluster's etcd, and with 1 when something is. */
+/** Exits with 0 if the cluster's etcd has no known problem, and with 1 otherwise. */
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   return inSession(invocation, (session) =>

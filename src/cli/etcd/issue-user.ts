@@ -14,13 +14,13 @@ import { helpOf, ownFlag } from '../own-flags.ts';
 import { readText } from '../pki/session.ts';
 
 export interface UserCertificate extends IssuedPair {
-  /** The certificates of the servers' authorities, by which the user can verify the servers. */
+  /** The CA certificates with which the user can verify the servers. */
   readonly caCertificate: string;
 }
 
 /**
- * Issues a client certificate with the name of an etcd user as its CN: it makes its holder that
- * user. Rejects with `E2D_BAD_CONFIG` when the authority is not given, or as `src/pki` does.
+ * Issues a client certificate whose CN is an etcd user name, so that its holder authenticates as
+ * that user. Rejects with `E2D_BAD_CONFIG` if no CA is given, and with the errors of `src/pki`.
  */
 export async function issueFor(
   user: string,
@@ -38,7 +38,7 @@ export async function issueFor(
   const authority = openAuthority({ certificate: caCertificate, key });
   const now = systemClock.wallTime();
   const wanted = { profile: 'client', commonName: user, hosts: [], lifetimeMs, now } as const;
-  // The key may stand in the same file (S20).
+  // S20: copy only the certificates, because the file may also contain the key.
   const certificates = readCertificates(caCertificate).map(({ x509 }) => x509.toString());
   return { ...(await authority.issue(wanted)), caCertificate: certificates.join('') };
 }
@@ -50,7 +50,7 @@ interface Authorities {
   readonly help: string;
 }
 
-/** Does the whole work of the commands `issue` and `root-issue`. */
+/** Implements the `issue` and `root-issue` commands. */
 export async function issueAndTell(
   user: string,
   lifetimeMs: number,
@@ -85,7 +85,7 @@ export async function issueAndTell(
 }
 
 /**
- * Names of users that may get files. A slash would lead out of the directory, and control
+ * User names that are safe in a file name. A slash would escape the directory, and control
  * characters would hide the file.
  */
 const fileName = /^[^/\p{Cc}]{1,64}$/u;

@@ -3,7 +3,7 @@ import type { Invocation } from '../command.ts';
 import { ownFlag, refuseBadFlags } from '../own-flags.ts';
 import { badUser, issueAndTell } from './issue-user.ts';
 
-/** Does not check that the user exists: etcd may be away, and the user may be added later. */
+/** Does not check that the user exists, because etcd may be down or the user may be added later. */
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   const user = invocation.argument ?? '';

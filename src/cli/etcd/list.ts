@@ -38,7 +38,7 @@ function render({ cacheDir, found, problems, installable }: EtcdListing): string
   return `${lines.join('\n')}\n`;
 }
 
-/** `3.6.0 to 3.6.14, 3.5.6 to 3.5.33`, from versions that come newest first. */
+/** Formats versions, given newest first, as `3.6.0 to 3.6.14, 3.5.6 to 3.5.33`. */
 function ranges(versions: readonly string[]): string {
   const minors = new Map<string, string[]>();
   for (const version of versions) {

@@ -20,10 +20,10 @@ import { isOn, ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 
 /**
- * Loads the configuration of the node on this machine for a command that does not gossip. Seeds are
- * not required. Options for snapshots are ignored when no store is given: they may be meant for
- * another store than the node's. An e2d that runs there says itself where its etcd is. Throws
- * `E2D_ONLY_OBSERVES` where the node is a shadow, which nobody may act for.
+ * Loads the local node's configuration for a command that does not gossip, so seeds are not
+ * required. Snapshot options are ignored if no backup store is given, because they may be meant for
+ * a different store. If e2d is running, its etcd address is used. Throws `E2D_ONLY_OBSERVES` if the
+ * node is in observe mode.
  */
 export async function nodeConfigOf(
   invocation: Pick<Invocation, 'flags'>,
@@ -54,8 +54,8 @@ async function configHere(
 }
 
 /**
- * Throws `E2D_ONLY_OBSERVES` where a command is to change a cluster by the options of a shadow,
- * before it shows what it would do, or asks for a yes.
+ * Throws `E2D_ONLY_OBSERVES` if a command would change the cluster in observe mode. Call it before
+ * showing a plan or asking for confirmation.
  */
 export function refuseChangeByShadow(invocation: Invocation, { values }: Session): void {
   const isChange = ['yes', 'dry-run'].some((flag) => flag in invocation.command.flags);
@@ -71,13 +71,13 @@ export async function withOwnEtcd<T>(
   return withOwnCluster(invocation, session, ({ own }) => work(own));
 }
 
-/** What a command knows of the node through which it reaches a cluster, besides its etcd. */
+/** What a command knows about the node through which it reaches the cluster. */
 export interface ReachedNode {
-  /** The word of its e2d; null where none answers. */
+  /** The status of its e2d, or null if that does not answer. */
   readonly report: StatusReport | null;
-  /** Where its e2d is asked. */
+  /** The address of its e2d. */
   readonly address: NodeAddress;
-  /** The cluster that it remembers to be a member of. */
+  /** The cluster id in the node's stored identity. */
   readonly clusterId: ClusterId | null;
 }
 
@@ -85,10 +85,10 @@ export interface ReachedNode {
 const callTimeoutMs = 5_000;
 
 /**
- * Runs `work` with connections to the etcd of a node, and to whichever member it asks for. The node
- * is that of this machine, or the one behind `--endpoint`: its e2d tells where its etcd is. That is
- * then shown the same certificate, and has the last word on what its owner may do. With the options
- * of a shadow `work` can only read, and ends with `E2D_ONLY_OBSERVES` when it tries more.
+ * Runs `work` with connections to a node's etcd and to any other member. The node is the local one,
+ * or the one at `--endpoint`, whose e2d supplies the etcd address. That etcd receives the same
+ * client certificate and decides what is permitted. In observe mode, `work` can only read, and a
+ * write fails with `E2D_ONLY_OBSERVES`.
  */
 export async function withOwnCluster<T>(
   invocation: Invocation,
@@ -113,7 +113,7 @@ export async function withOwnCluster<T>(
   }
 }
 
-/** Finds the etcd of a node, as `withOwnCluster` does, for those who dial it themselves. */
+/** Finds a node's etcd as `withOwnCluster` does, for callers that open their own connection. */
 export async function wayToEtcd(invocation: Invocation, session: Session): Promise<Way> {
   const isAfar = ownFlag('endpoint', invocation) !== undefined;
   return (isAfar ? wayThere : wayHere)(invocation, session);

@@ -6,8 +6,8 @@ import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 
 /**
- * Returns where a command looks for etcd: where the node of this machine does, by the same options
- * and the same file. `isOfNode` is as in `ValuesRequest`.
+ * Returns where a command searches for etcd binaries. It uses the same options and config file as
+ * the local node. See `ValuesRequest` for `isOfNode`.
  */
 export async function etcdSearch(
   { command, flags }: Invocation,
