@@ -1,18 +1,18 @@
 import { z } from 'zod';
 
 /**
- * The content of `_etcd_backup.meta`. The format belongs to etcd-manager, whose readers reject
- * every field that they do not know: nothing of e2d's own is ever added to it.
+ * The content of `_etcd_backup.meta`. etcd-manager owns this format and rejects unknown fields, so
+ * e2d must never add its own.
  */
 export interface BackupMeta {
-  /** The version of the etcd that wrote the data; etcd-manager restores nothing without it. */
+  /** The etcd version that wrote the data. etcd-manager needs it to restore. */
   readonly etcdVersion: string;
   /** Unix time; 0 when it is not known. */
   readonly takenAtSeconds: number;
   readonly clusterSpec: { readonly memberCount: number; readonly etcdVersion: string } | null;
 }
 
-/** The text as etcd-manager writes it: a field that is zero or empty is left out. */
+/** Formats the file as etcd-manager does, omitting fields that are zero or empty. */
 export function renderBackupMeta({ etcdVersion, takenAtSeconds, clusterSpec }: BackupMeta): string {
   const message = {
     etcdVersion: etcdVersion || undefined,
@@ -40,9 +40,7 @@ const specSchema = z.preprocess(
   z.object({ memberCount: integer, etcdVersion: text.transform((value) => value ?? '') }),
 );
 
-/**
- * Reads the file of any etcd-manager: with keys in camel or snake case, and with missing fields.
- */
+/** Accepts the output of any etcd-manager version: camel or snake case keys, and missing fields. */
 export const backupMetaSchema = z
   .preprocess(
     camelKeys,

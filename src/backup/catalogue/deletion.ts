@@ -3,14 +3,14 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 export interface DeletionRequest {
-  /** All snapshots of the store. */
+  /** All snapshots in the backup store. */
   readonly entries: readonly SnapshotEntry[];
   /** The snapshots to remove. */
   readonly wanted: readonly SnapshotEntry[];
   readonly nowMs: number;
   /** True when an operator wants to remove even the best snapshot of a lineage. */
   readonly force: boolean;
-  /** The whole command that forces it. */
+  /** The full command that forces the deletion. */
   readonly forced: string;
 }
 
@@ -18,7 +18,7 @@ const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
 
 /**
  * Throws `E2D_SNAPSHOT_KEPT` for snapshots that an operator may not remove: those that e2d did not
- * put there, and, without force, the best of a lineage, which retention never removes either.
+ * create and, without `force`, the best snapshot of a lineage, which retention also keeps.
  */
 export function checkDeletion(request: DeletionRequest): void {
   const { entries, wanted, nowMs, force, forced } = request;

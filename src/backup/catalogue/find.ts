@@ -6,11 +6,9 @@ import { largest } from '../../../machines/largest.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 /**
- * Finds the snapshot that an operator names: by `latest`, an ID, or the beginning of an ID when
- * only one begins so. Here `latest` is the newest snapshot, of `lineage` if one is given. What a
- * restore means by it is the planner's decision.
- *
- * @throws E2dError `E2D_SNAPSHOT_UNKNOWN`, with those that may have been meant.
+ * Finds a snapshot by `latest`, an ID or a unique ID prefix. Here `latest` is the newest snapshot,
+ * of `lineage` if given. For a restore, the planner decides what `latest` means.
+ * @throws E2dError `E2D_SNAPSHOT_UNKNOWN`, with suggestions.
  */
 export function findEntry(
   entries: readonly SnapshotEntry[],
@@ -35,8 +33,8 @@ export function findEntry(
 }
 
 /**
- * Returns the history that "latest" is of: that of `lineage` if the store has it. Throws
- * `E2D_SNAPSHOT_UNKNOWN` when it could be of any.
+ * Returns the lineage that "latest" refers to: `lineage`, if the backup store has it. Throws
+ * `E2D_SNAPSHOT_UNKNOWN` if the choice is ambiguous.
  */
 function historyIn(
   entries: readonly SnapshotEntry[],
@@ -69,8 +67,8 @@ function didYouMean(entries: readonly SnapshotEntry[]): string {
 }
 
 /**
- * Finds the snapshots whose ID contains the text. If there are none, finds those whose ID has the
- * longest common start with it, at least half of the text.
+ * Finds the snapshots whose ID contains the text. Failing that, finds those whose ID shares the
+ * longest prefix with it, if that prefix is at least half of the text.
  */
 function nearMisses(entries: readonly SnapshotEntry[], text: string): readonly SnapshotEntry[] {
   if (text.trim() === '') return [];

@@ -2,8 +2,8 @@ import { setMaxListeners } from 'node:events';
 import { anySignal } from '../../clock/deadline.ts';
 
 /**
- * Runs `work` for every item, at most `atMost` at a time; the results are in the items' order. The
- * first failure aborts the rest, and is thrown when the last of them has ended.
+ * Runs `work` for every item, `atMost` at a time, and returns the results in input order. The first
+ * failure aborts the other calls, and is thrown once they have all settled.
  */
 export async function inParallel<Item, Result>(
   items: readonly Item[],
@@ -12,7 +12,7 @@ export async function inParallel<Item, Result>(
 ): Promise<Result[]> {
   const failed = new AbortController();
   const either = anySignal([signal, failed.signal]);
-  // Each request listens to it: more than ten are no leak.
+  // Every request adds a listener, so more than ten listeners is not a leak.
   setMaxListeners(0, either);
   const results: Result[] = [];
   const queue = items.entries();

@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 
-/** The data of a snapshot: always a gzip stream. */
+/** The snapshot data, which is always a gzip stream. */
 export const DATA_FILE = 'etcd.backup.gz';
-/** Written last: to etcd-manager a folder with it is a snapshot, and one without it is none. */
+/** Written last, because etcd-manager treats a directory as a snapshot only if it has this file. */
 export const META_FILE = '_etcd_backup.meta';
-/** The record that e2d writes of its own snapshot, once all of the data is there. */
+/** e2d's own record of the snapshot, written after the data is complete. */
 export const RECORD_FILE = 'e2d.json';
-/** Written first, to tell the remains of an interrupted upload from the data of others. */
+/** Written first, to distinguish an interrupted upload from the data of other tools. */
 export const BEGUN_FILE = 'e2d.begun.json';
 
 const PROOF_FILE = /^e2d\.proof-\d{8}T\d{6}Z\.json$/;
@@ -18,8 +18,8 @@ export const recordKey = (id: string): string => `${id}/${RECORD_FILE}`;
 export const begunKey = (id: string): string => `${id}/${BEGUN_FILE}`;
 
 /**
- * Returns the key of a proof, whose name is like `e2d.proof-20261121T100000Z.json`. The names sort
- * by time.
+ * Returns the key of a restore test result, such as `e2d.proof-20261121T100000Z.json`. These names
+ * sort by time.
  */
 export function proofKey(id: string, provenAtMs: number): string {
   return `${id}/e2d.proof-${utcSeconds(provenAtMs).replace(/[-:]/g, '')}.json`;

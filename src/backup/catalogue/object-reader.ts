@@ -3,17 +3,15 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { shortened } from '../../errors/shown.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 
-/**
- * A small object that was read, or the problem with it, as a clause that follows the object's name.
- */
+/** The parsed object, or the problem as a clause to print after the object's name. */
 export type Reading<Value> =
   | { readonly ok: true; readonly value: Value }
   | {
       readonly ok: false;
       readonly problem: string;
       /**
-       * True when the object was read and has the wrong content; false when its content is not
-       * known, as that of a later version.
+       * True if the object was read and its content is invalid. False if the content is unknown,
+       * for example because a newer version wrote it.
        */
       readonly isBroken: boolean;
     };
@@ -21,10 +19,10 @@ export type Reading<Value> =
 const MAX_BYTES = 1 << 20;
 
 /**
- * Reads small JSON objects that never change, each once. An object that cannot be read (denied,
- * archived, its key disabled), or that has the wrong content, does not affect the others. It is
- * read again the next time, because a single answer may have been garbled on its way. Only a store
- * that does not answer makes `read` reject.
+ * Reads and caches small, immutable JSON objects. An unreadable object (access denied, archived,
+ * encryption key disabled) or an invalid one does not affect the others. Failures are not cached,
+ * because a response may have been corrupted in transit. `read` rejects only if the backup store is
+ * unreachable.
  */
 export class ObjectReader<Value> {
   readonly #objects: ObjectStore;
@@ -59,14 +57,12 @@ export class ObjectReader<Value> {
     }
   }
 
-  /** Forgets all objects except those with these keys, which are still in the store. */
+  /** Evicts all cached objects except `keys`, which are still in the backup store. */
   keepOnly(keys: ReadonlySet<string>): void {
     for (const key of this.#known.keys()) if (!keys.has(key)) this.#known.delete(key);
   }
 
-  /**
-   * Returns the text of an object; null when it is too large, although the listing said otherwise.
-   */
+  /** Returns the object's text, or null if it is too large despite its listed size. */
   async #text(key: string, bounds: Bounds): Promise<string | null> {
     const chunks: Uint8Array[] = [];
     let sizeBytes = 0;
@@ -97,11 +93,11 @@ function parse<Value>(text: string, schema: z.ZodType<Value>): Reading<Value> {
   const parsed = schema.safeParse(content);
   if (parsed.success) return { ok: true, value: parsed.data };
   if (typeof version === 'number' && version > 1) {
-    // S1: a later e2d wrote it, and may well read it.
+    // S1: a newer e2d wrote this object, so it may be valid.
     const problem = `has version ${version}, which this e2d does not know`;
     return { ok: false, problem, isBroken: false };
   }
-  // Anything may stand there, as deep as it likes.
+  // The value could be anything, including a deeply nested structure.
   if (!['undefined', 'number'].includes(typeof version))
     return broken('has version that is no number');
   const issues = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);

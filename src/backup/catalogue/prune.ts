@@ -17,9 +17,9 @@ import { ObjectReader } from './object-reader.ts';
 import type { Catalogue, Listing } from './read-catalogue.ts';
 
 export interface PruneRequest extends Omit<RetentionRequest, 'entries'> {
-  /** True to go by the policy under which the latest snapshot was taken, if there is one. */
+  /** Uses the retention policy recorded in the latest snapshot, if there is one. */
   readonly asLatest?: boolean;
-  /** True to report what would be removed, and remove nothing. */
+  /** Reports what would be removed, without removing anything. */
   readonly dryRun?: boolean;
   /** The IDs of the snapshots that this process is uploading. */
   readonly inProgress?: ReadonlySet<string>;
@@ -28,38 +28,31 @@ export interface PruneRequest extends Omit<RetentionRequest, 'entries'> {
 
 export interface Removal {
   readonly id: string;
-  /** A sentence. */
+  /** A full sentence. */
   readonly reason: string;
 }
 
 export interface PruneReport {
   readonly plan: RetentionPlan;
-  /** The snapshots, and remains of uploads, that were removed, or in a dry run would be. */
+  /** The snapshots and abandoned uploads that were removed, or would be in a dry run. */
   readonly removed: readonly Removal[];
-  /**
-   * The snapshots, and remains of uploads, that could not be removed, or not wholly; `reason` says
-   * what went wrong.
-   */
+  /** The snapshots and abandoned uploads that were not fully removed. `reason` is the error. */
   readonly failed: readonly Removal[];
-  /** The snapshots that the service keeps: they go once their lock has ended. */
+  /** The snapshots that the storage service has locked. They are removed after the lock expires. */
   readonly locked: readonly Removal[];
-  /** The problems of the listing: what was left out of it, and so stays. */
+  /** Problems found while listing. The affected directories are skipped, and therefore kept. */
   readonly problems: readonly string[];
-  /** The time of the oldest moment that changes lead to; absent where no changes are stored. */
+  /** The earliest restore point of continuous backup. Absent if there is no change log. */
   readonly reachableFrom?: string;
 }
 
-/**
- * The age from which on an upload counts as abandoned, by the snapshots that were taken since; see
- * `agesOf`.
- */
+/** An upload older than this is abandoned. Later snapshots measure its age; see `agesOf`. */
 const ABANDONED_MS = 24 * 3_600_000;
 const REMOVALS_AT_ONCE = 8;
 
 /**
- * Removes the snapshots of this lineage that the policy does not keep, and the remains of its
- * abandoned uploads. Rejects, and removes nothing, when the store could not be listed as a whole
- * (S1, S6).
+ * Removes this lineage's abandoned uploads, and its snapshots that the policy does not keep.
+ * Rejects without removing anything if the backup store cannot be listed completely (S1, S6).
  */
 export async function pruneStore(
   catalogue: Catalogue,
@@ -67,7 +60,8 @@ export async function pruneStore(
 ): Promise<PruneReport> {
   const { signal, lineage, asLatest = false, dryRun = false } = request;
   const { objects } = catalogue.store;
-  // In this order: a snapshot that comes meanwhile is no chain without its snapshot.
+  // List the change logs first. Otherwise the log of a snapshot uploaded between the two listings
+  // would look orphaned.
   const chains = await listChainFolders(objects, lineage, { signal });
   const { entries, names, problems, unfinished } = await catalogue.list({ signal });
   const latest = asLatest ? histories(entries).get(lineage)?.[0]?.record.retention : null;
@@ -108,7 +102,7 @@ export async function pruneStore(
   return { plan, removed, failed, locked, problems, ...oldest };
 }
 
-/** Finds when the oldest snapshot was taken since which all changes stay. */
+/** Returns the time of the oldest snapshot whose change log is kept. */
 function oldestMoment(
   { verdicts, unchained }: RetentionPlan,
   entries: readonly SnapshotEntry[],
@@ -121,8 +115,8 @@ function oldestMoment(
 }
 
 /**
- * Removes a snapshot's folder. What makes it one goes first, so that a partly removed snapshot no
- * longer shows; `e2d.begun.json` goes last, so that the rest is known to be e2d's.
+ * Removes a snapshot's directory. The metadata goes first, so that a partly removed snapshot is not
+ * listed. `e2d.begun.json` goes last, so that any leftovers are known to be e2d's.
  */
 export async function removeSnapshot(
   objects: ObjectStore,
@@ -138,10 +132,7 @@ export async function removeSnapshot(
   }
 }
 
-/**
- * Finds the remains of abandoned uploads of this lineage. Their age is measured by the snapshots
- * that were taken since.
- */
+/** Finds this lineage's abandoned uploads. Their age is measured against later snapshots. */
 async function abandonedOf(
   { entries, unfinished }: Pick<Listing, 'entries' | 'unfinished'>,
   objects: ObjectStore,

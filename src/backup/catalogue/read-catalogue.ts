@@ -24,22 +24,19 @@ import { SeenObjects } from './seen-objects.ts';
 import { proofSchema, snapshotRecordSchema } from './snapshot-record.ts';
 import { MARK_FILE, markSchema, type StoreMark } from './store-mark.ts';
 
-/** The content of a store, at the moment of the listing. */
+/** The content of a backup store at the time of listing. */
 export interface Listing {
-  /** The names of all that is there, whatever can be made of it. */
+  /** The names of all entries, usable or not. */
   readonly names: readonly string[];
-  /** The latest first. */
+  /** Newest first. */
   readonly entries: readonly SnapshotEntry[];
-  /** A sentence for every folder that looks like a snapshot and cannot be used as one. */
+  /** One message for each directory that looks like a snapshot but is unusable. */
   readonly problems: readonly string[];
-  /**
-   * Those of them that may be snapshots all the same, because their content could not be
-   * determined.
-   */
+  /** The unusable directories that may still be snapshots, because their content is unknown. */
   readonly unknown: readonly UnknownSnapshot[];
-  /** The mark, which shows whether this is the expected store; null when it has none. */
+  /** The marker that identifies the backup store, or null if there is none. */
   readonly mark: { /** Null: it cannot be read. */ readonly id: string | null } | null;
-  /** The folders in which e2d began to upload a snapshot that does not show (yet). */
+  /** The directories in which e2d started an upload that has not finished. */
   readonly unfinished: readonly UnfinishedUpload[];
 }
 
@@ -50,9 +47,9 @@ export interface UnfinishedUpload {
 }
 
 /**
- * Checks by its mark that this is the expected store, and rejects if it is not. Resolves to the
- * newest snapshot that was seen there, in case it is gone now; null when none is remembered.
- * `holds` tells whether the store has a snapshot.
+ * Checks the marker, and rejects if this is not the expected backup store. Resolves to the newest
+ * snapshot previously seen there, so that its loss can be detected, or to null if none is recorded.
+ * `holds` checks whether the backup store has a snapshot.
  */
 export type Recognise = (
   mark: Listing['mark'],
@@ -62,8 +59,8 @@ export type Recognise = (
 interface ListingBounds extends Bounds {
   readonly withHeirs?: boolean;
   /**
-   * True where it is enough to look at the latest snapshots, and to know the others from the last
-   * hour: to add one, or to watch, and never to restore or remove any.
+   * Lists only the latest snapshots, and takes the rest from a cache up to an hour old. Use it to
+   * add or monitor snapshots, never to restore or remove them.
    */
   readonly isLatestEnough?: boolean;
 }
@@ -73,7 +70,7 @@ interface Folder {
   readonly files: ReadonlyMap<string, StoredObject>;
 }
 
-/** A folder that counts as a snapshot: by the record of e2d, or by what etcd-manager writes. */
+/** A directory that counts as a snapshot, because it has e2d's or etcd-manager's metadata. */
 interface Shown extends Folder {
   readonly record: StoredObject | undefined;
   readonly meta: StoredObject | undefined;
@@ -102,7 +99,7 @@ type Unread = Extract<Reading<unknown>, { ok: false }>;
 const READS_AT_ONCE = 8;
 const LONGEST_ID = 256;
 
-/** The snapshots of a store. Keep one instance: it reads each object only once. */
+/** The snapshots in a backup store. Reuse the instance, because it caches the objects it reads. */
 export class Catalogue {
   readonly store: OpenStore;
   readonly #records: ObjectReader<SnapshotRecord>;
@@ -113,7 +110,7 @@ export class Catalogue {
   readonly #recognise: Recognise;
   readonly #seen: SeenObjects;
 
-  /** A store that `recognise` rejects is not listed. */
+  /** Listing fails if `recognise` rejects the backup store. */
   constructor(store: OpenStore, recognise: Recognise = async () => null) {
     this.store = store;
     this.#recognise = recognise;
@@ -126,9 +123,9 @@ export class Catalogue {
   }
 
   /**
-   * Lists everything, or rejects with the store's `E2dError`: a part of the store is never taken
-   * for the whole (S1). A snapshot that cannot be read at present appears under `unknown`. Who is
-   * to tell which lineage went on needs `withHeirs`: see `withLaterChanges`.
+   * Lists everything, or rejects with the backup store's `E2dError`. It never returns a partial
+   * listing (S1). Snapshots that are currently unreadable appear under `unknown`. Pass `withHeirs`
+   * to determine which lineage continued; see `withLaterChanges`.
    */
   async list({
     signal,
@@ -175,12 +172,12 @@ export class Catalogue {
     };
   }
 
-  /** Notes that snapshots were removed. */
+  /** Invalidates the cached listing after snapshots were removed. */
   noteRemoval(): void {
     this.#seen.forget();
   }
 
-  /** Reads only the mark, and checks by it that this is the expected store. */
+  /** Reads only the marker, and checks that this is the expected backup store. */
   async mark(bounds: Bounds): Promise<Listing['mark']> {
     return (await this.#markIn(await this.store.objects.list(MARK_FILE, bounds), bounds)).mark;
   }
@@ -219,7 +216,7 @@ export class Catalogue {
     }
     const { takenAt } = reading.value;
     const { proof, problems } = await this.#latestProof(folder, bounds);
-    // The record is written after the data: where that is missing, it was there once.
+    // The record is written after the data, so missing data must have existed once.
     const stored = { id, takenAt, storedBytes: data?.sizeBytes ?? 0 };
     return { entry: { ...stored, kind: 'e2d', record: reading.value, proof }, problems };
   }
@@ -271,9 +268,9 @@ export class Catalogue {
 }
 
 /**
- * Tells whether the newest snapshot that is remembered is gone or incomplete, and no newer one has
- * replaced it: it then counts as unknown (S1). A store that is being copied back shows a snapshot
- * before all of its data is there.
+ * Checks whether the newest previously seen snapshot is missing or incomplete, with no newer one to
+ * replace it. It then counts as unknown (S1). A backup store that is being copied back can list a
+ * snapshot before all of its data has arrived.
  */
 function isMissed(
   remembered: UnknownSnapshot,
@@ -293,8 +290,8 @@ function skipped({ id }: Folder, why: string): FolderReading {
 }
 
 /**
- * Tells whether a name is too long or unsafe to show. No tool that takes snapshots makes such a
- * name, and it could steer a terminal that shows it.
+ * Checks whether a name is too long or unsafe to print. No backup tool creates such names, and they
+ * could contain terminal control sequences.
  */
 function isOddName(id: string): boolean {
   return id.length > LONGEST_ID || harmless(id) !== id;
@@ -305,15 +302,12 @@ function oddName({ id }: Folder): string {
   return `A folder is left out, whose name no snapshot has: ${shown}.`;
 }
 
-/** Tells whether a time is usable: not 0, which stands for none, and before the year 10,000. */
+/** A valid time is after 0, which means unset, and before the year 10,000. */
 function isTime(timeMs: number): boolean {
   return timeMs > 0 && timeMs < Date.UTC(10_000, 0);
 }
 
-/**
- * Returns the snapshot in a folder that may not be read. Such a folder counts only if it has the
- * name of a snapshot.
- */
+/** Reports an inaccessible directory as an unknown snapshot, if it is named like one. */
 function closedSnapshot({ key, problem }: StoredObject): UnknownSnapshot[] {
   const id = key.slice(0, -1);
   if (problem === undefined || timeOfName(id) === null || isOddName(id)) return [];
@@ -322,7 +316,10 @@ function closedSnapshot({ key, problem }: StoredObject): UnknownSnapshot[] {
   return [{ id, isOwn, lineage: null, isBroken: false, problem: sentence }];
 }
 
-/** The folders at the root. What lies deeper belongs to others, as etcd-manager's `control/`. */
+/**
+ * Returns the top-level directories. Deeper paths belong to other tools, such as etcd-manager's
+ * `control/`.
+ */
 function foldersOf(objects: readonly StoredObject[]): Folder[] {
   const folders = new Map<string, Map<string, StoredObject>>();
   for (const object of objects) {

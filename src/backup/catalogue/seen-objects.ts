@@ -3,21 +3,21 @@ import { timeOfName } from '../../../machines/backup/snapshot-id.ts';
 import { type Clock, systemClock } from '../../clock/clock.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 
-/** The number of the latest snapshots that are looked at each time. */
+/** How many of the latest snapshots are listed on every call. */
 const latestCount = 64;
-/** The time after which the whole store is listed again. */
+/** The interval between full listings. */
 const wholeEveryMs = 3_600_000;
 
 interface Seen {
   readonly atMs: number;
-  /** The objects up to this key, as they were then. */
+  /** The cached objects, up to the key `upTo`. */
   readonly older: readonly StoredObject[];
   readonly upTo: string;
-  /** The folder of the latest snapshot, which retention never removes. */
+  /** The directory of the latest snapshot, which retention never removes. */
   readonly latest: string;
 }
 
-/** Lists the objects of a store but for the stored changes. */
+/** Lists the objects in a backup store, excluding the change logs. */
 export class SeenObjects {
   readonly #objects: ObjectStore;
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -36,8 +36,9 @@ export class SeenObjects {
   }
 
   /**
-   * Asks only for the latest snapshots and what else there is, and knows the others from the last
-   * hour: the cost does not grow with the store. The names of snapshots begin with their time.
+   * Lists only the latest snapshots and the keys after them, so the cost does not grow with the
+   * backup store. Older objects come from a cache up to an hour old. This works because snapshot
+   * names start with their time.
    */
   async listLatest({ signal }: Bounds): Promise<readonly StoredObject[]> {
     const seen = this.#seen;
@@ -50,13 +51,13 @@ export class SeenObjects {
     return isSameStore ? [...seen.older, ...found] : this.listAll({ signal });
   }
 
-  /** Has the whole store be listed the next time, for something was removed. */
+  /** Forces a full listing next time. Call it after removing objects. */
   forget(): void {
     this.#seen = null;
   }
 }
 
-/** Returns null where all snapshots are among the latest. */
+/** Returns null if there are too few snapshots to need a cache. */
 function seenIn(found: readonly StoredObject[], atMs: number): Seen | null {
   const folders = new Set(found.map(({ key }) => key.slice(0, key.indexOf('/') + 1)));
   const snapshots = [...folders].filter((folder) => timeOfName(folder) !== null).sort();

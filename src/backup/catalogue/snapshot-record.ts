@@ -73,7 +73,10 @@ export const proofSchema = storedProofSchema.transform(
     isInconclusive ? { ...proof, outcome: 'inconclusive' } : proof,
 );
 
-/** Returns a proof as it is stored: earlier versions know two outcomes, and refuse any other. */
+/**
+ * Converts a restore test result to its stored form. Older versions know only two outcomes, and
+ * reject any other.
+ */
 export function storedProof({ outcome, ...proof }: ProofRecord): z.infer<typeof storedProofSchema> {
   return outcome === 'inconclusive'
     ? { ...proof, outcome: 'proven', isInconclusive: true }

@@ -4,9 +4,8 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 
 /**
- * The file that marks a store, at the root of every store that e2d has written into. A place that
- * looks like the store but does not have its mark is another place: mostly the mount point of a
- * disk that is not mounted.
+ * The marker file at the root of every backup store that e2d has written to. A location without the
+ * expected marker is not that backup store. Usually it is the mount point of an unmounted disk.
  */
 export const MARK_FILE = 'e2d.store.json';
 
@@ -15,8 +14,8 @@ export const markSchema = z.object({ version: z.literal(1), id: z.string().min(1
 export type StoreMark = Readonly<z.infer<typeof markSchema>>;
 
 /**
- * Marks a store that has no mark; `id` is that of the mark which it had before. Returns the ID, or
- * null when another e2d was faster.
+ * Writes the marker to a backup store that has none. Pass `id` to recreate a previous marker.
+ * Returns the ID, or null if another e2d wrote a marker first.
  */
 export async function markStore(
   objects: ObjectStore,

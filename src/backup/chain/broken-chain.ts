@@ -17,5 +17,5 @@ export class BrokenChain extends E2dError {
   }
 }
 
-/** A segment is listed, but its content is cut short, corrupt, or from another history. */
+/** A segment is listed, but its content is truncated, corrupt, or from another history. */
 export class DamagedSegment extends BrokenChain {}

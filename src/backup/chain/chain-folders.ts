@@ -11,7 +11,7 @@ const removalsAtOnce = 8;
 
 type Folders = ReadonlyMap<string, readonly StoredObject[]>;
 
-/** Lists the stored changes of a lineage: their segments, by the id of the snapshot before them. */
+/** Lists the change log segments of a lineage, grouped by the ID of their base snapshot. */
 export async function listChainFolders(
   objects: ObjectStore,
   lineage: string,
@@ -29,8 +29,8 @@ export async function listChainFolders(
 }
 
 /**
- * Lists the changes behind the latest of these snapshots that have any; they are of one lineage,
- * the newest first. Changes may go on for a day behind a snapshot, whatever others are taken then.
+ * Lists the change logs of the latest snapshots that have one. The snapshots must be of one
+ * lineage, newest first. A change log can continue for a day, even if newer snapshots are taken.
  */
 export async function listLatestChains(
   objects: ObjectStore,
@@ -52,7 +52,7 @@ export async function listLatestChains(
   return latest;
 }
 
-/** Returns the last revision that these segments have by their names; 0 where there are none. */
+/** Returns the last revision in these segments according to their names, or 0 if there is none. */
 export function lastRevisionIn(segments: Iterable<StoredObject>): number {
   let last = 0;
   for (const { key } of segments) {
@@ -63,8 +63,8 @@ export function lastRevisionIn(segments: Iterable<StoredObject>): number {
 }
 
 /**
- * Looks up where a lineage has stored changes after another one was restored from it, and notes
- * them as `changesUpTo`: that one has not taken its place.
+ * Sets `changesUpTo` where a lineage kept storing changes after another lineage was restored from
+ * it. In that case the restored lineage has not replaced it.
  */
 export async function withLaterChanges(
   objects: ObjectStore,
@@ -83,8 +83,8 @@ export async function withLaterChanges(
 }
 
 /**
- * Removes the changes since a snapshot, the newest first: cut short, it leaves a chain that ends
- * earlier, and never one without its middle.
+ * Removes a change log, newest segments first. An interruption then leaves a shorter log, never one
+ * with a gap.
  */
 export async function removeChain(
   objects: ObjectStore,

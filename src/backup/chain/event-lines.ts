@@ -7,10 +7,10 @@ import type {
 } from '../../../machines/backup/chain.ts';
 
 /**
- * A segment is text, one JSON object a line: a head, then each revision with its events behind it,
- * a lease before the revision in which it appears, a hash of all keys now and then, and a foot,
- * without which it was cut short. Keys and values are in base64, and lease ids are strings, as in
- * etcd's own JSON.
+ * A segment is text with one JSON object per line. It has a header, then each revision followed by
+ * its events, then a footer. A lease precedes the revision in which it appears, and a hash of all
+ * keys is added periodically. A missing footer means that the segment is truncated. As in etcd's
+ * own JSON, keys and values are base64 and lease IDs are strings.
  */
 export const segmentVersion = 1;
 
@@ -21,10 +21,10 @@ const bytes = z.string().transform((text) => Buffer.from(text, 'base64'));
 export const headSchema = z.object({
   version: z.literal(segmentVersion),
   lineage: z.string().min(1),
-  /** The ID of the full snapshot that the chain begins with. */
+  /** The ID of the change log's base snapshot. */
   snapshot: z.string().min(1),
   first: revision,
-  /** The running hash of all events from the full snapshot up to the first of these. */
+  /** The running hash of all events between the base snapshot and this segment. */
   before: hash,
 });
 
@@ -38,7 +38,7 @@ const leaseSchema = z.object({ lease: z.string(), grantedSeconds: z.int().nullab
 const revisionSchema = z.object({
   revision,
   seenMs: z.int(),
-  /** Where the node caught up: it happened between this and `seenMs`. */
+  /** Set if the node was catching up. The revision was committed between this and `seenMs`. */
   fromMs: z.int().exactOptional(),
 });
 const liveHashSchema = z.object({
@@ -63,7 +63,7 @@ export type SegmentLine =
   | { readonly kind: 'event'; readonly event: StoredEvent }
   | { readonly kind: 'foot'; readonly foot: SegmentFoot };
 
-/** By the first field of a line. */
+/** Keyed by the first field of a line. */
 const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
   put: putSchema.transform(({ put: key, value, create: createRevision, version, lease }) => {
     const attached = lease === undefined ? {} : { leaseId: lease };
@@ -85,7 +85,7 @@ const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
   last: footSchema.transform((foot) => ({ kind: 'foot', foot }) as const),
 };
 
-/** Reads a line behind the head; null when it is none that e2d writes. */
+/** Parses a line after the header. Returns null if it is not in e2d's format. */
 export function parseLine(line: Uint8Array): SegmentLine | null {
   const content = jsonOf(line);
   if (typeof content !== 'object' || content === null) return null;
@@ -94,7 +94,7 @@ export function parseLine(line: Uint8Array): SegmentLine | null {
   return parsed?.success ? parsed.data : null;
 }
 
-/** Reads the first line; null when it is no head. */
+/** Parses the first line. Returns null if it is not a header. */
 export function parseHead(line: Uint8Array): SegmentHead | null {
   const parsed = headSchema.safeParse(jsonOf(line));
   return parsed.success ? parsed.data : null;
@@ -108,7 +108,7 @@ function jsonOf(line: Uint8Array): unknown {
   }
 }
 
-/** The line of an event without its end: always the same, for the running hash is made of it. */
+/** Serializes an event, without a newline. The format must not change: the running hash uses it. */
 export function eventLine(event: StoredEvent): string {
   const key = base64(event.key);
   if (event.kind === 'delete') return `{"delete":"${key}"}`;

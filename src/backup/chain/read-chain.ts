@@ -8,25 +8,24 @@ import { readHead, readSegment } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
 import type { StoredChain } from './stored-chain.ts';
 
-/** Larger segments are read as they are needed; of the others, so many are fetched ahead. */
+/** Up to `aheadCount` segments are prefetched. Larger segments than this are read on demand. */
 const aheadBytes = 8 * 1024 * 1024;
 const aheadCount = 8;
 
 export interface ChainReading extends Bounds {
-  /** The last revision that is wanted; that which can be reached by default. */
+  /** The last revision to read. Defaults to the last restorable one. */
   readonly to?: number;
-  /** The segment to begin with, for those who need nothing before it; the first by default. */
+  /** The segment to start at, if earlier ones are not needed. Defaults to the first. */
   readonly from?: Segment | undefined;
-  /** Goes along: after each revision it is the hash of all up to that one. */
+  /** Updated while reading. After each revision, it covers all events up to that revision. */
   readonly hash?: RunningHash;
 }
 
 /**
- * Yields the changes since a full snapshot in order, without a gap, in bounded memory. The database
- * of that snapshot may hold the first of them already: it is a little newer than its record says.
- *
- * Throws `E2D_CHAIN_BROKEN` at a segment that cannot be used, or where another stored history says
- * otherwise, with the newest revision that can be reached; and whatever the store throws.
+ * Yields the changes since a full snapshot in order, without gaps, in bounded memory. The
+ * snapshot's database is slightly newer than its record says, so it may already contain the first
+ * changes. Throws `E2D_CHAIN_BROKEN`, with the newest restorable revision, if a segment is unusable
+ * or conflicts with another stored history. Backup store errors are passed through.
  */
 export async function* readChain(
   objects: ObjectStore,
@@ -42,7 +41,7 @@ export async function* readChain(
     brokenBetween({ safe, last: chain.last }, what, cause);
   const wanted = chain.segments.filter(({ first }) => first > safe && first <= to);
   for await (const { segment, stored } of fetched(objects, wanted, { signal })) {
-    // S1: what another node stored of the same revisions must be the same.
+    // S1: if another node stored the same revisions, the two copies must match.
     try {
       hash ??= new RunningHash(await pointBefore(segment, { objects, keys, signal }));
       for await (const revision of readSegment(stored, { start, hash, keys })) {
@@ -62,8 +61,8 @@ export async function* readChain(
 }
 
 /**
- * Returns the running hash before a segment, as its head tells it. That is borne out once the
- * segment has been read: only the true one leads to the mark in its name.
+ * Returns the running hash before a segment, according to its header. Reading the segment verifies
+ * the value, because only the correct hash leads to the mark in the segment's name.
  */
 export async function pointBefore(
   { key, first }: Segment,
@@ -105,7 +104,7 @@ async function* fetched(
     for (const next of segments.slice(index, index + aheadCount)) {
       if (next.storedBytes > aheadBytes || ahead.has(next)) continue;
       const bytes = gathered(objects, next, bounds);
-      // It is awaited in its turn: until then a failure has nobody else to tell.
+      // Avoids an unhandled rejection. The promise is awaited later, in order.
       bytes.catch(() => undefined);
       ahead.set(next, bytes);
     }

@@ -18,17 +18,17 @@ const maxLineBytes = 256 * 1024 * 1024;
 
 export interface SegmentOptions {
   readonly start: ChainStart;
-  /** The hash of all events before the segment. It goes along with what is read. */
+  /** The hash of all events before the segment. It is updated while reading. */
   readonly hash: RunningHash;
-  /** The keys to choose from. */
+  /** The candidate decryption keys. */
   readonly keys: readonly SnapshotKey[];
 }
 
 /**
- * Yields the revisions of a stored segment, one after the other in bounded memory. They MUST NOT be
- * trusted before this generator has ended: what authenticates them comes last. Throws
- * `E2D_SNAPSHOT_CORRUPT` when the segment is damaged, cut short, or does not follow `hash` in this
- * chain, `E2D_SNAPSHOT_KEY` when no key fits, and whatever `stored` throws.
+ * Yields the revisions of a stored segment in bounded memory. They MUST NOT be trusted until this
+ * generator has finished, because the authentication data comes last. Throws `E2D_SNAPSHOT_CORRUPT`
+ * if the segment is damaged, is truncated, or does not follow `hash` in this change log, and
+ * `E2D_SNAPSHOT_KEY` if no key matches. Errors from `stored` are passed through.
  */
 export async function* readSegment(
   stored: AsyncIterable<Uint8Array>,
@@ -48,7 +48,7 @@ export async function* readSegment(
     if (line === null || foot !== null) throw corrupt('it holds a line that is no event');
     if (line.kind === 'event') {
       if (gathering === null) throw corrupt('it has an event of no revision');
-      // etcd tells a long revision in several parts, and a lease may first appear in a later one.
+      // etcd sends a large revision in fragments, and a lease may first appear in a later one.
       for (const lease of leases.splice(0)) gathering.leases.push(lease);
       gathering.events.push(line.event);
       hash.add(gathering.revision, bytes);
@@ -75,8 +75,8 @@ export async function* readSegment(
 }
 
 /**
- * Reads the head of a stored segment, and closes it. It MUST NOT be trusted: nothing authenticates
- * it. Throws as `readSegment` does.
+ * Reads a segment's header and closes the stream. The header is not authenticated, and MUST NOT be
+ * trusted. Throws the same errors as `readSegment`.
  */
 export async function readHead(
   stored: AsyncIterable<Uint8Array>,
@@ -108,7 +108,7 @@ function noHead(): Error {
   return corrupt('it does not begin as stored changes');
 }
 
-/** Opens all layers: gzip, or gzip around encryption around gzip. */
+/** Unwraps all layers: plain gzip, or gzip around encryption around gzip. */
 async function* linesOf(
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
@@ -131,7 +131,7 @@ async function* linesOf(
   }
 }
 
-/** As `gzip` begins: no name, no time. */
+/** Matches the header that `gzip` writes, which has no file name and no timestamp. */
 function beginsAsGzip(start: Uint8Array): boolean {
   return Buffer.from(start).toString('hex').startsWith('1f8b080000000000');
 }

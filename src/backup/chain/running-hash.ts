@@ -4,23 +4,24 @@ import type { SnapshotKey } from '../formats/snapshot-key.ts';
 
 const markDigits = 16;
 
-/** The full snapshot that a chain begins with. */
+/** The base snapshot of a change log. */
 export interface ChainStart {
   readonly lineage: string;
   readonly snapshotId: string;
-  /** The revision that its record names: the first segment begins with the next. */
+  /** The revision in the snapshot's record. The first segment starts at the next revision. */
   readonly revision: number;
 }
 
 /**
- * The SHA-256 of all events of a chain up to a revision: each revision's hash is made of the one
- * before and of its events. It begins with the name of the full snapshot, for an encrypted one
- * hashed with its key, so that the marks in the names of segments reveal nothing of their content.
+ * The SHA-256 of a change log's events up to a revision. Each revision's hash covers the previous
+ * hash and the revision's events. The seed is the base snapshot's name. For an encrypted snapshot
+ * the seed is an HMAC with its key, so that the marks in segment names reveal nothing about the
+ * content.
  */
 export class RunningHash {
   #revision: number;
   #digest: Buffer;
-  /** Takes the events of the revision after `#revision`; null before the first of them. */
+  /** Accumulates the events of the revision after `#revision`. Null until its first event. */
   #open: { readonly revision: number; readonly hash: Hash } | null = null;
 
   constructor(at: { readonly revision: number; readonly digest: string }) {
@@ -46,7 +47,7 @@ export class RunningHash {
     return { revision: this.#revision, mark: this.digest.slice(0, markDigits) };
   }
 
-  /** Adds an event by its line: of the revision that the last one was of, or of the next. */
+  /** Adds an event line, which belongs to the current revision or the next one. */
   add(revision: number, line: string | Uint8Array): void {
     if (this.#open?.revision !== revision) this.seal();
     this.#open ??= { revision, hash: this.#begin(revision) };
@@ -54,7 +55,7 @@ export class RunningHash {
     else this.#open.hash.update(line);
   }
 
-  /** Ends the revision that events were added to: only then it counts. */
+  /** Completes the current revision. Its events are not part of the digest until then. */
   seal(): void {
     if (this.#open === null) return;
     this.#revision = this.#open.revision;

@@ -18,15 +18,15 @@ import type { ChainStart, RunningHash } from './running-hash.ts';
 
 const textBytes = 64 * 1024;
 
-/** A segment that is complete in a file. */
+/** A segment that has been fully written to a file. */
 export interface ClosedSegment {
   readonly path: string;
   readonly name: SegmentName;
-  /** Of the file. */
+  /** The size of the file. */
   readonly sizeBytes: number;
 }
 
-/** Writes a segment into a file, compressed and not encrypted, in bounded memory. */
+/** Writes a compressed, unencrypted segment to a file, in bounded memory. */
 export class SegmentWriter {
   readonly #path: string;
   readonly #file: PrivateFile;
@@ -56,11 +56,11 @@ export class SegmentWriter {
     this.#written = pipeline(this.#feed, gzip, async (chunks: AsyncIterable<Uint8Array>) => {
       for await (const chunk of this.#passed.of(chunks)) await file.write(chunk);
     });
-    // It is awaited with the next write: until then a failure has nobody else to tell.
+    // Avoids an unhandled rejection. A later write awaits the promise.
     this.#written.catch(() => undefined);
   }
 
-  /** Begins the segment that follows `hash`, which goes along with all that is added. */
+  /** Starts the segment that follows `hash`. Every added event updates `hash`. */
   static async create(path: string, start: ChainStart, hash: RunningHash): Promise<SegmentWriter> {
     return new SegmentWriter({ path, file: await PrivateFile.create(path) }, start, hash);
   }
@@ -89,7 +89,7 @@ export class SegmentWriter {
     }
   }
 
-  /** Completes the file, and says what the segment is to be called. */
+  /** Completes the file and returns the segment's name. */
   async close(): Promise<ClosedSegment> {
     this.#hash.seal();
     const { first, before } = this.#head;

@@ -13,7 +13,7 @@ import { segmentKey } from './stored-chain.ts';
 
 export interface WrittenSegment extends ClosedSegment {
   readonly start: ChainStart;
-  /** The key of the full snapshot; null for none. */
+  /** The base snapshot's encryption key, or null if it is unencrypted. */
   readonly key: SnapshotKey | null;
 }
 

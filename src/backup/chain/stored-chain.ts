@@ -18,7 +18,7 @@ import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { type ChainStart, RunningHash } from './running-hash.ts';
 
-/** The folder for all chains of a lineage, with a slash at its end. */
+/** The directory for all change logs of a lineage, with a trailing slash. */
 export const lineageFolder = (lineage: string): string =>
   `${chainFolder}/${encodeURIComponent(lineage)}/`;
 
@@ -31,18 +31,18 @@ export const segmentKey = (start: ChainStart, name: SegmentName): string =>
 export const coverageRecordKey = (start: ChainStart, record: CoverageRecord): string =>
   `${folderOf(start)}${nameOfCoverageRecord(record)}`;
 
-/** A full snapshot, and the changes since that are in the store. */
+/** A full snapshot and its stored change log. */
 export interface StoredChain extends ChangeLog {
   readonly start: ChainStart;
-  /** The key that its segments are encrypted with, as is its full snapshot; null for none. */
+  /** The encryption key of the snapshot and its segments, or null if they are unencrypted. */
   readonly key: SnapshotKey | null;
-  /** The size of all segments that are there, also of those that others stand in for. */
+  /** The size of all stored segments, including redundant ones. */
   readonly storedBytes: number;
 }
 
 /**
- * Lists the changes that are stored since a full snapshot, and joins them as `chainOf`. Throws
- * whatever the store throws, too.
+ * Lists a snapshot's segments and joins them with `chainOf`. Backup store errors are passed
+ * through.
  */
 export async function listChain(
   objects: ObjectStore,
@@ -54,8 +54,8 @@ export async function listChain(
 }
 
 /**
- * Joins what was listed behind a full snapshot, by the names. Throws `E2D_SNAPSHOT_KEY` when the
- * snapshot is encrypted and its key is not among `keys`.
+ * Joins a snapshot's listed segments into a change log, using only their names. Throws
+ * `E2D_SNAPSHOT_KEY` if the snapshot is encrypted and its key is not in `keys`.
  */
 export function chainOf(
   {

@@ -17,7 +17,7 @@ export class ChainAbandoned extends ChainEnd {}
 /** Another node has started a change log after a newer snapshot. */
 export class ChainSuperseded extends ChainEnd {}
 
-/** Returns that reason, or null for an error that may be temporary. */
+/** Returns why the change log cannot be continued, or null if the error may be temporary. */
 export function whyEnded(problem: unknown): string | null {
   if (problem instanceof ChainEnd) return problem.message;
   return problem instanceof CompactedFault

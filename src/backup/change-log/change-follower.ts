@@ -17,19 +17,19 @@ import type { Anchor, LogStart } from './log-start.ts';
 import { losesDeletions, requireUncompacted } from './lost-deletions.ts';
 import type { OpenFile } from './segment-files.ts';
 
-/** The size at which a segment is closed at once, before compression. */
+/** The uncompressed size at which a segment is closed immediately. */
 const fullBytes = 8 * 1024 * 1024;
 
 export interface FollowerParts {
   readonly endpoint: EtcdEndpoint;
   readonly clock: Clock;
   readonly spool: ChangeSpool;
-  /** Throws `ChainEnd` once the changes end for a reason that no watch of etcd tells. */
+  /** Throws `ChainEnd` when the change log ends for a reason that an etcd watch cannot detect. */
   readonly watchForEnd: (signal: AbortSignal) => Promise<never>;
   readonly delayMs: number;
   /**
-   * Called when a watch has begun, and when a segment lies ready for the store, with the last
-   * revision of all that do, and the size of that segment.
+   * Called when a watch starts and when a segment is ready for upload. Receives the last revision
+   * of all completed segments, and the size of the new segment.
    */
   readonly onProgress: (revision: number, sizeBytes: number) => void;
 }
@@ -42,7 +42,7 @@ interface OpenSegment {
 
 type FollowedLog = Pick<LogStart, 'start' | 'key' | 'anchor' | 'coveredMs'>;
 
-/** Follows all changes of etcd by a watch, and writes them into segments. */
+/** Watches all changes in etcd and writes them to segments. */
 export class ChangeFollower {
   readonly #parts: FollowerParts;
   readonly #log: FollowedLog;
@@ -52,20 +52,20 @@ export class ChangeFollower {
   #anchor: Anchor;
   #hash: RunningHash;
   #open: OpenSegment | null = null;
-  /** True once the segment is to be closed as soon as its last revision is whole. */
+  /** True if the segment must be closed as soon as its last revision is complete. */
   #isDue = false;
   /** True while more events of the last revision may come. */
   #isPartial = false;
-  /** The last revision of which an event has come. */
+  /** The last revision for which an event has arrived. */
   #last = 0;
-  /** The newest revision that an answer of the watch has named: events up to it arrive late. */
+  /** The newest revision in any watch response header. Events up to it are arriving late. */
   #past = 0;
   /** True once this watch has shown that etcd's history is the stored one. */
   #isVerified = false;
   #losesDeletions = false;
   /** The first revision that may lack deletions, until that has been ruled out. */
   #suspect: number | null = null;
-  /** The work on the segment: one thing at a time. */
+  /** Serializes operations on the segment. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(parts: FollowerParts, log: FollowedLog) {
@@ -84,7 +84,10 @@ export class ChangeFollower {
     return { point: this.#anchor.after, seenMs: this.#anchor.seenMs };
   }
 
-  /** Tells whether the backup store has etcd's history up to this point, which is the end. */
+  /**
+   * Checks that this point is the end of the log, and that the backup store has everything up to
+   * it.
+   */
   isStoredUpTo({ revision }: ChainPoint): boolean {
     const isEnd = this.#isVerified && revision === this.#anchor.after.revision;
     return isEnd && this.#parts.spool.isStored(this.#log.start.snapshotId);
@@ -103,16 +106,16 @@ export class ChangeFollower {
   }
 
   /**
-   * Follows until the spool is full, or until something fails, and throws then. It can be called
-   * again, unless it has thrown what `whyEnded` knows.
+   * Follows etcd until the spool is full, or throws on failure. It can be called again, unless
+   * `whyEnded` recognizes the error.
    */
   async follow(signal: AbortSignal): Promise<void> {
-    // A member that is behind the others would seem to have been rolled back.
+    // A lagging member would otherwise appear to have been rolled back.
     await this.#parts.endpoint.linearizableRead({ signal });
     return this.#followUpTo(Number.POSITIVE_INFINITY, signal);
   }
 
-  /** Follows up to what its member has now, which takes no quorum. Throws as `follow` does. */
+  /** Follows up to the member's current revision, which needs no quorum. Throws like `follow`. */
   async catchUp(signal: AbortSignal): Promise<void> {
     const { revision } = await this.#parts.endpoint.status({ signal });
     if (revision > this.#anchor.after.revision) await this.#followUpTo(revision, signal);
@@ -123,11 +126,11 @@ export class ChangeFollower {
     this.#last = this.#hash.revision;
     [this.#isVerified, this.#suspect] = [false, null];
     this.#losesDeletions = losesDeletions((await this.#parts.endpoint.status({ signal })).version);
-    // What was told of some may have been in a segment that was given up.
+    // Some leases may have been recorded only in a segment that was discarded.
     this.#leases.forget();
     const ending = new AbortController();
     const until = anySignal([signal, ending.signal]);
-    // Each segment waits for its time, and some are full before.
+    // Each segment has a timer that listens to this signal, even if the segment fills up early.
     setMaxListeners(0, until);
     const end = (problem: unknown) => ending.abort(problem);
     this.#parts.watchForEnd(until).catch(end);
@@ -154,7 +157,7 @@ export class ChangeFollower {
     }
   }
 
-  /** S6: what is stored must not be followed by another history. */
+  /** S6: a stored change log must never be continued with a different history. */
   #begin({ revision }: WatchAnswer): void {
     const { after } = this.#anchor;
     this.#past = revision;
@@ -240,7 +243,7 @@ export class ChangeFollower {
     await writer.add({ revision, seen, leases, ...this.#hashes.take(), events });
   }
 
-  /** Begins a segment, which is closed after the delay. */
+  /** Starts a segment, which is closed after the delay. */
   async #begun(signal: AbortSignal, end: (problem: unknown) => void): Promise<OpenSegment> {
     this.#verify();
     this.#requireNoneLost();
@@ -251,7 +254,7 @@ export class ChangeFollower {
     return open;
   }
 
-  /** While the store has yet to take the segments before it, a segment goes on until it is full. */
+  /** While earlier segments are waiting for upload, this segment stays open until it is full. */
   async #closeLater(open: OpenSegment, signal: AbortSignal): Promise<void> {
     const { clock, delayMs, spool } = this.#parts;
     await pause(delayMs, clock, signal);
@@ -278,10 +281,13 @@ export class ChangeFollower {
     onProgress(last, closed.sizeBytes);
   }
 
-  /** Keeps what has come, unless its last revision is not whole: that is asked for again. */
+  /**
+   * Keeps the open segment, unless its last revision is incomplete. The next watch then fetches it
+   * again.
+   */
   async #leave(): Promise<void> {
     const ended = AbortSignal.abort();
-    // What cannot be written now is asked for again, too.
+    // If the segment cannot be written now, the next watch also fetches it again.
     if (!this.#isPartial) await this.#close(ended).catch(() => undefined);
     await this.#open?.writer.discard();
     [this.#open, this.#isDue, this.#isPartial] = [null, false, false];

@@ -21,7 +21,7 @@ interface KeeperParts {
   readonly clock: Clock;
   readonly files: SegmentFiles;
   readonly config: Pick<SnapshotConfig, 'backupDelayMs'>;
-  /** Opens the store, or returns the open one. */
+  /** Opens the backup store, or returns it if it is already open. */
   readonly open: () => Promise<StoreView>;
   readonly onProblem: (sentence: string) => void;
 }
@@ -83,8 +83,8 @@ export class ChangeKeeper {
   }
 
   /**
-   * Runs `save`, and watches etcd from the moment that the snapshot's revision is fixed. Otherwise
-   * etcd could compact those revisions during a long upload. The segments wait for `follow`.
+   * Runs `save`, and starts watching etcd as soon as the snapshot's revision is known. Otherwise
+   * etcd could compact later revisions during a long upload. The segments are held until `follow`.
    */
   async followDuring<T>(
     endpoint: EtcdEndpoint,
@@ -121,7 +121,7 @@ export class ChangeKeeper {
    */
   async storeLast(signal: AbortSignal, owner?: LogOwner): Promise<StoredChanges | null> {
     await Promise.all([this.close(), this.#storing]);
-    // First what is at hand: etcd may not answer in time.
+    // Upload the spooled segments first, because etcd may not respond in time.
     await this.store(signal);
     if (owner !== undefined) {
       const entry = await latestLog(await this.#parts.open(), { ...owner, signal });
@@ -133,7 +133,7 @@ export class ChangeKeeper {
     return stored;
   }
 
-  /** Ends all watches. */
+  /** Stops all watches. */
   async close(): Promise<void> {
     await Promise.all([this.#log?.stop(), this.#early?.discard()]);
   }

@@ -119,7 +119,7 @@ export class ChangeLog {
     const { records, clock } = this.#parts;
     const { log, follower } = this.#begun;
     const [{ point }, upTo] = [follower.end, problem.oldestRevision - 1];
-    // Otherwise only the last segment was compacted, which was to be compared.
+    // In this case only the last segment was compacted. It was needed only for comparison.
     if (upTo <= point.revision) return;
     records.add(log.start, { ...point, kind: 'gap', upTo, atMs: clock.wallTime().getTime() });
     await records.flush(signal);

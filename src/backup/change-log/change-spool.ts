@@ -3,18 +3,18 @@ import type { WrittenSegment } from '../chain/store-segment.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 import type { SegmentFiles } from './segment-files.ts';
 
-/** The most that waits on the disk: some hours of a busy cluster. */
+/** The spool's size limit, enough for a few hours of a busy cluster. */
 const mostBytes = 1024 ** 3;
 /** S19: the spool usually shares its disk with etcd, which exits when that disk is full. */
 const mostBytesOnLowDisk = 32 * 1024 ** 2;
 
 /**
- * The segments that are complete on this node's disk and not in the store yet. They are scratch: a
- * later run of e2d asks etcd again.
+ * Completed segments on the local disk that are waiting for upload. They are temporary: after a
+ * restart, e2d reads the changes from etcd again.
  */
 export class ChangeSpool {
   readonly files: SegmentFiles;
-  /** The snapshots of whose segments one was gone from the disk before it could be stored. */
+  /** The snapshots whose change log lost a segment before it could be uploaded. */
   readonly lost = new Set<string>();
   readonly #taken = new EventEmitter();
   /** The snapshots that are still being uploaded. Their segments must not be stored yet. */
@@ -27,7 +27,7 @@ export class ChangeSpool {
     this.#taken.setMaxListeners(0);
   }
 
-  /** Removes, once, what an earlier run has left on the disk. */
+  /** Removes the files left by a previous run. This happens only once. */
   prepare(): Promise<void> {
     this.#clearing ??= this.files.clear().catch((problem: unknown) => {
       this.#clearing = null;
@@ -68,7 +68,7 @@ export class ChangeSpool {
     const gone = this.#segments.filter(({ start }) => start.snapshotId === snapshotId);
     this.#segments = this.#segments.filter((one) => !gone.includes(one));
     this.release(snapshotId);
-    // The next start removes what cannot be removed now.
+    // Files that cannot be removed now are removed at the next start.
     for (const { path } of gone) await this.files.remove(path).catch(() => undefined);
   }
 

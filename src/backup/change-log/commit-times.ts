@@ -33,8 +33,8 @@ export class CommitTimes {
   }
 
   /**
-   * Dates a revision that arrives now. Whatever delayed it (a frozen process, a slow disk, a member
-   * that lags), there is then no recent read without it, and it gets a span.
+   * Dates a revision that arrives now. A delayed revision (frozen process, slow disk, lagging
+   * member) gets a time span, because no recent read predates it.
    */
   spanOf(revision: number, { toMs, isLate }: { toMs: number; isLate: boolean }): SeenSpan {
     while ((this.#reads[1]?.revision ?? revision) < revision) this.#reads.shift();

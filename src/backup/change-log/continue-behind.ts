@@ -30,8 +30,8 @@ interface Continuing extends Cluster {
 }
 
 /**
- * Finds the snapshot whose change log a node can continue when it takes over, and when it was taken
- * by this node's monotonic clock. Returns null if a new snapshot is needed.
+ * Finds the snapshot whose change log this node can continue after a takeover. `atMs` is when the
+ * snapshot was taken, on this node's monotonic clock. Returns null if a new snapshot is needed.
  */
 export async function continueBehind(
   past: Past,

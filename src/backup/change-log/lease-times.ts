@@ -3,10 +3,12 @@ import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
 
 const atMost = 16;
-/** One that was forgotten is only asked for again. */
+/** Evicting a lease is harmless: it is queried again. */
 const mostRemembered = 100_000;
 
-/** Asks for what a watch does not tell: the time to live of a lease, when its id first appears. */
+/**
+ * Queries the TTL of each lease when its ID first appears, because watch events do not include it.
+ */
 export class LeaseTimes {
   readonly #endpoint: Pick<EtcdEndpoint, 'grantedTime'>;
   readonly #seen = new Set<string>();
@@ -15,7 +17,7 @@ export class LeaseTimes {
     this.#endpoint = endpoint;
   }
 
-  /** All count as new again. */
+  /** Treats every lease as new again. */
   forget(): void {
     this.#seen.clear();
   }
@@ -37,7 +39,7 @@ export class LeaseTimes {
   async #ask(id: string, signal: AbortSignal): Promise<StoredLease> {
     const grantedSeconds = await this.#endpoint.grantedTime(id, { signal }).catch(() => undefined);
     signal.throwIfAborted();
-    // Where etcd did not tell, it is asked again with the next event.
+    // If the query failed, it is retried with the lease's next event.
     if (grantedSeconds !== undefined) this.#remember(id);
     return { id, grantedSeconds: grantedSeconds ?? null };
   }

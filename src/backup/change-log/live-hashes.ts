@@ -2,11 +2,11 @@ import type { LiveHash } from '../../../machines/backup/chain.ts';
 import type { Timers } from '../../clock/clock.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 
-/** All keys are read for it. */
+/** Hashing is expensive, because it reads all keys. */
 const everyMs = 3_600_000;
 const timeoutMs = 5 * 60_000;
 
-/** Has etcd hash all its keys now and then, so that a restore of the changes can be proven. */
+/** Periodically asks etcd to hash all keys, so that a restore test can verify the change log. */
 export class LiveHashes {
   readonly #endpoint: Pick<EtcdEndpoint, 'hashKv' | 'status'>;
   readonly #clock: Pick<Timers, 'nowMs'>;
@@ -16,21 +16,23 @@ export class LiveHashes {
   constructor(endpoint: Pick<EtcdEndpoint, 'hashKv' | 'status'>, clock: Pick<Timers, 'nowMs'>) {
     this.#endpoint = endpoint;
     this.#clock = clock;
-    // A full snapshot has just been taken, mostly with a hash of its own.
+    // A full snapshot has just been taken, and it usually has its own hash.
     this.#askedMs = clock.nowMs();
   }
 
-  /** Asks for the hash at a revision, if it is time; it is there some time later. */
+  /**
+   * Requests the hash at a revision if one is due. The result becomes available from `take` later.
+   */
   ask(revision: number, signal: AbortSignal): void {
     const nowMs = this.#clock.nowMs();
     if (signal.aborted || nowMs - this.#askedMs < everyMs) return;
     this.#askedMs = nowMs;
     this.#read(revision, signal).catch(() => {
-      // A proof then compares the hash of an hour before or later.
+      // A restore test then uses the hash from an hour earlier or later.
     });
   }
 
-  /** The latest hash, once. */
+  /** Returns the latest hash and clears it. */
   take(): { readonly liveHash?: LiveHash } {
     const liveHash = this.#latest;
     this.#latest = undefined;

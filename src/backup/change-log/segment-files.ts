@@ -10,11 +10,11 @@ import type { Bounds, ObjectStore } from '../store/object-store.ts';
 
 export type OpenFile = Pick<SegmentWriter, 'bytes' | 'add' | 'close' | 'discard'>;
 
-/** All that a node does with the bytes of segments. */
+/** The file operations on segments. */
 export interface SegmentFiles {
-  /** Removes what an earlier run has left. */
+  /** Removes the files left by a previous run. */
   clear(): Promise<void>;
-  /** Begins the segment that follows `hash`, which goes along with all that is added. */
+  /** Starts the segment that follows `hash`. Every added event updates `hash`. */
   begin(start: ChainStart, hash: RunningHash): Promise<OpenFile>;
   store(objects: ObjectStore, segment: WrittenSegment, bounds: Bounds): Promise<void>;
   remove(path: string): Promise<void>;
@@ -31,7 +31,7 @@ export function segmentFilesIn(stateDir: string): SegmentFiles {
     isDiskLow: () => isDiskLow,
     clear: () => rm(folder, { recursive: true, force: true }),
     async begin(start, hash) {
-      // Not its parent: a state dir that is gone may be a disk that is not mounted.
+      // Do not create the parent: a missing state dir may mean an unmounted disk.
       await mkdir(folder, { mode: 0o700 }).catch((problem: NodeJS.ErrnoException) => {
         if (problem.code !== 'EEXIST') throw problem;
       });

@@ -3,12 +3,12 @@ import type { Timers } from '../../clock/clock.ts';
 
 const hourMs = 3_600_000;
 const monthMs = 30 * 24 * hourMs;
-/** Over a shorter time, one segment would tell of thousands. */
+/** A shorter window would extrapolate one segment to thousands. */
 const leastMs = 60_000;
-/** What is larger goes to S3 in parts, each with a request of its own. */
+/** Larger objects are uploaded to S3 in parts, with one request per part. */
 const partBytes = 5 * 1024 * 1024;
 
-/** Adds up what the store is charged for, to tell what a month at this rate comes to. */
+/** Tracks billable requests and bytes, to estimate a month's usage at the current rate. */
 export class StoreUse {
   readonly #clock: Pick<Timers, 'nowMs'>;
   readonly #sinceMs: number;

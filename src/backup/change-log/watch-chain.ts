@@ -10,20 +10,20 @@ import type { Bounds } from '../store/object-store.ts';
 import { ChainEnd } from './chain-end.ts';
 
 const lookEveryMs = 60_000;
-/** The names of a day of segments take some twenty requests. */
+/** Listing a day of segments takes about twenty requests. */
 const listEveryMs = 3_600_000;
 
 interface WatchedChain extends StoreView {
   readonly snapshotId: string;
   /** Returns the last revision known to be stored; null while the snapshot is being uploaded. */
   readonly storedRevision: () => number | null;
-  /** When its segments were last listed, on the monotonic clock: it outlasts each watch. */
+  /** When the segments were last listed, on the monotonic clock. It persists across watches. */
   listedMs: number;
 }
 
 /**
- * S24: throws `ChainEnd` once what is stored from now on could not be restored any more: the
- * snapshot is gone from the store or has failed its proof, or segments behind it are gone.
+ * S24: throws `ChainEnd` when new changes would no longer be restorable, because the base snapshot
+ * is missing or failed its restore test, or because segments are missing.
  */
 export async function watchChain(
   chain: WatchedChain,
@@ -31,7 +31,7 @@ export async function watchChain(
 ): Promise<never> {
   const { catalogue, keys, snapshotId, storedRevision } = chain;
   for (;;) {
-    // A listing may show only later what has just been stored.
+    // Read this before the pause, because new objects may take time to appear in a listing.
     const stored = storedRevision();
     await pause(lookEveryMs, clock, signal);
     if (stored === null) continue;
@@ -43,13 +43,13 @@ export async function watchChain(
       if (end.revision >= stored) continue;
       throw new ChainEnd(`the segment after revision ${end.revision} is missing`, end.revision);
     } catch (problem) {
-      // S1: a store that fails says nothing of what it has, and whoever stores there reports it.
+      // S1: a backup store error does not show that anything is missing. The uploader reports it.
       if (problem instanceof ChainEnd) throw problem;
     }
   }
 }
 
-/** Returns the snapshot that changes follow. Throws `ChainEnd` where they would be of no use. */
+/** Returns the base snapshot of a change log. Throws `ChainEnd` if the log would be unusable. */
 export function baseIn({ entries }: Pick<Listing, 'entries'>, snapshotId: string): SnapshotRecord {
   const entry = entries.filter(isE2dEntry).find(({ id }) => id === snapshotId);
   if (entry === undefined) throw new ChainEnd('its snapshot is missing from the backup store', 0);

@@ -16,7 +16,9 @@ export class UsersWatch {
   #otherEntries: number | null = null;
   #askedMs = Number.NEGATIVE_INFINITY;
 
-  /** `mark` is that of the snapshot. If it has none, the first answer takes its place. */
+  /**
+   * `mark` comes from the snapshot. If the snapshot has none, the first response is the baseline.
+   */
   constructor(
     endpoint: Pick<EtcdEndpoint, 'usersMark'>,
     mark: string | undefined,
@@ -33,14 +35,14 @@ export class UsersWatch {
   ): Promise<'same' | 'changed' | 'unknown'> {
     if (raftAppliedIndex - revision === this.#otherEntries) return 'same';
     if (!isUrgent && this.#clock.nowMs() - this.#askedMs < askEveryMs) return 'unknown';
-    // The first question is always needed, and does not delay the next.
+    // The first query is always needed, and does not delay the next one.
     const isFirst = this.#otherEntries === null;
     const now = await this.#endpoint.usersMark(options).catch(() => undefined);
     if (!isFirst || now === undefined) this.#askedMs = this.#clock.nowMs();
     if (now === undefined) return 'unknown';
     if (now !== null && now !== (this.#mark ?? now)) return 'changed';
     this.#mark ??= now ?? undefined;
-    // The question itself was such an entry, except on etcd 3.4, which cannot answer it.
+    // The query itself added such an entry, except on etcd 3.4, which does not support it.
     this.#otherEntries = raftAppliedIndex - revision + (now === null ? 0 : 1);
     return 'same';
   }

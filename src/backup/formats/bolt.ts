@@ -23,8 +23,8 @@ export function beginsAsBolt(start: Uint8Array): boolean {
 }
 
 /**
- * Returns the number of bytes that a bbolt database must have to be complete, by its latest valid
- * meta page; null when no valid one is found.
+ * Returns the size that a complete bbolt database must have, according to its latest valid meta
+ * page. Returns null if there is no valid meta page.
  */
 export async function boltBytes(file: FileHandle): Promise<number | null> {
   const first = await pageStart(file, 0);

@@ -1,11 +1,11 @@
 import { corrupt } from './format-errors.ts';
 
-/** The treatment of bytes after the end of a layer: refused, or read to their end and left out. */
+/** Whether bytes after the end of a layer are an error, or are read and discarded. */
 export type TrailingBytes = 'refuse' | 'ignore';
 
 const nothing = new Uint8Array(0);
 
-/** Reads given numbers of bytes from a stream of chunks, and the rest of it as chunks. */
+/** Reads exact byte counts, or whole chunks, from a stream of chunks. */
 export class ChunkReader {
   readonly #source: AsyncIterator<Uint8Array>;
   #held: Uint8Array = nothing;
@@ -37,7 +37,7 @@ export class ChunkReader {
   async peek(count: number): Promise<Uint8Array> {
     const chunk = (await this.next()) ?? nothing;
     this.putBack(chunk);
-    // To put a part back would copy all the rest of the chunk.
+    // Putting back only a part would copy the rest of the chunk.
     if (chunk.length >= count) return chunk.subarray(0, count);
     const bytes = await this.take(count);
     this.putBack(bytes);
@@ -52,7 +52,7 @@ export class ChunkReader {
     return parts.length === 1 && only !== undefined ? only : Buffer.concat(parts);
   }
 
-  /** The next `count` bytes. Throws `E2D_SNAPSHOT_CORRUPT` when the end comes before. */
+  /** Returns the next `count` bytes. Throws `E2D_SNAPSHOT_CORRUPT` if the stream ends first. */
   async exactly(count: number, what: string): Promise<Uint8Array> {
     const bytes = await this.take(count);
     if (bytes.length < count) throw corrupt(`it ends within ${what}`);
@@ -60,8 +60,8 @@ export class ChunkReader {
   }
 
   /**
-   * Reads the bytes after a layer to their end. Throws `E2D_SNAPSHOT_CORRUPT` when there are any
-   * and `trailing` refuses them.
+   * Consumes the bytes after a layer. Throws `E2D_SNAPSHOT_CORRUPT` if there are any and `trailing`
+   * is `refuse`.
    */
   async finish(trailing: TrailingBytes, layer: string): Promise<void> {
     for await (const _ of this.rest()) {

@@ -13,13 +13,13 @@ export interface ContentSummary {
   readonly contentBytes: number;
   /** The SHA-256 of all bytes, including the trailer, in hexadecimal. */
   readonly contentSha256: string;
-  /** True when the SHA-256 of the database follows it, as etcd's Maintenance.Snapshot sends it. */
+  /** True if the database is followed by its SHA-256, as sent by etcd's Maintenance.Snapshot. */
   readonly hasTrailer: boolean;
 }
 
 /**
- * Checks the content of a snapshot while it passes: that it begins as a database, and that the hash
- * which etcd put at its end is right. Also determines its length and its hash.
+ * Validates a snapshot as it streams: it must start like a database, and etcd's trailing hash must
+ * match. Also computes its length and hash.
  */
 export class ContentCheck {
   readonly #hash = createHash('sha256');
@@ -49,8 +49,8 @@ export class ContentCheck {
   }
 
   /**
-   * Returns the summary. Throws `E2D_SNAPSHOT_EMPTY` when there was no content, and
-   * `E2D_SNAPSHOT_CORRUPT` when it is cut short or does not match its trailer.
+   * Throws `E2D_SNAPSHOT_EMPTY` if there was no content, and `E2D_SNAPSHOT_CORRUPT` if the content
+   * is truncated or does not match its trailer.
    */
   finish(): ContentSummary {
     if (this.#bytes === 0) throw empty();

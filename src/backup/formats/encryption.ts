@@ -13,7 +13,7 @@ export const encryptionMagic: Uint8Array = Buffer.from('ENCRYPTED:');
 const ivBytes = 16;
 const tagBytes = 32;
 const longestVarint = 10;
-/** The most bytes that the header, the length, the IV and the tag take together. */
+/** The maximum combined size of the header, length, IV and tag. */
 export const longestOverhead: number = encryptionMagic.length + longestVarint + ivBytes + tagBytes;
 const previewBytes = 64;
 
@@ -21,15 +21,14 @@ export interface EncryptOptions {
   readonly key: SnapshotKey;
   /** The number of bytes in `chunks`, which is written before them. */
   readonly plainBytes: number;
-  /** 16 bytes, never used twice with a key; random where it is left out. */
+  /** 16 bytes that must never be reused with the same key. Random by default. */
   readonly iv?: Uint8Array;
 }
 
 /**
- * Encrypts `chunks` in the layout of the first e2d: `ENCRYPTED:`, the plaintext's length as a
- * zig-zag varint, the IV, the plaintext in AES-256-CTR, and HMAC-SHA-512/256 over the plaintext
- * with the same key. Throws `E2D_SNAPSHOT_CORRUPT` when the plaintext does not have `plainBytes`
- * bytes.
+ * Encrypts `chunks` in the original e2d's format: `ENCRYPTED:`, the plaintext length as a zig-zag
+ * varint, the IV, the AES-256-CTR ciphertext, and an HMAC-SHA-512/256 of the plaintext with the
+ * same key. Throws `E2D_SNAPSHOT_CORRUPT` if the plaintext is not `plainBytes` long.
  */
 export async function* encrypt(
   chunks: AsyncIterable<Uint8Array>,
@@ -51,8 +50,8 @@ export async function* encrypt(
 
 export interface DecryptOptions {
   /**
-   * Chooses the key, or throws. `preview` returns the first bytes of the plaintext as a key
-   * decrypts them: they are not authenticated, and serve only to choose.
+   * Chooses the key, or throws. `preview` decrypts the first bytes with a candidate key. These
+   * bytes are not authenticated, so use them only to choose the key.
    */
   pickKey(plainBytes: number, preview: (key: SnapshotKey) => Uint8Array): SnapshotKey;
   readonly maxPlainBytes: number;
@@ -60,8 +59,8 @@ export interface DecryptOptions {
 }
 
 /**
- * Yields the plaintext. It MUST NOT be trusted before this generator has ended: the authentication
- * code comes last, and `E2D_SNAPSHOT_CORRUPT` is thrown when it does not match.
+ * Yields the plaintext. It MUST NOT be trusted until this generator has finished, because the
+ * authentication code comes last. Throws `E2D_SNAPSHOT_CORRUPT` if the code does not match.
  */
 export async function* decrypt(
   chunks: AsyncIterable<Uint8Array>,

@@ -1,9 +1,6 @@
 import { E2dError } from '../../errors/e2d-error.ts';
 
-/**
- * Returns the error for stored data that is not what was taken. `what` ends the sentence "The
- * snapshot is damaged: ...".
- */
+/** Creates the error for corrupt stored data. `what` completes the message after a colon. */
 export function corrupt(what: string, cause?: unknown): E2dError {
   return new E2dError(`The snapshot is damaged: ${what}.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',

@@ -10,13 +10,13 @@ const flags = { headerChecksum: 2, extra: 4, name: 8, comment: 16 };
 
 export interface GunzipOptions {
   readonly trailing?: TrailingBytes;
-  /** True where the caller compares a SHA-256 of the content: gzip's checksum adds nothing. */
+  /** Skips gzip's checksum. Set it if the caller verifies a SHA-256 of the content. */
   readonly isHashed?: boolean;
 }
 
 /**
- * Yields the content of one gzip stream. Throws `E2D_SNAPSHOT_CORRUPT` when the stream is cut short
- * or does not match its checksum: before the end, the content is not known to be right.
+ * Decompresses one gzip stream. Throws `E2D_SNAPSHOT_CORRUPT` if it is truncated or its checksum is
+ * wrong. The content is unverified until the stream ends.
  */
 export async function* gunzip(
   chunks: AsyncIterable<Uint8Array>,

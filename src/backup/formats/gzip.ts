@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { crc32, createGzip } from 'node:zlib';
 
-/** The fastest level for databases of etcd; the output of higher levels is hardly smaller. */
+/** The fastest level for etcd databases. Higher levels barely reduce the size. */
 const level = 3;
 const chunkSize = 256 * 1024;
 const storedHeader = Buffer.from('1f8b08000000000000ff', 'hex');
@@ -10,11 +10,10 @@ const lastBlock = Buffer.from('010000ffff', 'hex');
 const blockBytes = 0xffff;
 const blockHeaderBytes = 5;
 
-/** Compresses `chunks`. */
 export async function* gzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const compressor = createGzip({ level, chunkSize });
   const fed = pipeline(Readable.from(chunks), compressor);
-  // A failure is thrown where the compressor is read: the pipeline hands it over.
+  // The pipeline forwards errors to the compressor, so they are thrown when it is read.
   const settled = fed.catch(() => undefined);
   try {
     yield* compressor;
@@ -26,10 +25,9 @@ export async function* gzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<U
 }
 
 /**
- * Writes `chunks` as a gzip stream without compression, as gzip does at level 0, but several times
- * faster. The length of the output depends only on the length of `chunks`. An output chunk is valid
- * until the one after the next is requested: two buffers take turns, so that a large database
- * leaves no garbage.
+ * Wraps `chunks` in an uncompressed gzip stream, like gzip level 0 but several times faster. The
+ * output length depends only on the input length. Two buffers alternate, so that a large database
+ * creates no garbage. An output chunk is therefore valid only until two more have been requested.
  */
 export async function* gzipStored(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let checksum = 0;
@@ -54,10 +52,7 @@ export async function* gzipStored(chunks: AsyncIterable<Uint8Array>): AsyncGener
   yield Buffer.concat([lastBlock, trailer]);
 }
 
-/**
- * Several blocks that are passed on as one chunk, because the work per chunk costs more than the
- * work per block.
- */
+/** Batches several blocks into one chunk, because a chunk has more overhead than a block. */
 class StoredBlocks {
   readonly #bytes = Buffer.allocUnsafeSlow(4 * (blockHeaderBytes + blockBytes));
   /** The start of the block that is being filled, and the number of bytes in it. */

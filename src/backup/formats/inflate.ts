@@ -3,7 +3,7 @@ import type { ChunkReader } from './chunk-reader.ts';
 import { corrupt } from './format-errors.ts';
 
 const chunkSize = 256 * 1024;
-/** The longest distance over which a deflate stream may refer back. */
+/** The maximum distance of a back-reference in a deflate stream. */
 const windowBytes = 32 * 1024;
 
 /**
@@ -61,7 +61,7 @@ async function* inflateBlocks(
   feeder.giveBack();
 }
 
-/** Writes the reader's chunks into an inflater until either has ended. */
+/** Writes the reader's chunks to an inflater until either one ends. */
 class Feeder {
   readonly #reader: ChunkReader;
   readonly #inflater: InflateRaw;
@@ -92,7 +92,7 @@ class Feeder {
     }
   }
 
-  /** Resolves when the chunk is used, or when the inflater wants no more. */
+  /** Resolves when the chunk has been consumed, or when the inflater has finished. */
   #write(chunk: Uint8Array): Promise<void> {
     if (this.#fed === this.#inflater.bytesWritten) this.#unused = [];
     this.#unused.push(chunk);
@@ -107,10 +107,7 @@ class Feeder {
     });
   }
 
-  /**
-   * Puts the bytes after the deflate stream back into the reader. To be called once the stream has
-   * ended.
-   */
+  /** Returns the bytes after the deflate stream to the reader. Call it after the stream ends. */
   giveBack(): void {
     const count = this.#fed - this.#inflater.bytesWritten;
     if (count > 0) this.#reader.putBack(Buffer.concat(this.#unused).subarray(-count));

@@ -7,29 +7,25 @@ import type { SnapshotKey } from './snapshot-key.ts';
 const defaultMaxContentBytes = 64 * 2 ** 30;
 
 export interface LayersOptions extends Pick<GunzipOptions, 'isHashed'> {
-  /**
-   * The keys to choose from: the one that fits is used. Without keys, only what is not encrypted
-   * can be read.
-   */
+  /** The candidate decryption keys. If empty, only unencrypted data can be read. */
   readonly keys: readonly SnapshotKey[];
-  /** Tells whether content can begin with these bytes: so the key is found. */
+  /** Checks whether valid content can start with these bytes. Used to find the right key. */
   readonly fits: (start: Uint8Array) => boolean;
   /**
-   * The ID of the key that the snapshot was encrypted with, if known: it tells a wrong key from
-   * damage.
+   * The ID of the snapshot's encryption key, if known. It distinguishes a wrong key from
+   * corruption.
    */
   readonly expectedKeyId?: string | null;
-  /** The largest content that is written; 64 GiB by default. */
+  /** The maximum size of the unpacked content. Defaults to 64 GiB. */
   readonly maxContentBytes?: number;
   /**
-   * The treatment of bytes after the end of the gzip stream or the encrypted data; by default they
-   * are refused. The first e2d wrote shorter snapshots over longer ones, whose ends then stayed in
-   * the file.
+   * How to treat bytes after the gzip stream or the encrypted data. Defaults to `refuse`. The
+   * original e2d overwrote longer snapshots with shorter ones without truncating the file.
    */
   readonly trailing?: TrailingBytes;
 }
 
-/** Detects by the magic bytes how a snapshot is packed, and unpacks it. */
+/** Detects a snapshot's format from its magic bytes, and unpacks it. */
 export class Layers {
   readonly maxContentBytes: number;
   readonly #options: LayersOptions;
@@ -86,8 +82,8 @@ export async function beginsWith(reader: ChunkReader, magic: Uint8Array): Promis
 }
 
 /**
- * Passes `chunks` on, and throws when they are too many for the limit. Otherwise they could fill
- * the disk: a few bytes of gzip can hold any number of zeros.
+ * Passes `chunks` through, and throws if they exceed the limit. A small gzip stream can expand to
+ * enough zeros to fill the disk.
  */
 async function* atMost(
   chunks: AsyncIterable<Uint8Array>,

@@ -10,7 +10,7 @@ export interface PackOptions {
   readonly compression: 'gzip' | 'none';
   /** Null for a snapshot that is not encrypted. */
   readonly key: SnapshotKey | null;
-  /** The number of bytes in the content; fewer or more are an error. */
+  /** The exact size of the content. Any other size is an error. */
   readonly contentBytes: number;
 }
 
@@ -27,16 +27,15 @@ export interface PackSummary {
 export interface PackedSnapshot {
   /** The bytes to store; can be read once. */
   readonly stored: AsyncIterable<Uint8Array>;
-  /**
-   * Returns the facts about the packed snapshot. Throws before `stored` has been read to its end.
-   */
+  /** Throws unless `stored` has been read to its end. */
   summary(): PackSummary;
 }
 
 /**
- * Packs a snapshot from etcd for the store: always into a gzip stream, in which the content is
- * compressed, or encrypted, or neither. Reading `stored` throws `E2D_SNAPSHOT_EMPTY` or
- * `E2D_SNAPSHOT_CORRUPT` when the content is not a whole database, and whatever `content` throws.
+ * Packs an etcd snapshot for the backup store. The result is always a gzip stream, whose content is
+ * compressed, encrypted, or neither. Reading `stored` throws `E2D_SNAPSHOT_EMPTY` or
+ * `E2D_SNAPSHOT_CORRUPT` if the content is not a complete database. Errors from `content` are
+ * passed through.
  */
 export function packSnapshot(
   content: AsyncIterable<Uint8Array>,

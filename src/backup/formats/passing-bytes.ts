@@ -1,6 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
 
-/** Counts the bytes of a stream while they pass, and hashes them unless told otherwise. */
+/** Counts the bytes of a stream as they pass through, and by default also hashes them. */
 export class PassingBytes {
   readonly #hash: Hash | null;
   #count = 0;

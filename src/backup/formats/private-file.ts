@@ -16,7 +16,7 @@ export class PrivateFile {
   #filling = Buffer.allocUnsafe(bufferBytes);
   #spare = Buffer.allocUnsafe(bufferBytes);
   #filled = 0;
-  /** The write that is under way: it goes on while the next buffer is filled. */
+  /** The write in progress. It continues while the next buffer is filled. */
   #writing: Promise<void> = Promise.resolve();
 
   private constructor(handle: FileHandle, path: string, to: string) {
@@ -25,7 +25,10 @@ export class PrivateFile {
     this.#to = to;
   }
 
-  /** Creates the file beside `to`. Rejects with `E2D_OUTPUT_FILE`, as all of this class does. */
+  /**
+   * Creates the file in the same directory as `to`. Like the other methods, it rejects with
+   * `E2D_OUTPUT_FILE`.
+   */
   static async create(to: string): Promise<PrivateFile> {
     const name = `.${basename(to)}.${randomBytes(4).toString('hex')}.part`;
     const path = join(dirname(to), name);
@@ -43,7 +46,7 @@ export class PrivateFile {
     }
   }
 
-  /** Resolves when all that was given to `write` can be read from the handle. */
+  /** Resolves when everything passed to `write` can be read from the handle. */
   async flush(): Promise<void> {
     await this.#swap();
     await this.#writing;
@@ -58,15 +61,15 @@ export class PrivateFile {
   }
 
   /**
-   * Gives the file its final name, but does not make it durable: it is only for this process,
-   * because after a power cut its content is unknown.
+   * Gives the file its final name without syncing it. Only this process may use the file, because
+   * its content is undefined after a power failure.
    */
   async lend(): Promise<void> {
     await this.flush();
     await this.#giveName();
   }
 
-  /** Removes it, unless it has been published. */
+  /** Removes the file, unless it has been published. */
   async discard(): Promise<void> {
     await Promise.allSettled([this.#writing]);
     await this.#close();
@@ -83,7 +86,7 @@ export class PrivateFile {
     const full = this.#filling.subarray(0, this.#filled);
     [this.#filling, this.#spare, this.#filled] = [this.#spare, this.#filling, 0];
     this.#writing = orFailed(this.#to, writeAll(this.handle, full));
-    // It is awaited by the next swap: until then a failure has nobody else to tell.
+    // Avoids an unhandled rejection. The next swap awaits the promise.
     this.#writing.catch(() => undefined);
   }
 

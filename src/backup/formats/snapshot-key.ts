@@ -3,11 +3,11 @@ import { open } from 'node:fs/promises';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 
 const keyBytes = 32;
-/** The longest key file: more than any text of 32 bytes with blanks around it. */
+/** The maximum size of a key file: enough for any encoding of 32 bytes, plus whitespace. */
 const longestFile = 1024;
 const idLabel = 'e2d snapshot key\0';
 
-/** A key that snapshots are encrypted with. Its bytes show neither in JSON nor in a log. */
+/** A snapshot encryption key. Its bytes never appear in JSON or logs. */
 export class SnapshotKey {
   /** 16 hexadecimal digits that identify the key without revealing it. */
   readonly id: string;
@@ -28,9 +28,9 @@ export class SnapshotKey {
 }
 
 /**
- * Derives the key for snapshots and for gossip from the CA's private key: SHA-512/256 over its DER.
- * For RSA that is PKCS#1, as in the first e2d; for ECDSA it is SEC1 with the name of the curve and
- * the uncompressed public key, whatever form the file has. Takes PEM or DER, PKCS#8 too. Throws
+ * Derives the snapshot and gossip key from the CA's private key, as SHA-512/256 of its DER. For RSA
+ * the DER is PKCS#1, as in the original e2d. For ECDSA it is SEC1 with the curve name and the
+ * uncompressed public key, whatever the file's format. Accepts PEM or DER, including PKCS#8. Throws
  * `E2D_SNAPSHOT_KEY` for anything else.
  */
 export function keyFromCaKey(pemOrDer: Uint8Array): SnapshotKey {
@@ -51,7 +51,7 @@ function canonicalDer(bytes: Buffer): Buffer {
       if (key.asymmetricKeyType === 'rsa') return key.export({ type: 'pkcs1', format: 'der' });
       if (key.asymmetricKeyType === 'ec') return sec1WithPublicKey(key);
     } catch {
-      // Not in this form: the next one is tried, and having none is the error below.
+      // Try the next format. If none matches, the error below is thrown.
     }
   }
   throw unusable(
@@ -60,8 +60,8 @@ function canonicalDer(bytes: Buffer): Buffer {
 }
 
 /**
- * Returns the SEC1 form with the uncompressed public key. A file may leave that key out, or
- * compress it: so the key is first converted to JWK, which has only one form.
+ * Returns the SEC1 form with the uncompressed public key. A file may omit or compress that key, so
+ * the key is first normalized by converting it to JWK.
  */
 function sec1WithPublicKey(key: KeyObject): Buffer {
   const whole = createPrivateKey({ key: key.export({ format: 'jwk' }), format: 'jwk' });

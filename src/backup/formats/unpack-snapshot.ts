@@ -16,23 +16,22 @@ export interface ExpectedSnapshot {
 }
 
 export interface UnpackOptions extends Omit<LayersOptions, 'fits' | 'isHashed'> {
-  /** The path of the file for the database. An existing file is replaced only by a complete one. */
+  /** The output path. An existing file is replaced only by a complete database. */
   readonly to: string;
   readonly expected?: ExpectedSnapshot;
   readonly signal: AbortSignal;
   /** Called with the number of stored bytes read so far. */
   readonly onProgress?: (storedBytes: number) => void;
   /**
-   * Set for a file that this process uses and throws away: it need not survive a power cut, and
-   * when `expected` is given, only the content is hashed. A process that finds such a file later
-   * cannot know what is in it.
+   * Set for a temporary file that only this process uses. The file is not synced to disk, so a
+   * later process must not trust it. If `expected` is given, only the content is hashed.
    */
   readonly isScratch?: boolean;
 }
 
 export interface UnpackedSnapshot extends ContentSummary {
   readonly storedBytes: number;
-  /** Null where only the content was hashed. */
+  /** Null if only the content was hashed. */
   readonly storedSha256: string | null;
   readonly encryptionKeyId: string | null;
   /** `gzip` when the stored form is smaller than the content. */
@@ -40,14 +39,12 @@ export interface UnpackedSnapshot extends ContentSummary {
 }
 
 /**
- * Unpacks a stored snapshot into a file, whether it is packed with gzip, encryption, both, or
- * neither. The bytes go to a private file beside `to`. This file gets the name `to` only once all
- * bytes are authenticated, checked and on disk; a scratch file need not be on disk yet. After any
- * failure, `to` is unchanged and the private file is removed.
+ * Unpacks a stored snapshot (gzip, encrypted, both or neither) into a file. The data goes to a
+ * private temporary file, which is renamed to `to` once it is authenticated, checked and synced. A
+ * scratch file is not synced. On failure, `to` is unchanged and the temporary file is removed.
  *
- * Rejects with `E2D_SNAPSHOT_EMPTY`, `E2D_SNAPSHOT_KEY` or `E2D_SNAPSHOT_CORRUPT`, with
- * `E2D_OUTPUT_FILE` when the file cannot be written, with the signal's reason when that aborts, and
- * with whatever `source` throws.
+ * Rejects with `E2D_SNAPSHOT_EMPTY`, `E2D_SNAPSHOT_KEY`, `E2D_SNAPSHOT_CORRUPT`, `E2D_OUTPUT_FILE`
+ * (the file cannot be written), the signal's reason, or any error from `source`.
  */
 export async function unpackSnapshot(
   source: AsyncIterable<Uint8Array>,

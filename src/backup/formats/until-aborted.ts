@@ -1,6 +1,4 @@
-/**
- * Yields `chunks` until `signal` aborts: then throws the signal's reason, even if no chunk comes.
- */
+/** Yields `chunks` until `signal` aborts, then throws its reason without waiting for a chunk. */
 export async function* untilAborted(
   chunks: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
@@ -18,7 +16,7 @@ export async function* untilAborted(
     throw error;
   } finally {
     const closed = source.return?.();
-    // A source that gives nothing may never close either: it has been asked to, and is left.
+    // A stalled source may never finish closing, so do not wait for it.
     if (stuck) closed?.catch(() => undefined);
     else await closed;
   }

@@ -25,9 +25,9 @@ const takeoverMs = 5_000;
 const usualUploadMs = 10_000;
 
 /**
- * Computes the one figure of backup health: the age of the oldest acknowledged write that cannot be
- * restored from the backup store. It compares etcd's revisions with what is stored, so it does not
- * depend on the code that writes backups, or on which node runs it.
+ * Computes the backup lag: the age of the oldest acknowledged write that cannot be restored from
+ * the backup store. It compares etcd's revisions with what is stored, so it does not depend on the
+ * code that writes backups, or on which node runs it.
  */
 export class BackupHealth {
   readonly #clock: Pick<Clock, 'nowMs' | 'wallTime'>;
@@ -46,7 +46,7 @@ export class BackupHealth {
     this.#store = store;
   }
 
-  /** Takes each step of the chart. Returns a log event when the figure crosses its limit. */
+  /** Called on each step of the chart. Returns a log event when the lag crosses its limit. */
   noteStep(snapshot: NodeSnapshot): readonly News[] {
     const { context } = snapshot;
     const nowMs = this.#clock.nowMs();

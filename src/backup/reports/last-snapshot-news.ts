@@ -3,7 +3,10 @@ import type { News } from '../../runtime/news.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot'>;
 
-/** Tells when a stop waits for a last snapshot, and what came of it and of the last changes. */
+/**
+ * Logs when a shutdown waits for a final snapshot, and the outcome of the final snapshot or
+ * changes.
+ */
 export function lastSnapshotNews(): (step: Step) => readonly News[] {
   let wasTaking = false;
   return ({ event, snapshot }) => {

@@ -1,4 +1,4 @@
-/** What is done in each state of the chart that is a step of a restore. The others pass at once. */
+/** Describes the chart states that are steps of a restore. The other states are transient. */
 export const steps: Readonly<Record<string, string>> = {
   'restoringFromSnapshot.equipping': 'Every node gets the other version of etcd.',
   'restoringFromSnapshot.securing': 'A snapshot of the cluster as it is now is taken.',
@@ -14,7 +14,7 @@ export const steps: Readonly<Record<string, string>> = {
   'etcd.up.healthy': 'etcd serves.',
 };
 
-/** Returns what is done in the states that were entered, a sentence for each step of a restore. */
+/** Returns a description of each restore step among the entered states. */
 export function stepsIn(entered: readonly string[]): readonly string[] {
   return entered.flatMap((state) => steps[state] ?? []);
 }

@@ -27,15 +27,13 @@ export function snapshotState(snapshot: NodeSnapshot): SnapshotReport['state'] {
   return isIn('replacing') ? 'resting' : (states.find(isIn) ?? 'idle');
 }
 
-/** What the chart does not know of the backup. */
+/** Backup information that is not in the chart. */
 export interface BackupInputs {
   readonly storing?: StoringReport | undefined;
   readonly backupHealth?: BackupHealthReport | undefined;
 }
 
-/**
- * Returns the present state of snapshots, as the chart knows it; null when no store is configured.
- */
+/** Returns the chart's current snapshot status, or null if no backup store is configured. */
 export function snapshotReport(
   snapshot: NodeSnapshot,
   clock: AgeClock,
@@ -70,7 +68,7 @@ export function snapshotReport(
     proofFault: proofFault?.message ?? null,
     intervalMs: changesSuffice(snapshot.context) ? (fullIntervalMs ?? intervalMs) : intervalMs,
     verifyIntervalMs,
-    // Only who leads keeps its knowledge of proofs fresh.
+    // Only the leader keeps its restore test results up to date.
     proofOverdue:
       state !== 'idle' &&
       proof !== null &&
@@ -88,7 +86,7 @@ function changesReport(
   const { settings, changes, backup } = context;
   if (settings.snapshots?.backupDelayMs === undefined || storing === undefined) return {};
   const ended = whyChangeLogEnded(context);
-  // Until they are followed, the snapshots are all that there is to tell of.
+  // Until the change log is being followed, there are only snapshots to report.
   if (changes?.followed === undefined && ended === null) return {};
   return {
     changes: {
@@ -103,7 +101,9 @@ function changesReport(
   };
 }
 
-/** Retention tells of changes only once it has seen some: until then, these are the first. */
+/**
+ * Returns the start of the current change log. It is used until retention has seen a change log.
+ */
 function followedFrom({ changes }: NodeContext): string | null {
   const takenAtMs = timeOfName(changes?.followed?.snapshotId ?? '');
   return takenAtMs === null ? null : utcSeconds(takenAtMs);
@@ -117,7 +117,7 @@ function proofReport({ proof }: SnapshotFacts, clock: AgeClock): ProofReport | n
   return { snapshotId, outcome, sentence, provenAt, ageMs, rtoSeconds };
 }
 
-/** Returns warnings for an operator. A node that does not write backups has only one. */
+/** Returns warnings for an operator. A node that does not write backups only warns about lag. */
 export function snapshotWarnings(report: SnapshotReport | null): readonly string[] {
   if (report === null) return [];
   const behind = report.health === undefined ? null : behindWarning(report.health);
@@ -164,7 +164,7 @@ export function behindWarning(health: BackupHealthReport): string | null {
   return `the backup is ${wholeSeconds(behindMs)} behind (limit ${wholeSeconds(limitMs)}): ${lost} from the backup store`;
 }
 
-/** Says why changes are not stored though they are wanted; null while they are. */
+/** Explains why continuous backup is enabled but not running. Returns null if it is running. */
 export function changesWarning(context: NodeContext): string | null {
   const ended = whyChangeLogEnded(context);
   if (ended !== null) return endedWarning(ended);

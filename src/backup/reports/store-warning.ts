@@ -2,8 +2,8 @@ import type { NodeContext } from '../../../machines/context.ts';
 import { peersWithOtherStore } from '../../../machines/lifecycle/lifecycle-facts.ts';
 
 /**
- * Returns the warning that nodes look for the snapshots of a cluster in different places, or null.
- * Each would decide by what it sees there, and they would never agree.
+ * Returns a warning if the nodes use different backup stores, or null. Each node would decide from
+ * its own backup store, so they would never agree.
  */
 export function storeWarning({ settings, identity, peers }: NodeContext): string | null {
   const storeUrl = settings.snapshots?.url ?? null;

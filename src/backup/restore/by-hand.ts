@@ -49,7 +49,7 @@ export interface HandRestoreParts {
 export interface PresentState {
   readonly data: OwnData;
   readonly identity: Identity | null;
-  /** The latest revision in the data; null where there is none, or it cannot be read. */
+  /** The latest revision in the data, or null if there is no data or it is unreadable. */
   readonly revision: number | null;
 }
 
@@ -57,17 +57,17 @@ export interface Fetched {
   readonly pinned: PinnedSnapshot;
   readonly from: string;
   readonly facts: SnapshotFacts;
-  /** When the last change after the snapshot was made; null where there are none of these. */
+  /** When the last change after the snapshot was made, or null if there are no changes. */
   readonly changesUpTo: SeenSpan | null;
   readonly warnings: readonly string[];
-  /** The content of the store; none for a file. */
+  /** The snapshots in the backup store. Empty when restoring from a file. */
   readonly entries: readonly SnapshotEntry[];
 }
 
 /**
- * Runs `work` for a restore into the data dir of this machine, by an operator. No e2d and no etcd
- * runs there meanwhile: the state lock is held, and an etcd on the data dir is refused. What was
- * fetched for nothing is removed.
+ * Runs `work` for a manual restore into this machine's data dir. It holds the state lock so that no
+ * e2d can run, and refuses if an etcd is using the data dir. Unused downloads are removed
+ * afterwards.
  */
 export async function restoringByHand<T>(
   parts: HandRestoreParts,
@@ -101,7 +101,7 @@ async function openRestore(parts: HandRestoreParts): Promise<HandRestore> {
     });
   }
   const member = join(dataDir, 'member');
-  // Damaged data may be the very reason for the restore.
+  // Damaged data may be the reason for the restore.
   const end = data.kind === 'readable' ? await readDataEnd(member).catch(() => null) : null;
   const revision = end?.revision ?? null;
   const members = await membersOf(join(member, 'snap', 'db'));
@@ -125,7 +125,7 @@ export class HandRestore {
   readonly present: PresentState;
   readonly #parts: HandRestoreParts;
   readonly #staging: RestoreStaging;
-  /** The members of the clusters that this node belongs to, by its data and by the snapshot. */
+  /** The members of this node's clusters, according to its data and to the snapshot. */
   #mates: readonly Mate[];
   #isPinned = false;
 
@@ -141,7 +141,7 @@ export class HandRestore {
     });
   }
 
-  /** Fetches, unpacks and opens the snapshot. Nothing of the node changes. */
+  /** Downloads, unpacks and opens the snapshot, without changing the node. */
   async fetch(given: HandSource, progress: TakingProgress): Promise<Fetched> {
     const { signal, binaries } = this.#parts;
     await this.#discard();
@@ -166,13 +166,16 @@ export class HandRestore {
     return { pinned, from, facts: factsOf(source, pinned, status), ...changes, entries };
   }
 
-  /** S2: the members of this node's clusters that may have newer data, and are not restored too. */
+  /**
+   * S2: lists the members of this node's clusters that are not being restored and may have newer
+   * data.
+   */
   leftOut(members: readonly NamedMember[]): readonly string[] {
     const { identity } = this.present;
     return matesLeftOut(this.#mates, members, { ...this.#parts, identity });
   }
 
-  /** The revisions after the snapshot that the data here is known to have; null where none are. */
+  /** Returns the revisions after the snapshot that the local data is known to have, or null. */
   leftBehind({ lineage, revision }: SnapshotFacts): RevisionRange | null {
     const { identity, revision: to } = this.present;
     const isSame = lineage !== null && lineage === identity?.lineage;
@@ -180,16 +183,16 @@ export class HandRestore {
   }
 
   /**
-   * Restores beside the data dir, and writes the plan into the node's identity. Only then does it
-   * move what is in the data dir aside, and the restored data into its place. Once the plan is
-   * written, "e2d run" finishes what a crash cut short; before that nothing has changed.
+   * Restores into a staging directory, and writes the plan to the node's identity. Only then does
+   * it move the old data aside and install the restored data. A crash before the plan is written
+   * changes nothing. After that, "e2d run" finishes the restore.
    */
   async carryOut(
     { pinned, from, facts, entries, warnings }: Fetched,
     as: { readonly token: string; readonly name: string; readonly members: readonly NamedMember[] },
   ): Promise<{ readonly receipt: HandRestoreReceipt; readonly path: string }> {
     const { config, clock, signal, binaries } = this.#parts;
-    // A person may have taken hours to say yes.
+    // Check again, because the operator may have taken hours to confirm.
     await refuseWhileServing(this.#mates, this.#parts);
     const { dataDir, stateDir, requiredSize } = config;
     const { peerAdvertise: peerUrl } = config.urls;
@@ -248,8 +251,8 @@ export class HandRestore {
   }
 
   /**
-   * S2: names the lineage that the snapshot replaces: without that "e2d run" would never give up
-   * the data here.
+   * S2: records the lineage that the snapshot replaces. Without it, "e2d run" would never discard
+   * the local data.
    */
   #givingUp(pinned: PinnedSnapshot): PinnedSnapshot {
     const { data, identity } = this.present;
@@ -258,8 +261,8 @@ export class HandRestore {
   }
 
   /**
-   * Removes what was fetched for a restore that did not come about. What an earlier one left for
-   * "e2d run" to install stays.
+   * Removes the downloads of a restore that was not carried out. Data that an earlier restore
+   * staged for "e2d run" is kept.
    */
   async tidy(): Promise<void> {
     if (!this.#isPinned) await this.#discard();

@@ -90,7 +90,7 @@ async function admitUnasked(plan: RestorePlan, parts: ChoosingParts): Promise<Ch
   const { entry, skipped } = plan;
   const { backup, foundFit, newestSeen, refuseWhileAnswering } = parts;
   if (entry.kind === 'e2d') {
-    // The newest snapshot may name members that joined after the one to restore.
+    // The newest snapshot may list members that joined after the snapshot being restored.
     const [newest = entry] = historyOf(entry, backup.listing.entries).snapshots;
     for (const { record } of new Set([newest, entry])) await refuseWhileAnswering(record.members);
   }
@@ -107,8 +107,9 @@ async function admitUnasked(plan: RestorePlan, parts: ChoosingParts): Promise<Ch
 }
 
 /**
- * Fetches what the coordinator is likely to choose, and returns the snapshot's id. Returns the id
- * of the newest snapshot instead if that is unusable now and was whole when this node last saw it.
+ * Prefetches the snapshot that the coordinator is likely to choose, and returns its ID. If the
+ * newest snapshot is unusable now but was intact when this node last saw it, returns that ID
+ * instead.
  */
 export async function findFit(parts: ListingParts): Promise<string | null> {
   const { backup, newestSeen, admit } = parts;

@@ -28,7 +28,7 @@ export interface ChoosingParts {
   readonly snapshots: OpenSnapshots;
   readonly seeker: Seeker;
   readonly endpoints: EndpointPool;
-  /** The client URL of this node: others have the same port, where nothing says another. */
+  /** This node's client URL. Other members are assumed to use the same port by default. */
   readonly clientUrl: string;
   /** See `refuseUnconfirmed`. */
   readonly foundFit: Chosen['foundFit'];
@@ -37,8 +37,8 @@ export interface ChoosingParts {
 }
 
 /**
- * S4: fetches the newest snapshot that is whole, sound and of this cluster, into the staging
- * folder; with an order, the one that the operator named and no other. Nothing else changes.
+ * S4: downloads this cluster's newest complete and valid snapshot to the staging directory. With a
+ * restore request, downloads only the snapshot that the operator named. Nothing else changes.
  */
 export async function chooseFromStore(
   order: RestoreOrder | null,
@@ -58,7 +58,7 @@ export async function chooseFromStore(
   });
 }
 
-/** Fetches in advance the snapshot that another node is likely to choose: see `findFit`. */
+/** Prefetches the snapshot that another node is likely to choose. See `findFit`. */
 export async function fetchAhead(
   parts: FetchingParts & Pick<ChoosingParts, 'seeker' | 'newestSeen'>,
 ): Promise<string | null> {
@@ -112,7 +112,7 @@ interface OwnDataParts extends Pick<ChoosingParts, 'staging' | 'signal'> {
   /** The member id in this node's identity. */
   readonly memberId: string | null;
   readonly binaries: EtcdBinaries;
-  /** The data may be of before an earlier restore: returns what is known of later revisions. */
+  /** Returns the later revisions that are known. The data may predate an earlier restore. */
   readonly revisionsSeen: () => Promise<readonly number[]>;
 }
 
@@ -131,8 +131,8 @@ async function hashOf(path: string, signal: AbortSignal): Promise<string> {
 }
 
 /**
- * S4: fetches the very snapshot that a plan names, or makes of it and the changes after it what the
- * plan names, and refuses any other content.
+ * S4: downloads the plan's snapshot and replays changes if the plan needs them. Rejects any content
+ * that does not match the plan.
  */
 export async function fetchPlanned(
   { snapshot }: BootstrapPlan,

@@ -8,13 +8,13 @@ import { refuseWhileMembersAnswer } from './living-mates.ts';
 type Asked = Pick<NodeResources, 'own' | 'host' | 'clock'>;
 type Request = Pick<NodeEffects['confirmLoss']['input'], 'pid' | 'hasServed'>;
 
-/** The most looks before a rebuild is given up, and the pause between them. */
+/** The number of probes before a rebuild is abandoned, and the pause between them. */
 const looks = 5;
 const pauseMs = 1_000;
 
 /**
- * S15: resolves once our etcd shows that quorum is lost. Throws `E2D_RESTORE_REFUSED` when it has
- * quorum, and when it does not tell (S1).
+ * S15: resolves once the local etcd shows that quorum is lost. Throws `E2D_RESTORE_REFUSED` if it
+ * has quorum or gives no clear answer (S1).
  */
 export async function confirmLoss(
   resources: Asked,
@@ -55,15 +55,15 @@ async function quorumSeen(
   signal.throwIfAborted();
   if (status !== null) return status.leaderId === null ? 'lost' : 'unknown';
   if (pid === null) return 'lost';
-  // Before it has found a leader for the first time, etcd serves its peers only. One that was
-  // adopted may have served before this e2d came, and refuse only us: that shows at its other port.
+  // Until it first finds a leader, etcd serves only its peers. An adopted etcd may have served
+  // clients before this e2d started, and be rejecting only us. Its other port shows which applies.
   const { responds, serves } = await host.vitalSigns(pid);
   return !hasServed && responds && serves === false ? 'lost' : 'unknown';
 }
 
 /**
- * S2: resolves while none of these members answers. Throws `E2D_DATA_AT_STAKE` once one is back: it
- * has data, and nothing is restored from a snapshot.
+ * S2: resolves if none of these members responds. Throws `E2D_DATA_AT_STAKE` if one is back,
+ * because it has data and a snapshot must not replace it.
  */
 export async function confirmAbsence(
   members: readonly FormerMember[],

@@ -3,7 +3,7 @@ import type { BootstrapPlan } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 /**
- * S2: throws `E2D_DATA_AT_STAKE` when there is data that the plan does not give up: a lost disk may
+ * S2: throws `E2D_DATA_AT_STAKE` if there is data that the plan does not discard. A lost disk may
  * have come back since the restore was decided.
  */
 export function refuseDataInPlace({ data }: HostSurvey, plan: BootstrapPlan, dataDir: string) {

@@ -9,15 +9,17 @@ export async function requireRoom(demand: SpaceDemand): Promise<void> {
   enforcePreflight(await probeDiskSpace(demand));
 }
 
-/** The same for a snapshot file. A missing directory is reported when the file is created. */
+/**
+ * Checks the disk space for a snapshot file. A missing directory is reported when the file is
+ * created.
+ */
 export async function requireSpaceForFile(path: string, bytes: number): Promise<void> {
   const demand = { directory: dirname(path), bytes, operation: 'the snapshot file' };
   enforcePreflight(await probeDiskSpace(demand).catch(() => []));
 }
 
 /**
- * Returns the size of a snapshot's content in bytes. For one that e2d did not take only the size as
- * stored is known.
+ * Returns the size of a snapshot's content. If e2d did not take it, only the stored size is known.
  */
 export function contentBytesOf(entry: SnapshotEntry): number {
   return entry.kind === 'e2d' ? entry.record.content.sizeBytes : entry.storedBytes;
@@ -29,10 +31,10 @@ export function restoreBytes(entry: SnapshotEntry, { withChanges = false } = {})
   return withChanges ? roomForChanges(contentBytes) : 2 * contentBytes;
 }
 
-/** etcd allots its log beforehand, and is given a part of the changes in it. */
+/** etcd preallocates its WAL, which also holds a portion of the changes. */
 const logBytes = 256 * 2 ** 20;
 
-/** Returns the bytes that it takes to make changes after a snapshot with this content. */
+/** Returns the disk space needed to replay changes onto a snapshot of this size. */
 export function roomForChanges(contentBytes: number): number {
   return 2 * contentBytes + logBytes;
 }

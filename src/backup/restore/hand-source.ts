@@ -26,7 +26,7 @@ export type HandSource =
       readonly query: Query;
       readonly plan: RestorePlan;
     }
-  /** A file in any form: plain, gzip, encrypted, or as the first e2d wrote it. */
+  /** A file in any format: plain, gzip, encrypted, or the original e2d's. */
   | { readonly kind: 'file'; readonly path: string; readonly keys: readonly SnapshotKey[] };
 
 export interface TakingProgress {
@@ -57,7 +57,7 @@ export async function roomFor(source: HandSource): Promise<number> {
 export async function takeIn(source: HandSource, request: Taking): Promise<Taken> {
   const scratch = { ...request, isScratch: true };
   if (source.kind === 'file') {
-    // The first e2d wrote shorter snapshots over longer ones.
+    // The original e2d overwrote longer snapshots with shorter ones without truncating the file.
     const options = { ...scratch, keys: source.keys, trailing: 'ignore' as const };
     const content = createReadStream(source.path, { highWaterMark: 2 ** 20 });
     const { contentSha256: sha256 } = await unpackSnapshot(content, options);
@@ -90,7 +90,7 @@ function unreadable(path: string, cause: unknown): never {
   });
 }
 
-/** Returns the members that the record of a snapshot names; null where it has none. */
+/** Returns the members listed in the snapshot's record, or null if it has no record. */
 export function recordedMembers(source: HandSource): readonly Mate[] | null {
   const entry = source.kind === 'store' ? source.plan.entry : null;
   return entry?.kind === 'e2d' ? entry.record.members : null;

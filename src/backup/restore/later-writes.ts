@@ -4,8 +4,8 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChoiceRequest, ChosenSnapshot, Host } from '../../runtime/host.ts';
 
 /**
- * S15: chooses what a cluster is rebuilt from, and notes where the log here ended before: an
- * operator gives up nothing that is written later.
+ * S15: chooses the data for a rebuild, and records where the local WAL ended beforehand. The
+ * operator has not agreed to discard any later write.
  */
 export async function chooseAsOfNow(
   host: Host,
@@ -18,12 +18,12 @@ export async function chooseAsOfNow(
 }
 
 /**
- * S2: throws `E2D_DATA_AT_STAKE` when the log here has moved on since that choice: the cluster had
- * quorum meanwhile, and may have acknowledged writes. Its etcd must have ended.
+ * S2: throws `E2D_DATA_AT_STAKE` if the local WAL has advanced since the data was chosen. The
+ * cluster then had quorum, and may have acknowledged writes. The local etcd must be stopped first.
  */
 export function refuseLaterWrites(survey: HostSurvey, { logEnd }: PinnedSnapshot): void {
   const now = logEndIn(survey);
-  // A first attempt has moved the data aside.
+  // An earlier attempt has already moved the data aside.
   if (survey.data.kind === 'none') return;
   if (now?.term === logEnd?.term && now?.index === logEnd?.index) return;
   throw new E2dError(
@@ -36,7 +36,7 @@ export function refuseLaterWrites(survey: HostSurvey, { logEnd }: PinnedSnapshot
   );
 }
 
-/** S1: throws `E2D_DISK` when the data cannot be looked at now. */
+/** S1: throws `E2D_DISK` if the data cannot be inspected now. */
 function logEndIn({ data }: HostSurvey) {
   if (data.kind === 'unknown') {
     throw new E2dError(`Where the log of this node ends cannot be seen: ${data.problem}.`, {

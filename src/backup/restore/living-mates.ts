@@ -19,14 +19,14 @@ export interface Here {
 }
 
 /**
- * Reads the members of a cluster from the database of one of them. Empty when it cannot be read,
- * which may be the very reason for a restore.
+ * Reads the member list from a member's database. Returns an empty list if the database is
+ * unreadable, which may be the reason for the restore.
  */
 export async function membersOf(database: string): Promise<readonly Mate[]> {
   return readDatabaseMembers(database).catch(() => []);
 }
 
-/** Returns these members if this node is one of them, by its address; else none. */
+/** Returns the members if this node's address is among them, and an empty list otherwise. */
 export function matesAmong(members: readonly Mate[], here: Here): readonly Mate[] {
   const isOurs = members.some((one) => isHere(one, here));
   return isOurs ? withClientUrls(members, here.config.urls.clientAdvertise) : [];
@@ -39,8 +39,9 @@ function isHere(member: Mate, { config: { urls }, identity }: Here): boolean {
 }
 
 /**
- * S2: names the members that a restore of this node leaves out. They may have newer data, and come
- * back as a second cluster. Those that are restored with it do not: too few are left of theirs.
+ * S2: lists the members that this restore leaves out. They may have newer data and come back as a
+ * second cluster. Members that are restored too cannot, because too few of their old cluster
+ * remain.
  */
 export function matesLeftOut(
   mates: readonly Mate[],
@@ -53,8 +54,8 @@ export function matesLeftOut(
 }
 
 /**
- * Adds missing client URLs, with the port of this node's: etcd does not write down those of its
- * first members.
+ * Fills in missing client URLs, using this node's port. etcd does not record the client URLs of its
+ * initial members.
  */
 export function withClientUrls(members: readonly Mate[], clientUrl: string): readonly Mate[] {
   return members.map((one) => ({
@@ -80,8 +81,8 @@ interface MateAnswer {
 const bounds = { timeoutMs: 1_000 };
 
 /**
- * Asks these members for their status at their client URLs. The promise of one that does not answer
- * there as itself rejects.
+ * Requests each member's status at its client URLs. A promise rejects if there is no response, or
+ * if a different member responds.
  */
 async function askMates<T>(
   mates: readonly Mate[],
@@ -103,8 +104,8 @@ async function askMates<T>(
 }
 
 /**
- * Returns the present members, by the first of these that answers as itself: others may have joined
- * since. Returns `members` when none answers.
+ * Returns the current member list from the first member that responds with its own ID, because
+ * others may have joined since. Returns `members` if none responds.
  */
 export async function membersNow(
   members: readonly Mate[],
@@ -122,8 +123,8 @@ export async function membersNow(
 }
 
 /**
- * S2: throws `E2D_DATA_AT_STAKE` while one of these members answers: it has data, whatever gossip
- * shows.
+ * S2: throws `E2D_DATA_AT_STAKE` if any of these members responds. It has data, whatever gossip
+ * says.
  */
 export async function refuseWhileMembersAnswer(
   members: readonly Mate[],
@@ -151,12 +152,12 @@ export async function refuseWhileMembersAnswer(
 
 interface AskingFrom {
   readonly endpoints: EndpointPool;
-  /** The client URL of this node: others have the same port, where nothing says another. */
+  /** This node's client URL. Other members are assumed to use the same port by default. */
   readonly clientUrl: string;
   readonly signal: AbortSignal;
 }
 
-/** An etcd that refuses this node as such may be any member (S1). */
+/** S1: an etcd that rejects this node's credentials could be any member. */
 async function mayAnswerAs(
   memberId: MemberId,
   endpoint: EtcdEndpoint,
@@ -171,9 +172,9 @@ async function mayAnswerAs(
 }
 
 /**
- * S2: throws `E2D_DATA_AT_STAKE` while the cluster that this node leaves serves, or is about to. A
- * node that is restored by itself begins another cluster, at an address where clients look for the
- * one that it leaves.
+ * S2: throws `E2D_DATA_AT_STAKE` if this node's current cluster is serving, or is about to.
+ * Restoring one node alone would start a second cluster at an address where clients expect the
+ * first.
  */
 export async function refuseWhileServing(mates: readonly Mate[], asking: Asking): Promise<void> {
   if (mates.length === 0) return;

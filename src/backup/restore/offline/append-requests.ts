@@ -11,13 +11,13 @@ import {
   walNamesIn,
 } from '../../../etcd/data-dir/wal-records.ts';
 
-/** The bytes to gather before they are written. */
+/** The size of the write buffer. */
 const blockBytes = 1024 * 1024;
 
 /**
- * Appends these requests, as committed, to the log of a member that was just restored and has not
- * started yet: its etcd carries them out when it starts. Returns the index of the last entry.
- * The caller must have checked `canWriteWal`.
+ * Appends requests as committed entries to the WAL of a newly restored member that has not started
+ * yet. etcd applies them on startup. Returns the index of the last entry. The caller must have
+ * checked `canWriteWal`.
  */
 export async function appendRequests(
   directory: string,
@@ -45,8 +45,8 @@ export async function appendRequests(
 }
 
 /**
- * Has the log of a member begin anew behind an entry that its database has, so that its etcd reads
- * none of those before: not one of them is needed any more.
+ * Truncates the WAL up to an entry that the database has already applied, so that etcd does not
+ * read the earlier entries.
  */
 export async function renewLog(member: string, index: number): Promise<void> {
   const [directory, snapshots] = [join(member, 'wal'), join(member, 'snap')];
@@ -68,7 +68,8 @@ export async function renewLog(member: string, index: number): Promise<void> {
     const log = new LogWriter(file, 0, 0);
     await log.add(recordTypes.crc, Buffer.alloc(0));
     await log.add(recordTypes.metadata, metadata);
-    // A snapshot {Index = 1, Term = 2, ConfState = 3} and a state {Term = 1, Vote = 2, Commit = 3}.
+    // A snapshot is {Index = 1, Term = 2, ConfState = 3}. A state is {Term = 1, Vote = 2, Commit =
+    // 3}.
     await log.add(recordTypes.snapshot, withField(marker, 1, index));
     await log.add(recordTypes.state, message([1, term], [2, vote], [3, index]));
     await log.flush();
@@ -77,7 +78,10 @@ export async function renewLog(member: string, index: number): Promise<void> {
   }
 }
 
-/** Returns a file {Crc = 1, Data = 2} whose snapshot {Metadata {Index = 2} = 2} has this index. */
+/**
+ * Sets the index in a `.snap` file, which is {Crc = 1, Data = 2}. Data is {Metadata {Index = 2} =
+ * 2}.
+ */
 function snapshotAt(index: number, file: Buffer): Buffer {
   const snapshot = bytesIn(file, 2);
   const metadata = bytesIn(snapshot, 2);
@@ -102,13 +106,13 @@ function endOf(bytes: Buffer) {
     // A state {Term = 1, Vote = 2, Commit = 3}, an entry {Term = 2, Index = 3}.
     if (at.type === recordTypes.state) end.vote = BigInt(fields.get(2) as bigint);
     if (at.type === recordTypes.entry) end = { ...end, term: numberIn(2), index: numberIn(3) };
-    // A log that begins behind a snapshot goes on from there.
+    // A WAL that starts after a snapshot continues from the snapshot's index.
     if (at.type === recordTypes.snapshot) end.index = Math.max(end.index, numberIn(1));
   }
   return end;
 }
 
-/** Writes records, each with the checksum of all data before it and its own. */
+/** Writes WAL records. Each checksum covers the record's data and all data before it. */
 class LogWriter {
   readonly #file: FileHandle;
   #offset: number;
@@ -135,7 +139,7 @@ class LogWriter {
     const block = Buffer.concat(this.#frames);
     this.#frames = [];
     this.#gatheredBytes = 0;
-    // A disk that is almost full accepts a part of the block without an error.
+    // On an almost full disk, a write can be partial without an error.
     for (let done = 0; done < block.length; ) {
       done += (await this.#file.write(block, done, null, this.#offset + done)).bytesWritten;
     }
@@ -145,7 +149,7 @@ class LogWriter {
 
 const paddings = Buffer.alloc(8);
 
-/** A record is padded to a multiple of eight bytes. The length in front of it says by how much. */
+/** Records are padded to a multiple of eight bytes. The length prefix also encodes the padding. */
 function headOf(record: Buffer, padding: number): Buffer {
   const head = Buffer.allocUnsafe(8);
   head.writeUInt32LE(record.length, 0);

@@ -11,28 +11,29 @@ import { failed } from './scratch-process.ts';
 import { snapshotTool } from './snapshot-tool.ts';
 
 export interface VersionRequest {
-  /** What `Maintenance.Snapshot` gave: a database, and 32 bytes of SHA-256 behind it. */
+  /** The output of `Maintenance.Snapshot`: a database followed by its 32-byte SHA-256. */
   readonly file: string;
-  /** The programs of the etcd that it is of. */
+  /** The binaries of the etcd version that wrote the snapshot. */
   readonly from: EtcdBinaries;
-  /** Those of the etcd that is to go on with its keys, whichever version that is. */
+  /** The binaries of the target version, which can be any version. */
   readonly to: EtcdBinaries;
-  /** The latest revision that anybody may have seen: the copy begins above it (S5). */
+  /** The latest revision that any client may have seen. The copy starts above it (S5). */
   readonly seenRevision: number;
-  /** An existing folder with room for the database four times. */
+  /** An existing directory with space for four times the database. */
   readonly workDir: string;
   readonly signal: AbortSignal;
 }
 
 export interface CopiedDatabase {
-  /** The database; it goes with the folder that the caller removes. */
+  /** The database file. It is removed together with its scratch directory. */
   readonly file: string;
   readonly revision: number;
 }
 
 /**
- * Makes a database for another version of etcd of a snapshot: that version writes it itself, from
- * the keys, and serves it once before it counts. Runs `work` with it, and removes it after that.
+ * Converts a snapshot to a database for another etcd version. The target version writes the
+ * database itself from the keys, and must serve it once as a check. Runs `work` with the result,
+ * then removes it.
  */
 export async function copyForVersion<T>(
   request: VersionRequest,
@@ -65,7 +66,7 @@ async function writeAnew(
   const [old, next] = [await newFolder(), await newFolder()];
   const restoring = { binaries: from, folder: old, file, integrity: 'trailer', signal } as const;
   const database = await restoreScratch(restoring);
-  // Once etcd serves, leases end there.
+  // Read these first, because leases start to expire as soon as etcd serves.
   const { revision } = await readDatabaseEnd(database);
   const leases = await readDatabaseLeases(database);
   const source = await startScratchEtcd({ binaries: from, folder: old, signal });
@@ -84,7 +85,7 @@ async function writeAnew(
   }
 }
 
-/** etcd tells nobody the passwords of its users, and without them all keys would lie open. */
+/** etcd does not export user passwords, and a copy without users would expose all keys. */
 function forUsersOnly(version: string): E2dError {
   return new E2dError(
     `etcd answers its users only, and they cannot be taken along to etcd ${version}.`,
@@ -96,7 +97,10 @@ function forUsersOnly(version: string): E2dError {
   );
 }
 
-/** S5: raises the revisions, which etcd's tool before 3.5.10 cannot: then that of the old etcd. */
+/**
+ * S5: bumps the revision. etcd's tool cannot do this before 3.5.10, so the source version's tool is
+ * used for such a target.
+ */
 async function raised(
   file: string,
   { from, to, seenRevision, signal }: VersionRequest,

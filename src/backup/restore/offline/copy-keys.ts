@@ -7,7 +7,7 @@ import { keyPages } from '../../../etcd/client/key-pages.ts';
 import type { ScratchEtcd } from './scratch-etcd.ts';
 import { failed } from './scratch-process.ts';
 
-/** etcd takes no more operations in one transaction. */
+/** etcd's limit on operations in one transaction. */
 const mostKeys = 128;
 const callTimeoutMs = 60_000;
 const renewEveryMs = 200;
@@ -15,13 +15,13 @@ const renewEveryMs = 200;
 export interface CopyRequest {
   readonly from: ScratchEtcd;
   readonly to: ScratchEtcd;
-  /** The revision to copy: leases run on in `from`, and keys end with them. */
+  /** The revision to copy. It is fixed because leases keep expiring in `from` and deleting keys. */
   readonly revision: number;
-  /** By the ids of all leases, the seconds that each was granted for. */
+  /** The granted TTL of every lease in seconds, by ID. */
   readonly leases: ReadonlyMap<LeaseId, number>;
 }
 
-/** A key with its value, of any bytes; without a lease it has that of id 0. */
+/** A key and its value, both arbitrary bytes. `lease` is 0 for a key without a lease. */
 interface Pair {
   readonly key: Buffer;
   readonly value: Buffer;
@@ -30,14 +30,14 @@ interface Pair {
 
 interface Copying extends CopyRequest {
   readonly bounds: CallOptions;
-  /** The leases that `to` has by now, and when each of them is to be renewed. */
+  /** The leases granted in `to` so far, with the time of each one's next renewal. */
   readonly dueMs: Map<LeaseId, number>;
 }
 
 /**
- * Copies all keys of one scratch etcd into another, which may be of any version, with their values
- * and leases, and nothing of their history. No lease ends before all are there: its holder lives,
- * and cannot renew it here. Returns the number of keys.
+ * Copies all keys, with values and leases but without history, between two scratch etcds of any
+ * versions. Leases are kept alive until the copy is complete, because their holders are still
+ * running but cannot renew them here. Returns the number of keys.
  */
 export async function copyKeys(
   request: CopyRequest,
@@ -80,7 +80,7 @@ function pagesOf({ from, revision, bounds }: Copying): AsyncGenerator<readonly P
 
 async function put(pairs: readonly Pair[], { to, bounds, dueMs }: Copying): Promise<void> {
   const success = pairs.map(({ key, value, lease }) => ({
-    // etcd knows the ids of leases that ended long ago, and keeps their keys for good.
+    // A key can refer to a lease that expired long ago. etcd keeps such keys permanently.
     request_put: { key, value, lease: dueMs.has(lease) ? lease : '0' },
   }));
   await to.connection.quorum(

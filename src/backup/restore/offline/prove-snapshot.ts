@@ -8,14 +8,14 @@ import { makeScratchFolder } from './scratch-folder.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
 
 export interface ProofRequest {
-  /** The snapshot's content: neither packed nor encrypted. */
+  /** The snapshot's content, unpacked and decrypted. */
   readonly file: string;
-  /** True when etcd's 32 bytes of SHA-256 follow the database in the file. */
+  /** True if the file ends with etcd's 32-byte SHA-256. */
   readonly hasTrailer: boolean;
-  /** The hash of the live cluster, as it was last recorded; null when none was. */
+  /** The last recorded hash of the live cluster, or null if there is none. */
   readonly hashKv: LiveHash | null;
   readonly binaries: EtcdBinaries;
-  /** An existing folder with room for the whole database; a scratch folder is made in it. */
+  /** An existing directory with space for the database. A scratch directory is created in it. */
   readonly workDir: string;
   readonly signal: AbortSignal;
   readonly clock: { nowMs(): number };
@@ -23,23 +23,22 @@ export interface ProofRequest {
 
 export interface Proof {
   readonly outcome: ProofRecord['outcome'];
-  /** A sentence about what was compared, or what was wrong. */
+  /** Describes what was compared, or what was wrong. */
   readonly sentence: string;
   readonly keys: number | null;
   readonly revision: number | null;
-  /** The time from the start of the restore to a serving etcd; null when it never served. */
+  /** The time from the start of the restore until etcd served, or null if it never did. */
   readonly servingMs: number | null;
-  /** The duration of the whole proof, including the removal of its files. */
+  /** The duration of the whole restore test, including cleanup. */
   readonly tookMs: number;
 }
 
 type Finding = Omit<Proof, 'tookMs'>;
 
 /**
- * Restores a snapshot into a scratch etcd that nobody can reach, compares what it holds with what
- * was recorded, and removes it all again. Rejects only when the proof could not be made, which says
- * nothing about the snapshot: `E2D_RESTORE_FAILED`, `E2D_SNAPSHOT_NEWER`, an `EtcdFault` or the
- * signal's reason.
+ * Runs a restore test: restores a snapshot into an isolated scratch etcd, compares its content with
+ * the record, and cleans up. Rejects only if the test could not run, which says nothing about the
+ * snapshot: `E2D_RESTORE_FAILED`, `E2D_SNAPSHOT_NEWER`, an `EtcdFault` or the signal's reason.
  */
 export async function proveSnapshot(request: ProofRequest): Promise<Proof> {
   const { workDir, signal, clock } = request;
@@ -84,7 +83,7 @@ async function examine(
   return { outcome: compared.outcome, sentence, keys, revision };
 }
 
-/** The sentence is the end of one about the snapshot. */
+/** `sentence` is the last clause of the message about the snapshot. */
 type Comparison = Pick<Proof, 'outcome' | 'sentence'>;
 
 async function compare(etcd: ScratchEtcd, request: ProofRequest): Promise<Comparison> {
@@ -94,7 +93,7 @@ async function compare(etcd: ScratchEtcd, request: ProofRequest): Promise<Compar
   if (revision > etcd.revision) {
     return { outcome: 'failed', sentence: `it was recorded as reaching revision ${revision}` };
   }
-  // Their hashes are alike only where both have forgotten the same.
+  // The hashes match only if both databases are compacted to the same revision.
   if (compactRevision > 0) await etcd.compact(compactRevision);
   const found = await hashAt(etcd, revision);
   if (found === 'compacted' || found.compactRevision !== compactRevision) {
@@ -103,7 +102,7 @@ async function compare(etcd: ScratchEtcd, request: ProofRequest): Promise<Compar
   }
   const its = `its hash at revision ${revision} is`;
   if (found.hash === hash) return { outcome: 'proven', sentence: `${its} the one recorded` };
-  // Versions differ in what they keep of deleted keys at a compaction, and so in their hashes.
+  // etcd versions differ in what compaction keeps of deleted keys, so their hashes can differ.
   return etcdVersion === binaries.version
     ? { outcome: 'failed', sentence: `${its} ${found.hash} where ${hash} was recorded` }
     : incomparable(`etcd ${binaries.version} makes another than etcd ${etcdVersion} recorded`);

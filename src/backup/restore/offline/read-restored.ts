@@ -5,10 +5,9 @@ import { surveyDataDir } from '../../../etcd/data-dir/own-data.ts';
 import { readOwner } from '../../../etcd/data-dir/wal-owner.ts';
 
 /**
- * Checks a restored data dir before it is moved into place: database and log are there and begin as
- * they must. Returns the ids of the member that will start from it; the cluster id is the same
- * wherever it was restored with the same initial cluster and token. Throws `E2D_RESTORE_FAILED`
- * otherwise.
+ * Checks a restored data dir before it is installed: the database and WAL must exist and have valid
+ * headers. Returns the member and cluster IDs. The cluster ID is the same for every restore with
+ * the same initial cluster and token. Throws `E2D_RESTORE_FAILED` if the check fails.
  */
 export async function readRestored(dataDir: string): Promise<DataOwner> {
   const { data } = await surveyDataDir(dataDir);

@@ -28,7 +28,8 @@ export async function replayChanges(request: ReplayRequest): Promise<number> {
     for (let { integrity } = request; !feed.isDone; integrity = 'known') {
       const replay = { ...request, integrity, portionBytes, feed, leases };
       if (!isWalKnown) await runStage(replayPortionThroughApi, replay);
-      // The WAL method leaves a revision that is too large for it. The API applies just that one.
+      // The WAL method puts back a revision that is too large for it. The API applies just that
+      // one.
       else if (feed.hasPutBack)
         await runStage(replayPortionThroughApi, { ...replay, portionBytes: 1 });
       else await runStage(replayThroughWal, replay);
