@@ -34,6 +34,23 @@ export function certificatesRead(changes: Partial<CertificateReading> = {}) {
   return { type: 'certificates.read', atMs: 0, reading: { ...nothing, ...changes } } as const;
 }
 
+export function registeringAddress(): ChartRun {
+  const movedFrom = 'http://old:2380';
+  const moved = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1', movedFrom });
+  return new ChartRun()
+    .done('prepare', prepared({ identity: moved, data }))
+    .send(surveyed(member('a', { peerUrls: [movedFrom] })));
+}
+
+export function undoingRestore(): ChartRun {
+  const launched = identity('a', { plan: { stage: 'launched', plan } });
+  const old = { data: 'readable', lineage: 'l1', clusterId: 'c1', status: 'starting' } as const;
+  return new ChartRun()
+    .done('prepare', prepared({ identity: launched, data: { ...data, member: null } }))
+    .done('launchEtcd', { pid: 7 })
+    .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b', old), peer('c')] });
+}
+
 /** Short runs that together start every chart. */
 export const chartWalks: Readonly<Record<string, () => ChartRun>> = {
   'a new cluster': () => launchedAlone().send(probed()),
@@ -53,24 +70,9 @@ export const chartWalks: Readonly<Record<string, () => ChartRun>> = {
       .fails('rememberAdmission')
       .elapse('restartBackoff')
       .writes('rememberAdmission'),
-  'a new address': () => {
-    const movedFrom = 'http://old:2380';
-    const moved = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1', movedFrom });
-    return new ChartRun()
-      .done('prepare', prepared({ identity: moved, data }))
-      .send(surveyed(member('a', { peerUrls: [movedFrom] })))
-      .done('changeMembership', failed, 'registerAddress');
-  },
+  'a new address': () => registeringAddress().done('changeMembership', failed, 'registerAddress'),
   'a restore that fails': () => failing(1).send(mates()),
-  'a restore that is undone': () => {
-    const launched = identity('a', { plan: { stage: 'launched', plan } });
-    const old = { data: 'readable', lineage: 'l1', clusterId: 'c1', status: 'starting' } as const;
-    return new ChartRun()
-      .done('prepare', prepared({ identity: launched, data: { ...data, member: null } }))
-      .done('launchEtcd', { pid: 7 })
-      .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b', old), peer('c')] })
-      .done('stopEtcd', null, 'endUnfollowedEtcd');
-  },
+  'a restore that is undone': () => undoingRestore().done('stopEtcd', null, 'endUnfollowedEtcd'),
   'a renewal and a restart': () =>
     settledVoter()
       .send(certificatesRead({ due: ['peer'] }))

@@ -31,10 +31,12 @@ import {
   probed,
   settledVoter,
 } from '../../support/chart-run.ts';
+import { failed, registeringAddress, undoingRestore } from '../../support/chart-walks.ts';
 import { shutdownWalks } from '../../support/shutdown-walks.ts';
 
 const silent = { code: 'unavailable', message: 'nobody answers' } as const;
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
+const stop = { type: 'operator.stop.requested' } as const;
 const learner = status('a', { learner: true });
 const list = [member('a', { learner: true }), member('b')];
 const statuses = { ma: learner, mb: status('b') };
@@ -167,7 +169,27 @@ const walks: Readonly<Record<string, () => ChartRun>> = {
     stoppingAlone().done('takeSnapshot', lastTaken, 'takeLastSnapshot'),
   'it fails': () => stoppingAlone().fails('takeLastSnapshot'),
   'it takes too long': () => stoppingAlone().elapse('lastSnapshotDeadline'),
+  'a snapshot is taken before a rejoin': () =>
+    rejoining().done('takeSnapshot', lastTaken, 'secureBeforeAdmission').fails('replaceMember'),
+  'the snapshot before a rejoin fails': () => rejoining().fails('secureBeforeAdmission'),
+  'the snapshot before a rejoin takes too long': () => rejoining().elapse('securingDeadline'),
+  'the request for a new address fails': () =>
+    registeringAddress().fails('registerAddress').elapse('changeRetry'),
+  'the cluster cannot record a new address': () =>
+    registeringAddress().done('changeMembership', failed, 'registerAddress'),
+  'a new address cannot be written to disk': () =>
+    registeringAddress()
+      .done('changeMembership', admitted, 'registerAddress')
+      .fails('rememberAddress'),
+  'a node stops during a restore': () => proposing().send(stop),
+  'a node stops while it undoes a restore': () => undoingRestore().send(stop),
+  'a node stops just after its admission': () =>
+    rejoining().elapse('securingDeadline').done('replaceMember', admitted).send(stop),
 };
+
+function rejoining(): ChartRun {
+  return new ChartRun(settings('a', { snapshots })).done('prepare', prepared()).send(answer(null));
+}
 
 const lastTaken = { kind: 'taken', id: 's1', revision: 9, storedBytes: 1, atMs: 0 } as const;
 
@@ -400,6 +422,9 @@ const walkedByChartTests: readonly string[] = [
   'node.stopping.hurrying.takingBack',
 ];
 
+/** This chart ends in the step that starts it, so the supervisor never has to stop it. */
+const unreachable = 'restart-existing.active #0 chart.stopped → restart-existing.inactive';
+
 const howTo = 'npm run simulate -- --seeds 450 --coverage docs/simulation-coverage.md';
 
 describe('the page of what the simulation reaches', () => {
@@ -425,6 +450,7 @@ describe('the page of what the simulation reaches', () => {
         ([name, count]) =>
           !(Number(count) > 0) &&
           count !== 'by hand' &&
+          name !== unreachable &&
           !reached.has(name) &&
           !walkedByChartTests.some((start) => name.startsWith(start)),
       );
