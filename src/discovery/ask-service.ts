@@ -7,20 +7,19 @@ import { E2dError } from '../errors/e2d-error.ts';
 import { jsonOrNull } from '../errors/json-or-null.ts';
 import { RateLimit } from './rate-limit.ts';
 
-/** The longest time for one answer. */
 const timeoutMs = 30_000;
 
-/** The longest answer that is read: a page of a list is much shorter. */
+/** The response size limit. One page of a list is much smaller. */
 const mostBytes = 32 * 1024 * 1024;
 
 export interface Asked<T> {
-  /** The service, as a sentence calls it. */
+  /** The name of the service in error messages. */
   readonly service: string;
   readonly schema: z.ZodType<T>;
   readonly headers: Readonly<Record<string, string>>;
-  /** What is sent, as JSON, and how; without it something is read. */
+  /** The method and JSON body of the request. If absent, the request is a GET. */
   readonly sent?: { readonly method: 'POST' | 'PUT' | 'DELETE'; readonly body?: unknown };
-  /** What to do when the service refuses to answer. */
+  /** The remedy to show if the service denies access. */
   readonly whenDenied: string;
   /** A status besides 401 and 403 by which this service reports missing credentials. */
   readonly deniedStatus?: number | undefined;
@@ -28,14 +27,14 @@ export interface Asked<T> {
   readonly isRateLimitError?: (body: unknown) => boolean;
   /** The average time between requests that keeps a cluster within the service's quota. */
   readonly intervalMs?: number;
-  /** PEM; the authorities of the system where absent, and no certificate of our own. */
+  /** PEM. By default, the system CAs are trusted and no client certificate is sent. */
   readonly tls?: Readonly<Partial<Record<'ca' | 'cert' | 'key', string | undefined>>>;
   readonly signal: AbortSignal;
 }
 
 /**
- * Asks a service for JSON, once. Rejects with `E2D_DISCOVERY` when it refuses to answer, has too
- * much to do, or says something else than it documents: a list that is not known is not empty (S1).
+ * Sends one JSON request. Rejects with `E2D_DISCOVERY` if the service denies access, is overloaded
+ * or sends an invalid response, because an unknown list must not count as empty (S1).
  */
 export async function askService<T>(url: string, asked: Asked<T>): Promise<T> {
   const answer = await askIfThere(url, asked);
@@ -43,7 +42,7 @@ export async function askService<T>(url: string, asked: Asked<T>): Promise<T> {
   throw unusable(`${asked.service} answers 404.`);
 }
 
-/** As `askService`, and resolves to null for what does not exist. */
+/** Like `askService`, but resolves to null for a 404. */
 export async function askIfThere<T>(url: string, asked: Asked<T>): Promise<T | null> {
   const { service, schema, whenDenied, deniedStatus } = asked;
   const { status, text } = await sendWithinRateLimit(url, asked);
@@ -97,8 +96,8 @@ interface Answer {
 }
 
 /**
- * Sends a request, and reads whatever is answered, within limits. `fetch` would not take an
- * authority of one's own, which Kubernetes has.
+ * Sends a request and reads the response, with time and size limits. It does not use `fetch`, which
+ * does not accept the custom CA that Kubernetes needs.
  */
 export function send(
   url: string,

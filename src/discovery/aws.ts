@@ -20,10 +20,10 @@ import type { FindPeers } from './find-peers.ts';
 import { parseLabels } from './labels.ts';
 
 const metadataTimeoutMs = 1_000;
-/** The longest time for all pages of a list: one that comes drop by drop has no other end. */
+/** The time limit for all pages together. Without it, a very slow response might never end. */
 const listTimeoutMs = 60_000;
 
-/** Without a way to AWS, the system would try for minutes, and the library wait for longer. */
+/** If AWS is unreachable, the OS would retry for minutes and the SDK would wait even longer. */
 const clientOptions = {
   requestHandler: {
     connectionTimeout: 5_000,
@@ -33,9 +33,9 @@ const clientOptions = {
 };
 
 /**
- * Finds the instances that have all of these tags, given as `key=value,...`; a key alone wants any
- * value. Credentials and region come by AWS's own chain, the region else from the
- * instance.
+ * Finds the instances that have all of these tags, given as `key=value,...`. A key alone matches
+ * any value. Credentials and region come from the AWS provider chain. The region falls back to that
+ * of this instance.
  */
 export function byTags(argument: string): FindPeers {
   const filters = parseLabels(argument).map(
@@ -65,7 +65,7 @@ export function byAutoScalingGroup(): FindPeers {
   };
 }
 
-/** As a filter, an id that EC2 does not know, or not yet, is no error that hides the others. */
+/** With a filter, an id that EC2 does not know (yet) does not fail the whole request. */
 function withIds(instances: readonly string[]): Filter {
   return { Name: 'instance-id', Values: [...instances] };
 }
@@ -127,7 +127,7 @@ async function addressesOf(
 ): Promise<readonly string[]> {
   const found = await instancesBy(client, filters, abortSignal);
   const left = found.filter(({ State }) => State?.Name !== 'terminated');
-  // An instance in a subnet of IPv6 alone has no other address.
+  // An instance in an IPv6-only subnet has no private IPv4 address.
   return left.flatMap((one) => one.PrivateIpAddress ?? one.Ipv6Address ?? []);
 }
 
@@ -145,7 +145,7 @@ async function instancesBy(
   return found;
 }
 
-/** Returns a client's options; the region by AWS's own chain, or else that of this instance. */
+/** Returns client options with the region from the AWS provider chain, or else of this instance. */
 async function optionsHere(): Promise<typeof clientOptions & { readonly region?: string }> {
   await readAwsFilesAnew();
   const client = new EC2Client({});
@@ -153,7 +153,7 @@ async function optionsHere(): Promise<typeof clientOptions & { readonly region?:
     await client.config.region();
     return clientOptions;
   } catch {
-    // It says only that neither the environment nor a profile names a region.
+    // The error only means that neither the environment nor a profile sets a region.
     return { ...clientOptions, region: await fromMetadata('placement/region') };
   } finally {
     client.destroy();
@@ -161,8 +161,8 @@ async function optionsHere(): Promise<typeof clientOptions & { readonly region?:
 }
 
 /**
- * Asks the metadata service of this instance once. AWS's own library would try for ten seconds
- * where nothing answers, and read an answer without end.
+ * Sends one request to the instance metadata service. The AWS SDK would retry for ten seconds if
+ * nothing answers, and does not limit the response size.
  */
 async function fromMetadata(what: string): Promise<string> {
   const isIpv6 = process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE'] === 'IPv6';
@@ -170,7 +170,7 @@ async function fromMetadata(what: string): Promise<string> {
   const at = (process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT'] ?? usual).replace(/\/$/, '');
   const ask = (path: string, asked: Pick<Parameters<typeof send>[1], 'headers' | 'sent'>) =>
     send(`${at}/latest/${path}`, { ...asked, signal: deadline(metadataTimeoutMs) });
-  // Where no token comes, as from one hop too far away, the first version of the service may do.
+  // If no token arrives, for example because of the hop limit, IMDSv1 may still work.
   const token = await ask('api/token', {
     headers: { 'x-aws-ec2-metadata-token-ttl-seconds': '60' },
     sent: { method: 'PUT' },
@@ -179,7 +179,7 @@ async function fromMetadata(what: string): Promise<string> {
   const { status, text } = await ask(`meta-data/${what}`, { headers }).catch(
     (problem: unknown) => ({
       status: 0,
-      // Of a request that was given up, only the cause says that it took too long.
+      // For an aborted request, only the cause says that it timed out.
       text: textOf(problem instanceof Error ? (problem.cause ?? problem) : problem),
     }),
   );
@@ -193,7 +193,7 @@ async function fromMetadata(what: string): Promise<string> {
   throw new Error(`the metadata service tells something else than the ${what} of this instance`);
 }
 
-/** What to do about a failure, by what AWS and its SDK call it. */
+/** Remedies, by the name that AWS or its SDK gives the error. */
 const remedies: readonly (readonly [RegExp, string])[] = [
   [
     /RequestExpired|ExpiredToken/,
@@ -214,7 +214,7 @@ function explained(problem: unknown): E2dError {
   return new E2dError(`AWS does not tell (${reason}).`, { code: 'E2D_DISCOVERY', remedy });
 }
 
-/** Works with clients for a limited time, and ends them. No answer is read without end. */
+/** Runs `work` with time and response size limits, and then destroys the clients. */
 async function inClients<T>(
   clients: readonly (EC2Client | AutoScalingClient)[],
   signal: AbortSignal,
@@ -245,7 +245,7 @@ export async function ownInstance() {
   return { ...(machine && { machine }), ...(zone && { zone }) };
 }
 
-/** Tells whether each of these instances is known, and was terminated. */
+/** Returns true if EC2 knows all of these instances and reports them as terminated. */
 export async function areTerminated(
   instances: readonly string[],
   abortSignal: AbortSignal,

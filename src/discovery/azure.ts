@@ -3,7 +3,7 @@ import { askService } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 import { type Label, parseLabels } from './labels.ts';
 
-/** Where Azure answers: the metadata service of this machine, and the Resource Manager. */
+/** The base URLs of the instance metadata service and the Resource Manager. */
 export interface AzurePlaces {
   readonly metadata: string;
   readonly management: string;
@@ -15,7 +15,6 @@ const noIdentityStatus = 400;
 const tokenSchema = z.object({ access_token: z.string() });
 const machineSchema = z.object({ subscriptionId: z.string() });
 
-/** The part of a list of network interfaces that matters here. */
 const pageSchema = z.object({
   value: z.array(
     z.object({
@@ -31,8 +30,8 @@ const pageSchema = z.object({
 });
 
 /**
- * Finds the private addresses of the network interfaces of this subscription that have all of these
- * tags. The managed identity of this machine asks for them.
+ * Finds the private addresses of this subscription's network interfaces that have all of these
+ * tags. It authenticates with the machine's managed identity.
  */
 export function byInterfaceTags(
   argument: string,

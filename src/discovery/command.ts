@@ -9,14 +9,17 @@ import type { FindPeers } from './find-peers.ts';
 const timeoutMs = 30_000;
 const mostBytes = 64 * 1024;
 
-/** Everybody can read the arguments of a process, and its variables only its own user (S20). */
+/**
+ * Any user can read the arguments of a process, but only its owner can read its environment (S20).
+ */
 const variable = 'E2D_DISCOVERY_COMMAND';
 const script = `set -- "$${variable}"; unset ${variable}; eval "$1"`;
 
 /**
- * Runs a command in a shell, and takes each word that it prints as an address. Names become IP
- * addresses here: any word, a secret too, might be one, and addresses are logged and shown. Throws
- * `E2D_DISCOVERY` without the command and what it wrote, which may hold anything (S20).
+ * Runs a shell command and treats each word of its output as an address. Host names are resolved
+ * here, because any word, even a secret, could pass as one, and addresses are logged and shown.
+ * Throws `E2D_DISCOVERY` without quoting the command or its output, which may contain secrets
+ * (S20).
  */
 export function byCommand(command: string): FindPeers {
   return async (signal) => {
@@ -32,7 +35,7 @@ export function byCommand(command: string): FindPeers {
   };
 }
 
-/** A name that nobody has any more hides no other; one that cannot be looked up now may (S1). */
+/** A name that no longer exists is skipped. A failed lookup throws, as it may hide a peer (S1). */
 async function addressesOf(word: string, line: number): Promise<readonly string[]> {
   const { host, port } = parseAddress(word) ?? {};
   if (!host) throw unusable(`prints something that is no address, in line ${line}`);
@@ -46,7 +49,7 @@ async function addressesOf(word: string, line: number): Promise<readonly string[
   }
 }
 
-/** Whatever the command has started ends with it, where it is cut short. */
+/** If the command is aborted, all of its child processes are killed too. */
 function outputOf(command: string, stopped: AbortSignal): Promise<string> {
   const signal = deadline(timeoutMs, stopped);
   const child = spawn('sh', ['-c', script], {
@@ -78,14 +81,14 @@ function outputOf(command: string, stopped: AbortSignal): Promise<string> {
   });
 }
 
-/** The shell leads a group of its own, which has its id. */
+/** The shell leads its own process group, so the group id is its pid. */
 function endGroup({ pid, stdout }: ChildProcess): void {
   stdout?.destroy();
   if (pid === undefined) return;
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // All of them have ended by themselves.
+    // All processes have already exited.
   }
 }
 

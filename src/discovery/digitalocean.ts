@@ -3,13 +3,13 @@ import { E2dError } from '../errors/e2d-error.ts';
 import { askService } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 
-/** Where DigitalOcean answers: the metadata service of this droplet, and the API. */
+/** The base URLs of the droplet metadata service and the API. */
 export interface DigitalOceanPlaces {
   readonly metadata: string;
   readonly api: string;
 }
 
-/** What the own tags begin with by which droplets find one another where none is named. */
+/** If no tag is given, discovery uses this droplet's tags that start with this prefix. */
 const ownPrefix = 'e2d';
 
 /** A token may send 5,000 requests an hour. At this interval, five nodes use about a third. */
@@ -17,7 +17,6 @@ const intervalMs = 10_000;
 
 const dropletSchema = z.object({ tags: z.array(z.string()).optional() });
 
-/** The part of DigitalOcean's list of droplets that matters here. */
 const pageSchema = z.object({
   droplets: z.array(
     z.object({
@@ -29,8 +28,8 @@ const pageSchema = z.object({
 });
 
 /**
- * Finds the private addresses of the droplets that have all of these tags: `tag,...`.
- * Without any, those are meant of this droplet that begin with `e2d`, as the first e2d had it.
+ * Finds the private addresses of the droplets that have all of these tags: `tag,...`. Without tags,
+ * it uses this droplet's tags that start with `e2d`, as the original e2d did.
  */
 export function byDropletTags(
   argument: string,

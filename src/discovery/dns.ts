@@ -2,7 +2,9 @@ import { lookup, resolveSrv } from 'node:dns/promises';
 import { hostPort } from '../config/address.ts';
 import type { FindPeers } from './find-peers.ts';
 
-/** Finds all addresses of a name, as of a headless service: `etcd.internal`, or with a port. */
+/**
+ * Finds all addresses of a name such as `etcd.internal` or a headless service. A port is optional.
+ */
 export function byName(argument: string): FindPeers {
   const [name = '', port] = argument.split(':');
   return async () => {
@@ -13,7 +15,7 @@ export function byName(argument: string): FindPeers {
   };
 }
 
-/** Finds the hosts and ports of a service record, such as `_e2d._tcp.example.org`. */
+/** Finds the hosts and ports of an SRV record, such as `_e2d._tcp.example.org`. */
 export function byService(name: string): FindPeers {
   return async () => (await resolveSrv(name)).map((one) => hostPort(one.name, one.port));
 }

@@ -1,8 +1,8 @@
 /**
- * Finds where other nodes of the cluster may be: hosts, or `host:port` where the source knows the
- * port of gossip. An own address among them does no harm, nor does that of a machine that is off:
- * only one that is gone for good is left out, since on any other a cluster may still run, and a
- * node that does not find it would found a second one. Rejects when the source cannot be asked, and
- * never gives an empty list for that (S1).
+ * Finds the addresses of possible peers: hosts, or `host:port` if the source knows the gossip port.
+ * The list may include this node and machines that are powered off. Only machines that are
+ * permanently gone are left out: any other may still run a cluster, and a node that missed it would
+ * bootstrap a second one. If the source cannot be queried, it rejects and never returns an empty
+ * list (S1).
  */
 export type FindPeers = (signal: AbortSignal) => Promise<readonly string[]>;

@@ -1,16 +1,16 @@
 import type { DiscoveryMethod } from '../config/discovery.ts';
 import type { FindPeers } from './find-peers.ts';
 
-/** What the methods need to be told besides their argument. */
+/** What discovery methods need in addition to their argument. */
 export interface DiscoveryAccess {
-  /** The token of DigitalOcean. */
+  /** The DigitalOcean API token. */
   readonly doToken: string | null;
   /** The gossip address of this node, as `host:port`. */
   readonly own: string;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** Returns the finder of a method. Only its own client library is loaded. */
+/** Returns the finder for a method, and loads only that method's client library. */
 export async function finderOf(
   { name, argument }: DiscoveryMethod,
   { doToken, own, env }: DiscoveryAccess,

@@ -4,20 +4,21 @@ import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import type { FindPeers } from './find-peers.ts';
 
 /**
- * A node writes its file at each look, once a minute at least. An older one says little: the share
- * may have been away for hours while a cluster ran on (S1). For so long nobody waits for a machine.
+ * A node rewrites its file on every poll, at least once a minute. An older file proves little: the
+ * share may have been down for hours while a cluster kept running (S1). After a week, no operator
+ * still expects the machine to return.
  */
 const forgottenAfterMs = 7 * 24 * 60 * 60_000;
-/** As `encodeURIComponent` writes an address. */
+/** Matches an address encoded with `encodeURIComponent`. */
 const named = /^((?:[\w.-]|%5B|%5D|%3A)+)\.node$/;
 
 /**
- * Finds the nodes that have written themselves into a folder that all of them share, and writes
- * `own` (`host:port`) there too. Who has not done so for a week is gone, and its file is removed.
+ * Finds the nodes that have registered in a shared directory, and registers `own` (`host:port`)
+ * there too. A node that has not registered for a week counts as gone, and its file is removed.
  */
 export function byFolder(folder: string, own: string): FindPeers {
   return async () => {
-    // A share that is not mounted, or a typo, must not become a folder of this machine alone.
+    // An unmounted share or a typo must not create a directory that only this machine sees.
     const isThere = await stat(folder).then(
       (found) => found.isDirectory(),
       () => false,
@@ -25,7 +26,7 @@ export function byFolder(folder: string, own: string): FindPeers {
     if (!isThere) throw new Error(`there is no folder ${folder}: create it, or mount the share`);
     const ownFile = join(folder, `${encodeURIComponent(own)}.node`);
     await writeFileAtomically(ownFile, `${own}\n`);
-    // The share's clock dates all files, so that those of the machines do not matter (S21).
+    // The share's clock sets all file times, so the machines' clocks do not matter (S21).
     const { mtimeMs: nowMs } = await stat(ownFile);
     const files = (await readdir(folder)).filter((name) => named.test(name));
     const found = files.map(async (name) => {

@@ -12,13 +12,13 @@ const pauses = { whileMissingMs: 5_000, afterFailureMs: 60_000, otherwiseMs: 60_
 export interface DiscoveryParts {
   readonly methods: readonly DiscoveryMethod[];
   readonly access: DiscoveryAccess;
-  /** The port of gossip where a source gives hosts alone. */
+  /** The gossip port for addresses that have no port. */
   readonly port: number;
   /** Returns the addresses that this machine has now. */
   readonly ownAddresses: () => readonly string[];
-  /** Tells whether as many other nodes are known as there must be. */
+  /** Returns true if all expected peers are known. */
   readonly isComplete: () => boolean;
-  /** Takes the addresses (`host:port`) that are known now. */
+  /** Receives the current list of addresses (`host:port`). */
   readonly onFound: (addresses: readonly string[]) => void;
   readonly clock: Pick<Clock, 'setTimeout' | 'clearTimeout'>;
   readonly log: Pick<Log, 'info' | 'warn'>;
@@ -26,14 +26,14 @@ export interface DiscoveryParts {
 
 export interface DiscoveryWatch {
   warnings(): readonly string[];
-  /** Returns a sentence for each source that cannot tell where the others are, or has yet to. */
+  /** Returns a message for each source that has failed or has not answered yet. */
   unanswered(): readonly string[];
   readonly stop: () => void;
 }
 
 /**
- * Asks each source again and again for other nodes: often while some are missing, and seldom later,
- * for machines are replaced. A source that fails keeps the addresses that it gave last (S1).
+ * Polls each source for peers: often while some are missing, and less often afterwards, to find
+ * replaced machines. A source that fails keeps its last addresses (S1).
  */
 export function followDiscovery(parts: DiscoveryParts): DiscoveryWatch {
   const sources = parts.methods.map((method) => new Source(method, parts));
@@ -58,13 +58,13 @@ export function followDiscovery(parts: DiscoveryParts): DiscoveryWatch {
 
 class Source {
   found: readonly string[] = [];
-  /** A sentence on why the latest look failed. */
+  /** Why the latest poll failed. */
   problem: string | null = null;
-  /** A sentence for the time before the first look has ended. */
+  /** The message to show until the first poll has succeeded. */
   pending: string | null;
-  /** A sentence on another own address that it names to the others. */
+  /** A warning that the source lists this machine under an address that it does not advertise. */
   astray: string | null = null;
-  /** What the log was told last; null before the first answer, and after a failure. */
+  /** The last logged result. Null before the first answer and after a failure. */
   #finding: string | null = null;
   #failures = 0;
   #find: FindPeers | null = null;
@@ -77,7 +77,7 @@ class Source {
     this.#parts = parts;
   }
 
-  /** Asks once, and returns the pause before the next time. */
+  /** Polls once, and returns the delay before the next poll. */
   async look(signal: AbortSignal): Promise<number> {
     const { access, isComplete, log } = this.#parts;
     const { name } = this.#method;
@@ -104,7 +104,7 @@ class Source {
     }
   }
 
-  /** Warns where the others are told of an address of this machine at which it does not gossip. */
+  /** Warns if the source lists this machine under an address other than its gossip address. */
   #compareOwn(found: readonly string[]): void {
     const { access, ownAddresses, log } = this.#parts;
     const hosts = found.map((one) => parseAddress(one)?.host);
@@ -120,7 +120,7 @@ class Source {
     this.astray = astray;
   }
 
-  /** What a source gives instead of an address may be anything, and is not repeated (S20). */
+  /** An invalid address may contain a secret, so the error does not quote it (S20). */
   #withPort(address: string, at: number): string {
     const { host, port } = parseAddress(address) ?? {};
     if (!host) throw new Error(`number ${at + 1} of what it names is no address`);

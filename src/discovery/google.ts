@@ -4,7 +4,7 @@ import { askService } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 import { parseLabels } from './labels.ts';
 
-/** Where Google Cloud answers: the metadata server of this instance, and Compute Engine. */
+/** The base URLs of the instance metadata server and Compute Engine. */
 export interface GooglePlaces {
   readonly metadata: string;
   readonly compute: string;
@@ -22,7 +22,6 @@ const errorSchema = z.object({
 
 const tokenSchema = z.object({ access_token: z.string() });
 
-/** The part of an aggregated list of instances that matters here. */
 const pageSchema = z.object({
   items: z
     .record(
@@ -39,8 +38,8 @@ const pageSchema = z.object({
 });
 
 /**
- * Finds the instances of this project that have all of these labels. The service account of
- * this instance asks for them.
+ * Finds the instances of this project that have all of these labels. It authenticates with the
+ * instance's service account.
  */
 export function byInstanceLabels(argument: string, { metadata, compute }: GooglePlaces): FindPeers {
   const filter = parseLabels(argument)
@@ -98,7 +97,7 @@ function isRateLimitError(body: unknown): boolean {
   return [...errors, ...details].some(({ reason = '' }) => /rate_?limit_?exceeded/i.test(reason));
 }
 
-/** Whoever is in a zone that does not answer would be missing from the list (S1). */
+/** The instances in an unreachable zone would be missing from the list (S1). */
 function halfAnswer(zone: string): E2dError {
   return new E2dError(`Compute Engine cannot tell of the instances in ${zone} now.`, {
     code: 'E2D_DISCOVERY',

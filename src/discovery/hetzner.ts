@@ -10,7 +10,6 @@ const service = 'https://api.hetzner.cloud';
  */
 const intervalMs = 15_000;
 
-/** The part of Hetzner Cloud's list of servers that matters here. */
 const pageSchema = z.object({
   servers: z.array(
     z.object({
@@ -22,8 +21,8 @@ const pageSchema = z.object({
 });
 
 /**
- * Finds the servers that a label selector (`role=etcd,env=prod`) chooses: their private
- * addresses, or the public one of a server without a private network.
+ * Finds the servers that match a label selector (`role=etcd,env=prod`). Returns their private
+ * addresses, or the public address of a server without a private network.
  */
 export function byServerLabels(
   selector: string,

@@ -4,10 +4,10 @@ import { parseDocument } from 'yaml';
 import { z } from 'zod';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 
-/** A Kubernetes API server, and what is shown to it. */
+/** A Kubernetes API server and the credentials for it. */
 export interface ApiServer {
   readonly url: string;
-  /** The namespace that is meant where none is named. */
+  /** The default namespace. */
   readonly namespace: string;
   readonly token?: string | undefined;
   /** PEM. */
@@ -52,8 +52,8 @@ const fileSchema = z.object({
 });
 
 /**
- * Reads the API server of the current context of `$KUBECONFIG`, or else of `~/.kube/config`. Tokens
- * and certificates are taken; programs that would fetch a token are not run.
+ * Reads the API server of the current context from `$KUBECONFIG`, or else `~/.kube/config`. Tokens
+ * and certificates are supported. Credential plugins are not run.
  */
 export async function readKubeconfig(
   env: Readonly<Record<string, string | undefined>>,
@@ -92,7 +92,10 @@ export async function readKubeconfig(
   };
 }
 
-/** YAML's own messages quote the line, which may hold a token: only the place is told (S20). */
+/**
+ * The YAML parser's errors quote the line, which may hold a token, so only its number is given
+ * (S20).
+ */
 function parsed(text: string): z.infer<typeof fileSchema> {
   const document = parseDocument(text, { schema: 'failsafe', prettyErrors: false });
   const [error] = document.errors;

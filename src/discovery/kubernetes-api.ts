@@ -6,23 +6,23 @@ import { type ApiServer, readKubeconfig } from './kubeconfig.ts';
 
 export interface KubernetesPlace {
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** The folder in which a pod finds its service account, where it is not the usual one. */
+  /** Overrides the default service account directory. */
   readonly accountDir?: string;
 }
 
-/** The API server of a Kubernetes cluster, as this node may use it. */
+/** A client for the Kubernetes API server. */
 export interface KubernetesApi {
-  /** The namespace that is meant where none is named. */
+  /** The default namespace. */
   readonly namespace: string;
-  /** Asks for what is at this path. Rejects with `E2D_DISCOVERY`. */
+  /** Gets the resource at this path. Rejects with `E2D_DISCOVERY`. */
   ask<T>(path: string, schema: z.ZodType<T>): Promise<T>;
-  /** Asks as well, or sends something. Resolves to null for what does not exist. */
+  /** Like `ask`, but can also write. Resolves to null if the resource does not exist. */
   find<T>(path: string, schema: z.ZodType<T>, sent?: Asked<T>['sent']): Promise<T | null>;
 }
 
 /**
- * Reads how to reach the API server of the cluster that this pod is in, or else that of a
- * kubeconfig. `may` says what this node must be allowed to do there.
+ * Returns a client for the API server of this pod's cluster, or else of a kubeconfig. `may`
+ * describes the required permission, for error messages.
  */
 export async function kubernetesApi(
   place: KubernetesPlace,
@@ -55,7 +55,7 @@ async function apiServer({
 }: KubernetesPlace): Promise<ApiServer> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port = '443' } = env;
   if (host === undefined) return readKubeconfig(env);
-  // A token is replaced in its file long before it runs out.
+  // The token file is refreshed long before the token expires.
   const [token, ca, namespace] = await Promise.all(
     ['token', 'ca.crt', 'namespace'].map((name) => readFile(join(accountDir, name), 'utf8')),
   );

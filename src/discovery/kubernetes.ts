@@ -19,8 +19,8 @@ const slicesSchema = z.object({
 });
 
 /**
- * Finds the pods that a label selector chooses, ready or not, and while they end:
- * `app=etcd,tier=db[,namespace=NS]`.
+ * Finds the pods that match a label selector, including those that are not ready or are
+ * terminating: `app=etcd,tier=db[,namespace=NS]`.
  */
 export function byPodLabels(argument: string, place: KubernetesPlace): FindPeers {
   const { rest: labelSelector, namespace } = withNamespace(argument);
@@ -36,8 +36,8 @@ export function byPodLabels(argument: string, place: KubernetesPlace): FindPeers
 }
 
 /**
- * Finds the endpoints of a service, ready or not, for nodes are ready only once they have found one
- * another, and serve on while they end: `etcd[,namespace=NS]`.
+ * Finds the endpoints of a service, ready or not: `etcd[,namespace=NS]`. Nodes become ready only
+ * after they have found each other, and they keep serving while they terminate.
  */
 export function byEndpoints(argument: string, place: KubernetesPlace): FindPeers {
   const { rest: service, namespace } = withNamespace(argument);
@@ -52,7 +52,7 @@ export function byEndpoints(argument: string, place: KubernetesPlace): FindPeers
   };
 }
 
-/** Its address may be another pod's by now. One of phase `Unknown` may well run. */
+/** The address of a finished pod may have been reused. A pod in phase `Unknown` may still run. */
 function hasEnded(phase: string | undefined): boolean {
   return phase === 'Succeeded' || phase === 'Failed';
 }

@@ -1,10 +1,10 @@
-/** A label or tag that a machine must have; with any value where `value` is absent. */
+/** A label or tag that a machine must have. If `value` is absent, any value matches. */
 export interface Label {
   readonly key: string;
   readonly value?: string;
 }
 
-/** Reads `key=value,...`, as the methods of discovery take it; a key alone wants any value. */
+/** Parses the `key=value,...` argument of a discovery method. A key alone matches any value. */
 export function parseLabels(argument: string): readonly Label[] {
   return argument.split(',').map((pair) => {
     const [key = '', value] = pair.split(/=(.*)/s);

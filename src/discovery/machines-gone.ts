@@ -7,8 +7,8 @@ import { areTerminated } from './aws.ts';
 const lookEveryMs = 10_000;
 
 /**
- * Resolves once AWS says of each of these instances that it was terminated. What is not known there
- * is not gone (S1); nor is an instance that was only stopped, which keeps its disks.
+ * Resolves once AWS reports all of these instances as terminated. An instance that AWS does not
+ * know is not gone (S1). Neither is a stopped instance, which keeps its disks.
  */
 export async function awaitMachinesGone(
   machines: readonly string[],

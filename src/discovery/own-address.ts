@@ -5,10 +5,12 @@ import type { DiscoveryMethod, DiscoveryName } from '../config/discovery.ts';
 import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
 import type { DiscoveryAccess } from './finder.ts';
 
-/** Machines have a public address there too, often the first, and are found at the private one. */
+/**
+ * In these clouds, peers use a machine's private address, but its first address is often public.
+ */
 const withTwoNetworks: readonly DiscoveryName[] = ['do-tags', 'hetzner-labels'];
 
-/** The longest time for a source, and for the names that it finds. */
+/** The time limit for querying a source and resolving the names that it returns. */
 const askedMs = 20_000;
 
 /** Returns the IP addresses that a source finds. */
@@ -18,7 +20,7 @@ export type AskSource = (
 ) => Promise<readonly string[]>;
 
 export interface OwnAddressQuestion {
-  /** The addresses of this machine, the likeliest first. */
+  /** The addresses of this machine, most likely first. */
   readonly own: readonly string[];
   readonly methods: readonly DiscoveryMethod[];
   readonly access: Omit<DiscoveryAccess, 'own'>;
@@ -26,10 +28,9 @@ export interface OwnAddressQuestion {
 }
 
 /**
- * Returns the own address that the sources of `--peer-discovery` find, at which the others look for
- * this machine. Null where they find none, or there is no choice.
- *
- * @throws E2dError `E2D_NOT_READY` where that is not enough to go by the first address
+ * Returns the local address that the `--peer-discovery` sources list, which is where peers will
+ * look for this machine. Null if they list none, or if there is only one address.
+ * @throws E2dError `E2D_NOT_READY` if none is listed and the first address is not a safe default
  */
 export async function findOwnAddress({
   own,
@@ -38,9 +39,9 @@ export async function findOwnAddress({
   ask = askSource,
 }: OwnAddressQuestion): Promise<string | null> {
   const isAwaited = methods.some(hasTwoNetworks);
-  // There a single address is asked about, too: at boot, the other network may be late.
+  // In those clouds, even a single address is checked: the second network may come up late at boot.
   if (own.length < 2 && !isAwaited) return null;
-  // In a folder the others find what a node has chosen before.
+  // A shared directory only lists the address that this node chose earlier.
   const sources = methods.filter(({ name }) => name !== 'file');
   const answers = await Promise.allSettled(sources.map((method) => ask(method, access)));
   const found = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
@@ -67,7 +68,7 @@ function notTold(problem: string): E2dError {
 const askSource: AskSource = async (method, access) => {
   const { finderOf } = await import('./finder.ts');
   const signal = deadline(askedMs);
-  // A resolver that does not answer cannot be told to stop.
+  // A hanging DNS lookup cannot be cancelled.
   const late = new Promise<never>((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
   });
@@ -79,7 +80,7 @@ const askSource: AskSource = async (method, access) => {
   return Promise.race([addresses(), late]);
 };
 
-/** Returns the addresses behind a host; none for a name that has none now. */
+/** Resolves a host. Returns an empty list if the name does not resolve. */
 async function addressesOf(host: string): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host];
   const { byName } = await import('./dns.ts');

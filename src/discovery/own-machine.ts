@@ -5,7 +5,7 @@ import type { DiscoveryMethod } from '../config/discovery.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';
 
-/** Questions that the start of a node waits for. */
+/** Node startup waits for at most this many attempts. */
 const questionsAtStart = 3;
 const pauses = { firstMs: 1_000, longestMs: 60_000 };
 
@@ -15,18 +15,18 @@ interface Parts {
 }
 
 interface Patience {
-  /** False for a node with data, which starts at once, and is told later which machine it is. */
+  /** False for a node with data, which starts immediately and learns its machine id later. */
   readonly isAwaited: boolean;
-  /** Ends the waiting, not the questions. */
+  /** Stops the wait, but not the polling. */
   readonly signal: AbortSignal;
 }
 
 type AskCloud = () => Promise<CloudPlace>;
 
 /**
- * Finds out which machine this is, from the cloud by which the other nodes are found. The service
- * may answer late on a young machine: after a few questions the node starts without, and the
- * questions go on until `stop` is called. Null where the cloud has nothing to say.
+ * Gets this machine's identity from the cloud that is used for discovery. The metadata service may
+ * be slow on a new machine, so the node starts without it after a few attempts, and polling
+ * continues until `stop` is called. Null if the discovery method provides no machine identity.
  */
 export async function findOwnMachine(
   methods: readonly DiscoveryMethod[],
@@ -50,10 +50,10 @@ async function askAws(): Promise<CloudPlace> {
   return ownInstance();
 }
 
-/** What the cloud has said of this machine until now. It is asked until it says something. */
+/** This machine's identity in the cloud. The cloud is polled until it answers. */
 export class OwnMachine {
   place: CloudPlace = { machineIsUnknown: true };
-  /** Called once it has, and when a few questions were in vain. */
+  /** Called when the cloud has answered, or after a few failed attempts. */
   onSettled: () => void = () => undefined;
   readonly stop: () => void;
   #problem: string | null = null;
@@ -67,7 +67,7 @@ export class OwnMachine {
     this.stop = startLooking(() => this.#look(), { clock, firstAfterMs: 0 }).stop;
   }
 
-  /** Asks once, and returns the pause before the next question. */
+  /** Polls once, and returns the delay before the next poll. */
   async #look(): Promise<number> {
     try {
       const place = await this.#ask();

@@ -12,8 +12,8 @@ const abandonedAfterMs = 24 * 3600 * 1000;
 const programs = ['etcd', 'etcdctl', 'etcdutl'];
 
 /**
- * Gives `use` a work folder inside the cache (so that a rename moves into the cache atomically) and
- * removes it afterwards, whatever happened.
+ * Gives `use` a work directory and always removes it afterwards. It is inside the cache, so that a
+ * rename into the cache is atomic.
  */
 export async function withWorkDir<T>(
   cacheDir: string,
@@ -42,8 +42,8 @@ async function makeWorkDir(cacheDir: string): Promise<string> {
 }
 
 /**
- * Makes a folder that every user may enter. Programs are no secret, and are shared by all users
- * even where a daemon keeps its files to itself.
+ * Creates a world-readable directory. Binaries are not secret, and all users share them even if the
+ * daemon keeps its other files private.
  */
 async function makePublicFolder(path: string): Promise<void> {
   const first = await mkdir(path, { recursive: true });
@@ -51,10 +51,7 @@ async function makePublicFolder(path: string): Promise<void> {
   for (let made = path; made.length >= first.length; made = dirname(made)) await chmod(made, 0o755);
 }
 
-/**
- * Removes work folders that are more than a day old: only an installation that was killed leaves
- * one.
- */
+/** Removes work directories older than a day. Only a killed installation leaves one behind. */
 async function sweepAbandoned(cacheDir: string): Promise<void> {
   for (const name of await readdir(cacheDir)) {
     if (!name.startsWith(workPrefix)) continue;
@@ -66,7 +63,7 @@ async function sweepAbandoned(cacheDir: string): Promise<void> {
 
 export interface Admission {
   readonly cacheDir: string;
-  /** A folder of a work folder that has `etcd`, `etcdctl` and perhaps `etcdutl`. */
+  /** A directory inside a work directory, with `etcd`, `etcdctl` and optionally `etcdutl`. */
   readonly dir: string;
   /** The version that `etcd --version` must print; any other is refused. */
   readonly version: EtcdVersion;
@@ -75,8 +72,8 @@ export interface Admission {
 }
 
 /**
- * Moves unpacked programs into the cache, provided that they run on this machine. Several processes
- * may do this at once: the first rename wins and the others use its result.
+ * Moves unpacked binaries into the cache if they run on this machine. Several processes may do this
+ * at once: the first rename wins and the others use its result.
  */
 export async function admitToCache(admission: Admission): Promise<EtcdBinaries> {
   const { cacheDir, dir, version, source } = admission;
@@ -115,7 +112,7 @@ async function moveInto(
   } catch (error) {
     if ((await readCached(cacheDir, version)) !== null) return;
     if (!isOccupied(error)) throw error;
-    // What is there is no finished installation: move it into our work folder, which is removed.
+    // The target is an incomplete installation. Move it into the work directory, which is removed.
     await rename(target, `${dir}.damaged`);
     await rename(dir, target);
   }

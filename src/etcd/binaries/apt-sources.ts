@@ -3,7 +3,7 @@ export interface AptSource {
   readonly uris: readonly string[];
   readonly suites: readonly string[];
   readonly components: readonly string[];
-  /** The deb822 fields that say how to trust the archive, word for word (`Signed-By`, ...). */
+  /** The deb822 fields that configure trust in the archive (`Signed-By`, ...), copied verbatim. */
   readonly trust: Readonly<Record<string, string>>;
 }
 
@@ -25,7 +25,7 @@ export function parseDeb822Sources(text: string): AptSource[] {
     }));
 }
 
-/** Reads `*.list`: `deb [option=value ...] uri suite component ...`, one a line. */
+/** Parses `*.list`, with one `deb [option=value ...] uri suite component ...` per line. */
 export function parseOneLineSources(text: string): AptSource[] {
   const sources: AptSource[] = [];
   for (const line of text.split('\n')) {

@@ -21,10 +21,10 @@ export function parseOsRelease(text: string): Map<string, string> {
 }
 
 /**
- * The suites worth asking for etcd, in order: what this machine is configured for (with its
- * updates, security fixes and backports, where they are configured), then newer suites of the same
- * mirror. Vendors' repositories may use the distribution's suite names, so mirrors that also offer
- * its updates come first. Empty on a machine that is not of the Debian family.
+ * Returns the suites to search for etcd, in order: the machine's configured suites (with their
+ * updates, security fixes and backports, if configured), then newer suites on the same mirror.
+ * Vendor repositories may reuse the distribution's suite names, so mirrors that also offer updates
+ * come first. Empty unless the machine is Debian-based.
  */
 export function suitesToAsk(
   sources: readonly AptSource[],

@@ -14,10 +14,10 @@ const manifestSchema = z.object({
   source: z.string(),
 });
 
-/** Kept beside cached binaries, so that starting e2d need not run `etcd --version`. */
+/** Stored alongside cached binaries, so that e2d need not run `etcd --version` at startup. */
 export type Manifest = z.infer<typeof manifestSchema>;
 
-/** The folder whose sub-folders are versions: `<cacheDir>/3.6.14/etcd`. */
+/** The cache has one subdirectory per version: `<cacheDir>/3.6.14/etcd`. */
 export function cacheDirOf(search: Pick<EtcdSearch, 'cacheDir' | 'env'>): string {
   const named = search.cacheDir ?? search.env['E2D_ETCD_CACHE_DIR'];
   if (named !== undefined && named !== '') return resolve(named);
@@ -26,7 +26,7 @@ export function cacheDirOf(search: Pick<EtcdSearch, 'cacheDir' | 'env'>): string
   return join(isAbsolute(xdg) ? xdg : join(home, '.cache'), 'e2d', 'etcd');
 }
 
-/** Finds every usable etcd in the cache, those that e2d prefers first. */
+/** Lists every usable etcd in the cache, in order of preference. */
 export async function readCache(cacheDir: string): Promise<EtcdBinaries[]> {
   const names = await readdir(cacheDir).catch(() => []);
   const versions = names.map(parseEtcdVersion).filter((version) => version !== null);
@@ -36,7 +36,7 @@ export async function readCache(cacheDir: string): Promise<EtcdBinaries[]> {
   return found.filter((binaries) => binaries !== null);
 }
 
-/** One version of the cache, or null when it is absent or incomplete. */
+/** Returns a cached version, or null if it is absent or incomplete. */
 export async function readCached(
   cacheDir: string,
   version: EtcdVersion,
@@ -66,7 +66,7 @@ async function readManifest(path: string): Promise<Manifest | null> {
   try {
     return manifestSchema.parse(JSON.parse(await readSmallFile(path)));
   } catch {
-    // No manifest, or a damaged one: the folder is not a finished installation.
+    // A missing or damaged manifest means that the installation is incomplete.
     return null;
   }
 }

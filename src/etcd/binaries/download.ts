@@ -21,12 +21,12 @@ const answerTimeoutMs = 5_000;
 const stallTimeoutDefaultMs = 20_000;
 const attemptsMax = 3;
 const retryDelayMs = 500;
-/** No archive of etcd comes near this: a server that sends more sends something else. */
+/** All etcd archives are far smaller, so a larger response is something else. */
 const bytesMax = 200e6;
 
 /**
- * Downloads into a file and returns the SHA-256 of what came, in hex. A transfer that breaks off is
- * tried again; a server that does not answer, or refuses, is not.
+ * Downloads to a file and returns its SHA-256 in hex. An interrupted transfer is retried. A request
+ * that gets no response or an error status is not.
  */
 export async function download(request: Download): Promise<string> {
   for (let attempt = 1; ; attempt += 1) {

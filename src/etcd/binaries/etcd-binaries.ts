@@ -5,21 +5,21 @@ export type EtcdOrigin = 'bin-dir' | 'cache' | 'path' | 'kept';
 
 /** An etcd that e2d can run; every path is absolute. */
 export interface EtcdBinaries {
-  /** The folder of `etcd`. */
+  /** The directory that contains `etcd`. */
   readonly dir: string;
   readonly etcd: string;
   readonly etcdctl: string;
-  /** Null where there is none: `etcdctl` then stands in, where its version can (3.4 and 3.5). */
+  /** Null if there is none. On 3.4 and 3.5, `etcdctl` is then used instead. */
   readonly etcdutl: string | null;
   readonly version: EtcdVersion;
   readonly origin: EtcdOrigin;
   /** The source of an etcd in the cache, e.g. `official release`. Null outside the cache. */
   readonly source: string | null;
-  /** Sentences for the operator: end of life, not tested, no etcdutl. */
+  /** Warnings for the operator: end of life, untested version, no etcdutl. */
   readonly warnings: readonly string[];
 }
 
-/** The parameters of a search for etcd, which every function of this folder needs. */
+/** The parameters of a search for etcd. */
 export interface EtcdSearch {
   /** `--etcd-bin-dir`; otherwise `E2D_ETCD_BIN_DIR` of `env`. */
   readonly binDir?: string | undefined;
@@ -31,7 +31,6 @@ export interface EtcdSearch {
   readonly signal: AbortSignal;
 }
 
-/** The sentences an operator should read before relying on this etcd. */
 export function warningsFor(version: EtcdVersion, etcdutl: string | null): string[] {
   const warnings: string[] = [];
   const support = supportOf(version);

@@ -3,10 +3,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 /** `3.6.14`: three numbers without a leading `v`. */
 export type EtcdVersion = `${number}.${number}.${number}`;
 
-/**
- * The version that a person asked for: an exact one, or the newest patch of a minor (`patch` is
- * null).
- */
+/** A requested version: an exact one, or the newest patch of a minor (`patch` is null). */
 export interface VersionPin {
   readonly major: number;
   readonly minor: number;
@@ -16,8 +13,8 @@ export interface VersionPin {
 }
 
 /**
- * The support of e2d for a version: `supported` is tested, `end-of-life` and `untested` (newer than
- * what is known) run with a warning, `refused` lacks what e2d relies on (learners, pre-vote).
+ * `supported` versions are tested. `end-of-life` and `untested` (newer) versions run with a
+ * warning. `refused` versions lack features that e2d needs (learners, pre-vote).
  */
 export type VersionSupport = 'supported' | 'end-of-life' | 'untested' | 'refused';
 
@@ -28,7 +25,7 @@ export function parseEtcdVersion(text: string): EtcdVersion | null {
   return `${Number(match[1])}.${Number(match[2])}.${Number(match[3])}`;
 }
 
-/** Reads a version that a person asked for; throws a usage error for what is none. */
+/** Parses a requested version. Throws a usage error if it is invalid. */
 export function parseVersionPin(text: string): VersionPin {
   const match = /^v?(\d{1,4})\.(\d{1,4})(?:\.(\d{1,4}))?$/.exec(text.trim());
   if (match === null) {

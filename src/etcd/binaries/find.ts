@@ -13,13 +13,13 @@ import { askVersion, firstExecutable } from './probe-binaries.ts';
 /** The result of a search: at most one etcd, and the reasons why other places gave none. */
 export interface EtcdFinding {
   readonly binaries: EtcdBinaries | null;
-  /** Sentences about places that were looked at in vain. */
+  /** Why each place that was searched had no usable etcd. */
   readonly passedOver: readonly string[];
 }
 
 /**
- * Looks for etcd in `--etcd-bin-dir`, in e2d's cache and on PATH, and installs nothing. A bin dir
- * that was named and is of no use is an error: what was asked for is never silently replaced.
+ * Looks for etcd in `--etcd-bin-dir`, in e2d's cache and on PATH, and installs nothing. An unusable
+ * `--etcd-bin-dir` is an error, so that another binary is never silently used instead.
  */
 export async function findEtcd(search: EtcdSearch): Promise<EtcdFinding> {
   const pin = pinOf(search);
@@ -33,13 +33,13 @@ export async function findEtcd(search: EtcdSearch): Promise<EtcdFinding> {
   return findOnPath(search, pin);
 }
 
-/** The version that was asked for, or null. */
+/** Returns the requested version, or null. */
 export function pinOf({ version, env }: Pick<EtcdSearch, 'version' | 'env'>): VersionPin | null {
   const text = version ?? env['E2D_ETCD_VERSION'] ?? '';
   return text === '' ? null : parseVersionPin(text);
 }
 
-/** The bin dir that was asked for as an absolute path, or null. */
+/** Returns the configured bin dir as an absolute path, or null. */
 export function binDirOf({ binDir, env }: Pick<EtcdSearch, 'binDir' | 'env'>): string | null {
   const named = binDir ?? env['E2D_ETCD_BIN_DIR'] ?? '';
   return named === '' ? null : resolve(named);
@@ -66,7 +66,6 @@ function badBinDir(dir: string, reason: string): E2dError {
   });
 }
 
-/** Looks on PATH alone. */
 export async function findOnPath(
   { env, signal }: Pick<EtcdSearch, 'env' | 'signal'>,
   pin: VersionPin | null,
@@ -79,9 +78,7 @@ export async function findOnPath(
   return { binaries: null, passedOver: [`${probe.etcd} on PATH is etcd ${probe.version}`] };
 }
 
-/**
- * Looks for etcd in folders. Null when they have none; a reason when what they have is of no use.
- */
+/** Looks for etcd in directories. Returns null if there is none, or a reason if it is unusable. */
 async function probeFolders(
   folders: readonly string[],
   origin: EtcdOrigin,

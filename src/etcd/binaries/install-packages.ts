@@ -21,7 +21,7 @@ const unpackTimeoutMs = 60_000;
 
 /**
  * Installs the distribution's etcd-server and etcd-client without root, by unpacking them into the
- * cache. Throws a plain error with the reasons when no suite will do.
+ * cache. Throws a plain error with the reasons if no suite has a usable version.
  */
 export async function installPackages(installation: Installation): Promise<EtcdBinaries> {
   const suites = await machineSuites();
@@ -30,8 +30,8 @@ export async function installPackages(installation: Installation): Promise<EtcdB
 }
 
 /**
- * Takes the first suite whose etcd is wanted and runs here. Without a pin, an etcd past its end of
- * life is taken only when no suite has another.
+ * Installs from the first suite whose etcd is acceptable and runs here. Without a pin, an
+ * end-of-life etcd is used only if no suite has a supported one.
  */
 export async function installFromSuites(
   suites: readonly AptSuite[],
@@ -69,7 +69,6 @@ export async function installFromSuites(
   return binaries;
 }
 
-/** Tells whether an etcd that a suite offers is wanted. */
 type Acceptance = (version: EtcdVersion, suite: AptSuite) => boolean;
 
 async function machineSuites(): Promise<AptSuite[]> {
@@ -84,7 +83,7 @@ async function machineSuites(): Promise<AptSuite[]> {
 }
 
 async function readSources(path: string): Promise<AptSource[]> {
-  // A file that is absent or that only root may read names no mirror we could use.
+  // A file that is missing or readable only by root is skipped.
   const text = await readFile(path, 'utf8').catch(() => '');
   if (path.endsWith('.sources')) return parseDeb822Sources(text);
   return path.endsWith('.list') ? parseOneLineSources(text) : [];
@@ -141,7 +140,7 @@ interface Unpacking extends Pick<Installation, 'env' | 'signal'> {
   readonly offer: Offer;
 }
 
-/** Returns a folder with the programs alone. */
+/** Returns a directory that contains only the binaries. */
 async function unpack(apt: PrivateApt, { dir, offer, env, signal }: Unpacking): Promise<string> {
   const archives = join(dir, 'packages');
   const [root, programs] = [join(dir, 'root'), join(dir, 'programs')];

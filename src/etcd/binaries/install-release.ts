@@ -10,8 +10,8 @@ import { runProgram } from './run-program.ts';
 const unpackTimeoutMs = 60_000;
 
 /**
- * Installs an official archive. Throws an `E2dError` (`E2D_ETCD_CHECKSUM`) for an archive that is
- * not the one e2d knows, and a plain error with a reason when it cannot be had or does not run.
+ * Installs an official archive. Throws an `E2dError` (`E2D_ETCD_CHECKSUM`) if the checksum is
+ * wrong, and a plain error if the download fails or the binary does not run.
  */
 export async function installRelease(
   release: EtcdRelease,

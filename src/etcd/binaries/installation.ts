@@ -1,7 +1,7 @@
 import type { VersionPin } from './etcd-version.ts';
 import type { OnProgress } from './progress.ts';
 
-/** The parameters of an installation, the same for each way of installing. */
+/** The parameters that all installation methods share. */
 export interface Installation {
   readonly pin: VersionPin | null;
   readonly cacheDir: string;

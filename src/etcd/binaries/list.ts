@@ -12,15 +12,15 @@ export interface EtcdListing {
     /** True when `e2d run` with the same options would take this one. */
     readonly selected: boolean;
   })[];
-  /** Sentences about places whose etcd is of no use. */
+  /** Messages about places whose etcd is unusable. */
   readonly problems: readonly string[];
   /** Versions that `e2d etcd install --version` can take from the official releases. */
   readonly installable: readonly EtcdVersion[];
 }
 
 /**
- * Lists the etcds of this machine for `e2d etcd list`. A bin dir that cannot be used is a problem
- * in the listing, and not an error.
+ * Lists the etcd installations on this machine for `e2d etcd list`. An unusable bin dir is reported
+ * in `problems` and does not throw.
  */
 export async function listEtcd(search: EtcdSearch): Promise<EtcdListing> {
   const problems: string[] = [];

@@ -6,11 +6,13 @@ export interface EtcdLocateOptions extends EtcdSearch {
   readonly onProgress: OnProgress;
 }
 
-/** Finds etcd, and installs it where there is none. Throws what `findEtcd`, `installEtcd` throw. */
+/**
+ * Finds etcd, or installs it if there is none. Throws the errors of `findEtcd` and `installEtcd`.
+ */
 export async function locateEtcd(options: EtcdLocateOptions): Promise<EtcdBinaries> {
   const { binaries, passedOver } = await findEtcd(options);
   if (binaries !== null) return binaries;
-  // Loaded late: few starts install anything.
+  // Loaded lazily, because most starts install nothing.
   const { installEtcd } = await import('./install.ts');
   return installEtcd({ ...options, passedOver });
 }

@@ -3,18 +3,18 @@ import { join } from 'node:path';
 import { type AptSourceLine, formatSource } from './apt-sources.ts';
 import { runProgram } from './run-program.ts';
 
-/** Runs apt on folders of our own: needs no root, and leaves the machine's package state alone. */
+/** Runs apt in private directories. It needs no root and does not change the machine's packages. */
 export interface PrivateApt {
   /** Fetches the package lists; throws when the mirror has no such suite or cannot be reached. */
   update(): Promise<void>;
-  /** The versions of a package on offer, as the distribution writes them. */
+  /** Returns the available versions of a package, in the distribution's format. */
   versionsOf(packageName: string): Promise<string[]>;
-  /** Downloads `name=version` packages into a folder. */
+  /** Downloads `name=version` packages into a directory. */
   download(packages: readonly string[], dir: string): Promise<void>;
 }
 
 export interface PrivateAptOptions {
-  /** A new folder, removed by its owner. */
+  /** A new directory, which the caller removes. */
   readonly dir: string;
   readonly sources: readonly AptSourceLine[];
   readonly env: NodeJS.ProcessEnv;
@@ -46,7 +46,7 @@ export async function createPrivateApt(options: PrivateAptOptions): Promise<Priv
   };
 }
 
-/** Makes the folders and the configuration, which is read after the machine's own. */
+/** Creates the directories and the configuration, which apt reads after the machine's own. */
 async function layOut({ dir, sources }: PrivateAptOptions): Promise<string> {
   for (const folder of ['state/lists/partial', 'cache/archives/partial', 'sources']) {
     await mkdir(join(dir, folder), { recursive: true });
@@ -63,9 +63,9 @@ async function layOut({ dir, sources }: PrivateAptOptions): Promise<string> {
     'Acquire::Retries': '1',
     'Acquire::http::Timeout': '10',
     'Acquire::https::Timeout': '10',
-    // A mirror that fails is an error and not a warning about old lists.
+    // Makes a failing mirror an error instead of a warning about stale lists.
     'APT::Update::Error-Mode': 'any',
-    // Started by root, apt would become a user that cannot read this folder.
+    // When run as root, apt would switch to a user that cannot read this directory.
     'APT::Sandbox::User': 'root',
   };
   // The machine's hooks act on the machine's own package state.

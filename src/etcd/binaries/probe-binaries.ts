@@ -6,7 +6,7 @@ import { runProgram } from './run-program.ts';
 
 const versionTimeoutMs = 15_000;
 
-/** The first executable file of that name in the folders, or null. */
+/** Returns the first executable file with that name in the directories, or null. */
 export async function firstExecutable(
   name: string,
   folders: readonly string[],
@@ -23,7 +23,7 @@ async function isExecutable(path: string): Promise<boolean> {
     await access(path, constants.X_OK);
     return (await stat(path)).isFile();
   } catch {
-    // Absent and forbidden mean the same here: not usable.
+    // A missing file and a denied one are both unusable.
     return false;
   }
 }

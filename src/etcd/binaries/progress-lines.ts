@@ -2,7 +2,7 @@ import type { EtcdInstallProgress, OnProgress } from './progress.ts';
 
 export interface ProgressLinesOptions {
   readonly isTerminal: boolean;
-  /** Receives text with its own line ends, e.g. `process.stderr.write`. */
+  /** Receives text that includes its line endings, e.g. `process.stderr.write`. */
   readonly write: (text: string) => void;
 }
 
@@ -10,7 +10,7 @@ const barCells = 30;
 const plainStepPercent = 25;
 const clearToLineEnd = '\u001b[K';
 
-/** Shows an installation: one bar that redraws itself on a terminal, plain lines elsewhere. */
+/** Shows installation progress: a progress bar on a terminal, and plain lines elsewhere. */
 export function progressLines({ isTerminal, write }: ProgressLinesOptions): OnProgress {
   const showDownload = isTerminal ? bar(write) : percentLines(write);
   let drawing = false;

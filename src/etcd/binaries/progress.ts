@@ -1,6 +1,6 @@
 import type { EtcdVersion } from './etcd-version.ts';
 
-/** A report on the progress of an installation, as plain data for whoever shows it. */
+/** A progress event of an installation, as plain data. */
 export type EtcdInstallProgress =
   | { readonly kind: 'step'; readonly text: string }
   | {
@@ -8,7 +8,7 @@ export type EtcdInstallProgress =
       /** The name of the download, e.g. `etcd 3.6.14`. */
       readonly what: string;
       readonly receivedBytes: number;
-      /** Null while the server does not say. */
+      /** Null if the server does not report the size. */
       readonly totalBytes: number | null;
     }
   | { readonly kind: 'refused'; readonly source: string; readonly reason: string }

@@ -1,4 +1,4 @@
-/** The processor architectures that official archives are taken for. */
+/** The processor architectures for which e2d can download official archives. */
 export type ReleaseArch = keyof typeof releaseChecksums;
 
 /** SHA-256 of `etcd-v<version>-linux-<arch>.tar.gz` of the official releases, newest first. */

@@ -55,7 +55,7 @@ function releaseArchOf(processorArch: string): ReleaseArch | null {
   return processorArch === 'arm64' ? 'arm64' : null;
 }
 
-/** Credentials move from the address to a header, where no message or log shows them. */
+/** Moves credentials from the URL to a header, so that no message or log shows them. */
 function baseAddress(env: NodeJS.ProcessEnv): { base: URL; authorization: string | null } {
   const text = env['E2D_ETCD_RELEASES_URL'] || officialReleases;
   if (!URL.canParse(text) || !/^https?:$/.test(new URL(text).protocol)) {

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 
 export interface ProgramRun {
   readonly args: readonly string[];
-  /** The program is looked for on this environment's PATH. */
+  /** The binary is looked up on this environment's PATH. */
   readonly env: NodeJS.ProcessEnv;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
@@ -13,8 +13,8 @@ export interface ProgramRun {
 const outputBytesMax = 1024 * 1024;
 
 /**
- * Runs a program to its end and returns what it printed. Rejects with one sentence (last line of
- * its error output included) when it cannot be started, fails or outlives its time-out.
+ * Runs a binary and returns its stdout. Rejects with a one-line message, which includes the last
+ * line of stderr, if the binary cannot be started, fails or times out.
  */
 export async function runProgram(program: string, run: ProgramRun): Promise<string> {
   run.signal.throwIfAborted();

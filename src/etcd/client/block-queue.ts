@@ -1,19 +1,19 @@
 /**
- * The size of a block: large enough that the work for each block costs nothing, small enough that
- * many of them are in flight.
+ * Large enough to make the overhead per block negligible, and small enough that many blocks are in
+ * flight.
  */
 const blockBytes = 256 * 1024;
 const fullBytes = 2 * 1024 * 1024;
 
 export interface BlockQueueOptions {
-  /** Called when nothing more should be put in, and when there is room again. */
+  /** `onFull` tells the writer to pause, and `onRoom` to resume. */
   readonly onFull: () => void;
   readonly onRoom: () => void;
 }
 
 /**
- * A queue that gathers small pieces into blocks. Its reader waits in `take`; its writer is told
- * when to wait.
+ * A queue that collects small pieces into blocks. The reader waits in `take`, and the writer gets
+ * backpressure.
  */
 export class BlockQueue {
   readonly #options: BlockQueueOptions;
@@ -41,8 +41,8 @@ export class BlockQueue {
   }
 
   /**
-   * Ends the queue. What was put in before can still be taken, but is dropped when it ends with a
-   * problem. Only the first end counts.
+   * Ends the queue. Queued data can still be read, unless the queue ends with an error. Only the
+   * first call has an effect.
    */
   end(problem: Error | null): void {
     if (this.#end !== null) return;
@@ -52,7 +52,7 @@ export class BlockQueue {
     this.#wakeTaker();
   }
 
-  /** The next block, or null at the end. @throws the problem it ended with. */
+  /** Returns the next block, or null at the end. Throws the error that ended the queue. */
   async take(): Promise<Uint8Array | null> {
     while (this.#blocks.length === 0 && this.#end === null) {
       await new Promise<void>((resolve) => {

@@ -5,55 +5,58 @@ import type { CallOptions } from './endpoint.ts';
 import { EtcdFault, faultAt, toEtcdFault } from './etcd-fault.ts';
 import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
 
-/** PEM texts. Without `ca` the authorities that Node knows are trusted. */
+/** PEM data. Without `ca`, Node's default CAs are trusted. */
 export interface EndpointTls {
   readonly ca?: Buffer;
   readonly certificate?: Buffer;
   readonly key?: Buffer;
-  /** The name that etcd's certificate must hold, where its address is dialled instead. */
+  /**
+   * The name that etcd's certificate must contain, if an address is dialled instead of the name.
+   */
   readonly servername?: string;
 }
 
 export interface ConnectionOptions {
   /**
-   * The certificates to show and to trust. A function is asked again at every call, because they
-   * may be renewed.
+   * The client certificate and trusted CAs. A function is called again for every RPC, because
+   * certificates may be renewed.
    */
   readonly tls?: EndpointTls | (() => EndpointTls);
   /**
-   * By client URL whose host is a name, the URL to dial in its place: the name is then not looked
-   * up. A certificate must hold the name all the same.
+   * Maps a client URL with a host name to the URL to dial instead, which avoids the DNS lookup. The
+   * certificate must still contain the name.
    */
   readonly dialled?: ReadonlyMap<string, string>;
-  /** Shown to etcd with every call, where a user is known by a token instead of a certificate. */
+  /**
+   * The auth token to send with every call, for a user who does not authenticate by certificate.
+   */
   readonly token?: () => string | null;
   /**
-   * Called with the fault of every failed call: a person may need to know of one that the caller
-   * ignores.
+   * Called for every failed call, because an operator may need to see errors that callers ignore.
    */
   readonly onFault?: (fault: EtcdFault) => void;
-  /** The deadline of a call that names none. */
+  /** The default timeout of a call. */
   readonly timeoutMs?: number;
 }
 
 const defaultTimeoutMs = 2_000;
 
-/** Returns the certificates for a connection that is made now. */
+/** Returns the current certificates, for a new connection. */
 export function shownNow({ tls }: ConnectionOptions): EndpointTls | undefined {
   return typeof tls === 'function' ? tls() : tls;
 }
 
-/** Returns certificates as the sockets of Node take them. */
+/** Converts certificates to Node's socket options. */
 export function socketTls(tls: EndpointTls | undefined) {
   if (tls === undefined) return {};
   const { ca, certificate: cert, key, servername } = tls;
   return { ca, cert, key, ...(servername === undefined ? {} : { servername }) };
 }
 
-/** The place at which an endpoint is dialled. */
+/** The address to dial for an endpoint. */
 export interface DialledPlace {
   readonly url: string;
-  /** Undefined where the URL itself says it. */
+  /** Undefined if the URL already contains the name. */
   readonly servername?: string;
 }
 
@@ -62,7 +65,7 @@ export function placeOf(url: string, { dialled }: ConnectionOptions): DialledPla
   return place === undefined ? { url } : { url: place, servername: new URL(url).hostname };
 }
 
-/** A member that was restarted is reached again within half a second, however long it was away. */
+/** A restarted member is reached again within half a second, however long it was down. */
 const channelOptions = {
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 500,
@@ -71,9 +74,9 @@ const channelOptions = {
 };
 
 /**
- * gRPC never gives up on a TCP connection that is being made, while the kernel asks for it ever
- * less often, up to once a minute. So an endpoint that was silent this long is dialled afresh: it
- * is reached within seconds of a partition's end.
+ * gRPC never abandons a pending TCP connect, while the kernel retries it less and less often, down
+ * to once a minute. So an endpoint that is unresponsive for this long is dialled again, and is
+ * reached within seconds after a partition heals.
  */
 const redialAfterMs = 4_000;
 
@@ -81,8 +84,8 @@ const redialAfterMs = 4_000;
 export type Rpc<T> = (client: Etcd3, options: GrpcCallOptions) => Promise<T>;
 
 /**
- * The connection to one endpoint. Every call has a deadline, and fails with an `EtcdFault`. Only a
- * call that was never sent is made again.
+ * The connection to one endpoint. Every call has a deadline and fails with an `EtcdFault`. A call
+ * is retried only if it was never sent.
  */
 export class Connection {
   readonly #url: string;
@@ -135,7 +138,7 @@ export class Connection {
       const fault = toEtcdFault(thrown);
       if (fault.code === 'deadline') this.#redialWhenSilent(client);
       if (aborted()) throw this.#aborted();
-      // When a call is given up, etcd3 closes the channels under all others: nothing was sent.
+      // When a call is abandoned, etcd3 closes the channels of all other calls. Those sent nothing.
       const leftMs = deadline - Date.now();
       if (neverSent.test(fault.message) && leftMs > 0) {
         return this.#call(rpc, { ...options, timeoutMs: leftMs }, leader);
@@ -147,8 +150,8 @@ export class Connection {
   }
 
   /**
-   * Returns the client, or closes it when the certificates have changed: gRPC reconnects with those
-   * that it was given first.
+   * Returns the client, or closes it if the certificates have changed, because gRPC always
+   * reconnects with its original certificates.
    */
   #upToDate(): Etcd3 | undefined {
     if (this.#client === undefined || shownNow(this.#options) === this.#shown) return this.#client;
@@ -161,7 +164,7 @@ export class Connection {
     this.#shown = shownNow(this.#options);
     this.#dials += 1;
     this.#heardAtMs = performance.now();
-    // gRPC shares the sockets of channels with equal options: the number keeps this dial apart.
+    // gRPC shares sockets between channels with equal options. The dial number forces a new socket.
     const { url, servername } = placeOf(this.#url, this.#options);
     const grpcOptions = {
       ...channelOptions,
@@ -204,7 +207,7 @@ function credentialsOf(tls: EndpointTls | undefined) {
 const neverSent = /channel closed before call started/i;
 
 /**
- * Ends the call when a signal fires; with `leader`, etcd refuses at once while it has no leader.
+ * Cancels the call when a signal fires. With `leader`, etcd fails it at once if there is no leader.
  */
 function bound(
   vendor: Etcd3Vendor,

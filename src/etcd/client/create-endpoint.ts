@@ -27,17 +27,16 @@ import {
 import { watchAllKeys } from './watch-stream.ts';
 
 /**
- * The key that a probe reads. Any will do, existing or not: the read is made for the round it takes
- * through the quorum.
+ * The key that a probe reads. It need not exist: only the round trip through the quorum matters.
  */
 const probedKey = Buffer.from('/_e2d/probe');
 
-/** Raft's answer to a member change may wait for a slow disk on every voter. */
+/** A membership change may have to wait for a slow disk on every voter. */
 const changeTimeoutMs = 4_000;
 
 /**
- * Opens one member's client endpoint; it connects at the first call. The caller owns it: `close()`.
- * `url` is `http://host:port` or `https://host:port`.
+ * Opens one member's client endpoint, which connects on the first call. The caller must `close()`
+ * it. `url` is `http://host:port` or `https://host:port`.
  */
 export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): EtcdEndpoint {
   const options = url.startsWith('https:') ? given : withoutTls(given);
@@ -76,9 +75,7 @@ export function createEtcdEndpoint(url: string, given: ConnectionOptions = {}): 
   };
 }
 
-/**
- * Returns the options without certificates: with one, etcd's client would talk TLS to a plain port.
- */
+/** Removes the certificates, which would make the etcd client use TLS on a plaintext port. */
 function withoutTls({ tls: _, ...rest }: ConnectionOptions): ConnectionOptions {
   return rest;
 }
@@ -98,9 +95,9 @@ function membersOf(connection: Connection) {
     return { ...memberListFromWire(answer), memberId } satisfies AddedMember;
   };
   return {
-    // etcd 3.4 lists from the member's own state whatever it is asked. A linearizable read of the
-    // same endpoint before it brings that state up to date on every version: changes of members
-    // pass through the same log, and are applied in its order.
+    // etcd 3.4 always lists members from its local state. A preceding linearizable read on the same
+    // endpoint brings that state up to date on every version, because membership changes go through
+    // the same log and are applied in order.
     async memberList(options: CallOptions & { readonly linearizable?: boolean } = {}) {
       if (options.linearizable ?? true) await readThroughQuorum(connection, options);
       return list(options);

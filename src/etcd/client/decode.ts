@@ -3,7 +3,7 @@ import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
 import type { Alarm, KeyValue, StatusAnswer } from './endpoint.ts';
 import { EtcdFault } from './etcd-fault.ts';
 
-/** etcd's API speaks of ids in decimal; its logs, and e2d, in hexadecimal. */
+/** etcd's API uses decimal ids. Its logs and e2d use hexadecimal. */
 export function idFromWire(decimal: string): MemberId {
   return BigInt(decimal).toString(16);
 }
@@ -61,8 +61,8 @@ export function statusFromWire(answer: IStatusResponse): StatusAnswer {
 }
 
 /**
- * Reads an alarm from an error in a status, where it stands as the text of etcd's own message. That
- * leaves out a member id of 0: the alarm `corrupt` is against the cluster, and names no member.
+ * Parses an alarm from a status error, which is the text form of etcd's alarm message. The text
+ * omits a member id of 0, which means that the `corrupt` alarm applies to the whole cluster.
  */
 function alarmFromWire(error: string): readonly Alarm[] {
   const [, memberId = '0', kind] = /(?:memberID:(\d+)\s+)?alarm:(\w+)/.exec(error) ?? [];

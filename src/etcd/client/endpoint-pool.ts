@@ -4,9 +4,9 @@ import type { EtcdEndpoint } from './endpoint.ts';
 
 /** The endpoints a node talks to, one connection each. The owner of the pool closes it. */
 export interface EndpointPool {
-  /** The endpoint of a client URL; opened at first need and then reused. */
+  /** Returns the endpoint for a client URL. It is opened on first use and then reused. */
   at(clientUrl: string): EtcdEndpoint;
-  /** Closes every endpoint but these: what left the member list needs no connection. */
+  /** Closes all other endpoints, such as those of removed members. */
   keepOnly(clientUrls: Iterable<string>): void;
   close(): void;
 }

@@ -2,21 +2,20 @@ import type { MemberId, MemberList, MemberStatus, RaftProgress } from '../../../
 import type { RoomReport } from '../../../machines/status-report.ts';
 import type { WatchAnswer } from './watch-messages.ts';
 
-/** The bounds of one call. Every call has a deadline; `signal` ends it earlier. */
+/** Every call has a deadline. `signal` cancels it earlier. */
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number;
 }
 
-/** An alarm that is raised in the cluster. */
 export interface Alarm {
-  /** The member that it is against; `0` for the whole cluster. */
+  /** The member that the alarm applies to; `0` for the whole cluster. */
   readonly memberId: MemberId;
   /** `nospace` or `corrupt`. */
   readonly kind: string;
 }
 
-/** A member's status, and the alarms it knows of: asking for them by themselves costs a write. */
+/** A member's status and the alarms that it knows. Listing alarms separately would cost a write. */
 export interface StatusAnswer extends MemberStatus {
   readonly alarms: readonly Alarm[];
 }
@@ -45,13 +44,13 @@ export interface KeyValue {
   readonly value: string;
   readonly createRevision: Revision;
   readonly modRevision: Revision;
-  /** The lease that the key ends with; absent for none. */
+  /** The lease that the key is attached to, if any. */
   readonly leaseId?: LeaseId;
 }
 
 /**
- * Holds while the key's revision, or lease, is exactly this. A revision of `0` means that the key
- * does not exist, a lease of `0` that it ends with none, or does not exist.
+ * True if the key's revision or lease has exactly this value. Revision `0` means that the key does
+ * not exist. Lease `0` means that it has no lease or does not exist.
  */
 export type Condition =
   | { readonly key: string; readonly createRevision: Revision }
@@ -66,11 +65,11 @@ export type Operation =
       readonly value: string | Uint8Array;
       readonly leaseId?: LeaseId;
     }
-  /** With `end`: all keys from `key` up to `end`, without `end` itself. */
+  /** With `end`, deletes the range from `key` (inclusive) to `end` (exclusive). */
   | { readonly kind: 'delete'; readonly key: string; readonly end?: string };
 
 export interface Transaction {
-  /** All of them must hold for `success` to run; else `failure` does. */
+  /** If all conditions are true, `success` runs. Otherwise `failure` runs. */
   readonly conditions: readonly Condition[];
   readonly success: readonly Operation[];
   readonly failure?: readonly Operation[];
@@ -87,8 +86,8 @@ interface TransactionResult {
 export interface KeyspaceHash {
   readonly revision: number;
   /**
-   * The revision up to which history was compacted when the hash was made. The hash depends on it;
-   * -1: nothing was compacted yet.
+   * The compact revision when the hash was computed, which affects the hash. -1 if nothing has been
+   * compacted yet.
    */
   readonly compactRevision: number;
   readonly hash: number;
@@ -100,35 +99,32 @@ export interface KeySize {
   readonly bytes: number;
 }
 
-/** The versions that a member tells beside that of its program, such as `3.5.0`. */
+/** The versions that a member reports in addition to that of its binary, such as `3.5.0`. */
 export interface ToldVersions {
-  /** That by which the cluster as a whole works: as a rule the lowest of its members' versions. */
+  /** The cluster version, which is usually the lowest version among the members. */
   readonly cluster: string;
-  /** That of the member's own data. An etcd before 3.6 does not tell. */
+  /** The version of the member's data. etcd before 3.6 does not report it. */
   readonly storage?: string | undefined;
 }
 
-/** `version` is a minor one, such as `3.5`: the next one down from that of the cluster. */
+/** `version` is the minor version just below the cluster version, such as `3.5`. */
 export type DowngradeRequest =
   | { readonly action: 'Validate' | 'Enable'; readonly version: string }
   | { readonly action: 'Cancel' };
 
 export interface SnapshotOptions {
-  /**
-   * Ends the stream and its connection. It is needed to end a stream that is not read to its end.
-   */
+  /** Closes the stream and its connection. A stream that is not read to the end needs it. */
   readonly signal: AbortSignal;
-  /** The longest silence of etcd while its bytes are waited for; half a minute by default. */
+  /** The longest wait for more bytes from etcd. The default is 30 s. */
   readonly silenceMs?: number;
 }
 
 export interface SnapshotStream {
-  /** The size of all chunks together: the database, and 32 bytes of SHA-256 behind it. */
+  /** The total size of the chunks: the database, followed by 32 bytes of SHA-256. */
   readonly totalBytes: number;
   /**
-   * The content, which can be read only once. It throws an `EtcdFault` when it is cut short, and
-   * ends only when all of it has come. At most some megabytes are in flight, however slowly it is
-   * read.
+   * The content, which can be read only once. It throws an `EtcdFault` if it is truncated. At most
+   * a few megabytes are buffered, however slowly it is read.
    */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
@@ -141,7 +137,7 @@ export interface WatchOptions {
 
 /**
  * One etcd member's client endpoint, over one connection. Every method rejects with an `EtcdFault`
- * and retries nothing: what a caller sees is what happened.
+ * and never retries, so the caller sees exactly what happened.
  */
 export interface EtcdEndpoint {
   readonly url: string;
@@ -160,37 +156,38 @@ export interface EtcdEndpoint {
   raftProgress(options?: CallOptions): Promise<RaftProgress>;
   /** Reads a key through the quorum. */
   linearizableRead(options?: CallOptions): Promise<void>;
-  /** Reads a key from the member's own store, quorum or not, optionally at an old revision. */
+  /**
+   * Reads a key from the member's local data, even without quorum, optionally at an old revision.
+   */
   serializableRead(options?: CallOptions & { readonly revision?: number }): Promise<void>;
 
   /**
-   * Resolves to the new member's id and the list that holds it. `not-found` means that a member
-   * with the same URLs was added and removed within this second, because etcd makes ids from the
-   * URLs and the time: try again.
+   * Resolves to the new member's id and the updated list. On `not-found`, try again: a member with
+   * the same URLs was added and removed in the same second, and etcd derives ids from the URLs and
+   * the time.
    */
   addLearner(peerUrls: readonly string[], options?: CallOptions): Promise<AddedMember>;
   addMember(peerUrls: readonly string[], options?: CallOptions): Promise<AddedMember>;
   promote(id: MemberId, options?: CallOptions): Promise<MemberList>;
   remove(id: MemberId, options?: CallOptions): Promise<MemberList>;
-  /** Sets the URLs at which the other members find this one from now on. */
   setPeerUrls(id: MemberId, peerUrls: readonly string[], options?: CallOptions): Promise<void>;
-  /** Must be asked of the leader. */
+  /** Must be called on the leader. */
   moveLeader(toId: MemberId, options?: CallOptions): Promise<void>;
 
-  /** Reads a key through the quorum or, where told so, from the member's own store. */
+  /** Reads a key through the quorum, or from the member's local data if `linearizable` is false. */
   get(
     key: string,
     options?: CallOptions & { readonly linearizable?: boolean },
   ): Promise<KeyValue | null>;
   /**
-   * Reads the sizes of the first `limit` keys from this one on, by the member's own store. The
-   * values come with them.
+   * Reads the sizes of up to `limit` keys starting at `from`, from the member's local data. This
+   * also transfers the values.
    */
   keySizes(
     page: { readonly from: Uint8Array; readonly limit: number },
     options?: CallOptions,
   ): Promise<readonly KeySize[]>;
-  /** Counts the keys from `from` up to `end`, without `end` itself, and reads none of them. */
+  /** Counts the keys from `from` (inclusive) to `end` (exclusive) without reading them. */
   countKeys(
     range: { readonly from: Uint8Array; readonly end: Uint8Array },
     options?: CallOptions,
@@ -199,15 +196,15 @@ export interface EtcdEndpoint {
   transact(transaction: Transaction, options?: CallOptions): Promise<TransactionResult>;
   grantLease(ttlSeconds: number, options?: CallOptions): Promise<LeaseId>;
   /**
-   * Starts the time of a lease anew. The leader does so without a write, however slow its disk is.
-   * Rejects with `not-found` when the lease has ended.
+   * Renews a lease. The leader does this without a write, so a slow disk does not delay it. Rejects
+   * with `not-found` if the lease has expired.
    */
   renewLease(id: LeaseId, options?: CallOptions): Promise<void>;
-  /** Reads the seconds that a lease has left, as the leader counts them; null once it has ended. */
+  /** Reads a lease's remaining seconds according to the leader. Null if it has expired. */
   timeToLive(id: LeaseId, options?: CallOptions): Promise<number | null>;
-  /** Reads the seconds that a lease was granted; null once it has ended. */
+  /** Reads the TTL in seconds that a lease was granted with. Null if it has expired. */
   grantedTime(id: LeaseId, options?: CallOptions): Promise<number | null>;
-  /** Ends a lease and deletes the keys that are attached to it. */
+  /** Revokes a lease and deletes the keys that are attached to it. */
   revokeLease(id: LeaseId, options?: CallOptions): Promise<void>;
 
   /** Reads the size of the database, as the member itself reports it. */
@@ -215,29 +212,31 @@ export interface EtcdEndpoint {
   /** Reads the member's disk latencies and leader changes. The caller must check the member id. */
   metrics(options?: CallOptions): Promise<EtcdMetrics>;
   /**
-   * Reads how many copies of its database the member sends or receives at the moment: a
-   * defragmentation would wait for their end, and hold up everything else meanwhile.
+   * Reads how many snapshots the member is sending or receiving. A defragmentation would wait for
+   * them to finish and block everything else in the meantime.
    */
   transfers(options?: CallOptions): Promise<number>;
-  /** Tells whether the member was given the leader's database for its own since it was started. */
+  /** Returns true if the member has installed a snapshot from the leader since it started. */
   wasSentDatabase(options?: CallOptions): Promise<boolean>;
-  /** Forgets all history before a revision, in all members; resolves when this one has. */
+  /** Compacts the history before a revision on all members. Resolves when this member is done. */
   compact(revision: number, options?: CallOptions): Promise<void>;
-  /** Gives what compaction freed back to the disk. The member serves nobody meanwhile. */
+  /**
+   * Releases the disk space that compaction freed. The member serves no requests in the meantime.
+   */
   defragment(options?: CallOptions): Promise<void>;
   disarm(alarm: Alarm, options?: CallOptions): Promise<void>;
-  /** Raises an alarm in the name of a member, as that member would do itself. */
+  /** Raises an alarm on behalf of a member. */
   raise(alarm: Alarm, options?: CallOptions): Promise<void>;
   versions(options?: CallOptions): Promise<ToldVersions>;
-  /** Asks for etcd's own way to an earlier minor version; resolves once etcd has agreed. */
+  /** Calls etcd's API for downgrades to an earlier minor version. Resolves once etcd accepts it. */
   downgrade(request: DowngradeRequest, options?: CallOptions): Promise<void>;
 
   /** The names of all roles. */
   roles(options?: CallOptions): Promise<readonly string[]>;
   addRole(name: string, options?: CallOptions): Promise<void>;
   /**
-   * Reads a mark that differs after every change of users, of roles, or of whether etcd asks for
-   * them; null for an etcd before 3.5. It takes an entry of raft's log.
+   * Reads a fingerprint that changes whenever users or roles change, or auth is enabled or
+   * disabled. Null for etcd before 3.5. The call adds an entry to the raft log.
    */
   usersMark(options?: CallOptions): Promise<string | null>;
   deleteRole(name: string, options?: CallOptions): Promise<void>;
@@ -247,16 +246,16 @@ export interface EtcdEndpoint {
    * take seconds.
    */
   hashKv(revision: number, options?: CallOptions): Promise<KeyspaceHash>;
-  /** Streams the member's own database as it is now, over a connection of its own. */
+  /** Streams the member's current database over a separate connection. */
   snapshot(options: SnapshotOptions): Promise<SnapshotStream>;
 
   /**
-   * Watches all keys from a revision on, over a connection of its own. Rejects with `compacted`,
-   * also later, where history was forgotten before it could be read.
+   * Watches all keys from a revision, over a separate connection. Fails with `compacted`, at the
+   * start or later, if history was compacted before it could be read.
    */
   watch(options: WatchOptions): Promise<AsyncIterable<WatchAnswer>>;
 
-  /** Ends the connection and every call that is under way. */
+  /** Closes the connection and cancels all calls in progress. */
   close(): void;
 }
 

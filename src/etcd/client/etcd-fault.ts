@@ -3,15 +3,15 @@ import { textOf } from '../../errors/e2d-error.ts';
 import { shortened } from '../../errors/shown.ts';
 
 /**
- * The reason why a call to etcd failed, as a stable code:
- * - `unavailable` nothing answers at the endpoint, or it is stopping
- * - `deadline` no answer in time: no quorum, a slow disk, or a lost connection
- * - `no-leader` the endpoint answers, but its cluster has no leader just now
- * - `unhealthy-cluster` etcd's own gate refused a member change; worth trying again in seconds
- * - `corrupt` etcd takes no writes, because the data of its members differs
- * - `permission` etcd knows the user who asks, and does not let it do so
- * - `unauthenticated` etcd answers its users only, and knows no user of the name it was shown
- * - `aborted` the caller's signal ended the call
+ * Why a call to etcd failed, as a stable code:
+ * - `unavailable`: nothing answers at the endpoint, or etcd is stopping
+ * - `deadline`: no answer in time (no quorum, a slow disk or a lost connection)
+ * - `no-leader`: the endpoint answers, but its cluster currently has no leader
+ * - `unhealthy-cluster`: etcd's health check refused a member change; retry in a few seconds
+ * - `corrupt`: etcd rejects writes because its members' data differs
+ * - `permission`: etcd knows the user, but the user lacks the permission
+ * - `unauthenticated`: auth is enabled, and etcd does not know the user
+ * - `aborted`: the caller's signal cancelled the call
  */
 export type EtcdFaultCode =
   | 'unavailable'
@@ -37,10 +37,10 @@ export type EtcdFaultCode =
   | 'aborted'
   | 'unknown';
 
-/** The most characters to keep of a message: a server may send any number. */
+/** Messages are truncated to this many characters, because a server can send any length. */
 const longestMessage = 2000;
 
-/** The one error that leaves the etcd client. `fault()` is the same as plain data. */
+/** The only error type that the etcd client throws. `fault()` returns it as plain data. */
 export class EtcdFault extends Error {
   override readonly name = 'EtcdFault';
   readonly code: EtcdFaultCode;
@@ -65,9 +65,7 @@ export class CompactedFault extends EtcdFault {
   }
 }
 
-/**
- * Tells whether etcd refused the user who asked: it is well, and would have answered another one.
- */
+/** Returns true for an auth error: etcd is healthy and would have answered another user. */
 export function isForUsers({ code }: Pick<EtcdFault, 'code'>): boolean {
   return code === 'permission' || code === 'unauthenticated';
 }
@@ -85,20 +83,17 @@ const refusals: readonly EtcdFaultCode[] = [
   ...(['learner-refuses', 'permission', 'unauthenticated'] as const),
 ];
 
-/** Tells whether etcd refused a change of members for certain: it is not made later either. */
+/** Returns true if etcd definitely refused a membership change, so it cannot take effect later. */
 export function isRefusal(problem: unknown): boolean {
   return problem instanceof EtcdFault && refusals.includes(problem.code);
 }
 
-/** Tells whether one end did not accept the certificate of the other, or missed it. */
+/** Returns true if either side rejected the other's certificate, or received none. */
 export function isDistrust({ code, message }: Fault): boolean {
   return code === 'unavailable' && /certificate|unknown ca/i.test(message);
 }
 
-/**
- * Returns the same fault with its endpoint in the message, and with a hint when etcd refused the
- * user.
- */
+/** Adds the endpoint to the error message, and a hint if it is an auth error. */
 export function faultAt(url: string, { code, message, cause }: EtcdFault): EtcdFault {
   const hint = isForUsers({ code }) ? wantsUser : '';
   return new EtcdFault(code, `${url}: ${message}${hint}`, cause);
@@ -107,14 +102,14 @@ export function faultAt(url: string, { code, message, cause }: EtcdFault): EtcdF
 const wantsUser =
   ' (etcd answers its users only: give e2d a --client-cert whose CN is a user with these rights)';
 
-/** Turns anything thrown into a fault, as plain data. */
+/** Converts any thrown value to a `Fault`, which is plain data. */
 export function faultOf(thrown: unknown): Fault {
   return toEtcdFault(thrown).fault();
 }
 
 /**
- * Parts of etcd's own messages, with their codes. They come before the gRPC status, which several
- * of them share.
+ * Fragments of etcd's error messages, with their codes. They take precedence over the gRPC status,
+ * which several errors share.
  */
 const sentences: readonly (readonly [string, EtcdFaultCode])[] = [
   ['in sync with leader', 'learner-not-ready'],
@@ -147,8 +142,8 @@ const sentences: readonly (readonly [string, EtcdFaultCode])[] = [
 ];
 
 /**
- * The codes of gRPC statuses. Unless we cancelled it ourselves, a server reports `CANCELLED` for a
- * call whose deadline it saw pass before we did.
+ * Maps gRPC statuses to codes. Unless e2d cancelled the call, `CANCELLED` means that the server saw
+ * the deadline pass first.
  */
 const statuses: Readonly<Record<string, EtcdFaultCode>> = {
   CANCELLED: 'deadline',
@@ -160,14 +155,11 @@ const statuses: Readonly<Record<string, EtcdFaultCode>> = {
   UNAUTHENTICATED: 'unauthenticated',
 };
 
-/** The text that gRPC puts around the cause of a failed connection, the only part worth telling. */
+/** Extracts the cause of a failed connection from the text that gRPC wraps around it. */
 const notConnected =
   /^No connection established\. Last error: (?:Error: )?(.*?)\.? Resolution note: ?.*$/s;
 
-/**
- * Maps an error of etcd3 to a fault. Such an error carries the gRPC status only as the start of its
- * text.
- */
+/** Converts an etcd3 error, which has the gRPC status only as a prefix of its message. */
 export function toEtcdFault(thrown: unknown): EtcdFault {
   if (thrown instanceof EtcdFault) return thrown;
   const text = textOf(thrown);

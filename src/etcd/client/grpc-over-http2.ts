@@ -9,7 +9,7 @@ import { type EndpointTls, socketTls } from './connection.ts';
 import type { EtcdFault } from './etcd-fault.ts';
 import { faultOfGrpcStatus } from './grpc-status.ts';
 
-/** The most bytes that etcd may send before we have read them. */
+/** The flow control window: how many unread bytes etcd may send. */
 const windowBytes = 2 * 1024 * 1024;
 const prefixBytes = 5;
 
@@ -25,7 +25,7 @@ export function dialHttp2(url: string, tls: EndpointTls | undefined): ClientHttp
     ...socketTls(tls),
   });
   session.once('connect', () => {
-    // Its caller may have given it up in the same turn.
+    // The caller may have destroyed the session in the same tick.
     if (!session.destroyed) session.setLocalWindowSize(windowBytes);
   });
   return session;
@@ -34,7 +34,7 @@ export function dialHttp2(url: string, tls: EndpointTls | undefined): ClientHttp
 interface GrpcMessage {
   readonly message?: Buffer;
   readonly token?: string | null;
-  /** True for a call whose answers end once the caller has nothing more to say. */
+  /** Keeps the request open, for calls whose response stream ends when the request ends. */
   readonly stays?: boolean;
 }
 

@@ -23,8 +23,8 @@ const names = [
 ];
 
 /**
- * Finds the fault of a call in its trailers (or in the headers of an answer that has nothing else).
- * Null when the call succeeded, undefined when they do not tell.
+ * Reads a call's error from its trailers, or from the headers of a trailers-only response. Null if
+ * the call succeeded, and undefined if there is no status.
  */
 export function faultOfGrpcStatus(headers: IncomingHttpHeaders): EtcdFault | null | undefined {
   const status = headers['grpc-status'];

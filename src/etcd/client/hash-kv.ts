@@ -5,7 +5,7 @@ import { EtcdFault, faultAt } from './etcd-fault.ts';
 import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 
-/** The time for a hash: all keys are read for it, from a disk that may be slow. */
+/** Hashing reads every key, possibly from a slow disk. */
 const defaultTimeoutMs = 60_000;
 const largestAnswerBytes = 64 * 1024;
 
@@ -15,8 +15,8 @@ interface HashRequest extends CallOptions {
 }
 
 /**
- * Calls `Maintenance.HashKV` over a connection of its own: etcd3 has the call, but under a name
- * that its own gRPC client does not know.
+ * Calls `Maintenance.HashKV` over a separate connection. etcd3 has this call, but under a name that
+ * its own gRPC client does not know.
  */
 export async function readHashKv(
   url: string,

@@ -7,9 +7,9 @@ import { EtcdFault } from './etcd-fault.ts';
 const defaultTimeoutMs = 5_000;
 
 /**
- * Tells whether a member also serves etcd's API as JSON, at an `https:` client URL. Where etcd has
- * users that is a back door: the gateway asks etcd with a certificate of its own, and lends its CN
- * to anybody who shows a certificate without a CN. Rejects with an `EtcdFault`.
+ * Returns true if a member serves etcd's JSON gateway at an `https:` client URL. With auth enabled,
+ * that is a back door: the gateway calls etcd with its own certificate, so any client whose
+ * certificate has no CN gets the gateway's CN. Rejects with an `EtcdFault`.
  */
 export async function hasJsonGateway(
   url: string,

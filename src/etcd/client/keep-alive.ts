@@ -2,7 +2,7 @@ import type { CallOptions as GrpcCallOptions } from '@grpc/grpc-js';
 import type { Etcd3 } from 'etcd3';
 import type { LeaseId } from './endpoint.ts';
 
-/** Starts the time of leases anew. Returns the seconds that each has left; 0: it has ended. */
+/** Renews leases. Returns the remaining seconds of each, or 0 if it has expired. */
 export async function keepAlive(
   leaseClient: Etcd3['leaseClient'],
   ids: readonly LeaseId[],

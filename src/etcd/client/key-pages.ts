@@ -1,16 +1,16 @@
-/** A page is read into memory, and gRPC takes no more than some megabytes at once. */
+/** A page is read into memory, and gRPC limits a message to a few megabytes. */
 const pageBytes = 1_000_000;
 
 interface Paging<Row> {
-  /** Reads so many keys at most, in their order, from one on. */
+  /** Reads up to `limit` keys in order, starting at `from`. */
   readonly read: (from: Buffer, limit: number) => Promise<readonly Row[]>;
   readonly bytesOf: (row: Row) => number;
   readonly mostKeys: number;
-  /** Returns the key to go on from where that is not the next; asked once a page is dealt with. */
+  /** Called after each page is processed. Returns the key to continue from, to skip a range. */
   readonly skip?: (from: Buffer) => Promise<Buffer>;
 }
 
-/** Reads all keys, page by page: as many at once as make about a megabyte. */
+/** Reads all keys in pages of about one megabyte. */
 export async function* keyPages<Row extends { readonly key: Uint8Array }>({
   read,
   bytesOf,
@@ -21,7 +21,7 @@ export async function* keyPages<Row extends { readonly key: Uint8Array }>({
   for (let from: Buffer = Buffer.of(0); ; ) {
     const page = await read(from, limit).catch((problem: unknown) => {
       if (limit === 1) throw problem;
-      // The values may be much larger than those before: then fewer of them fit.
+      // These values may be much larger than the previous ones, so retry with a single key.
       limit = 1;
       return read(from, limit);
     });

@@ -6,16 +6,16 @@ import { EtcdFault } from './etcd-fault.ts';
 export interface OwnEtcd {
   readonly clientUrl: string;
   /**
-   * Finds the member and the cluster whose data the etcd that was launched here runs on. Null while
-   * there is none.
+   * Returns the member and cluster ids of the data that the local etcd runs on. Null while there is
+   * none.
    */
   readonly owner: () => Promise<DataOwner | null>;
 }
 
 /**
- * Returns a pool that checks who answers at this node's own address before anything is asked or
- * written there (S22). Any etcd may answer there: the distribution's, or another cluster's. It has
- * to say that it is the member whose data our etcd runs on.
+ * Returns a pool that verifies who answers at this node's own address before any read or write
+ * there (S22). It could be another etcd, such as the distribution's or another cluster's. It must
+ * report the ids of the data that the local etcd runs on.
  */
 export function withOwnEtcd(pool: EndpointPool, own: OwnEtcd): EndpointPool {
   const checked = checkedEndpoint(own, () => pool.at(own.clientUrl));

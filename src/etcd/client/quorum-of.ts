@@ -3,10 +3,10 @@ import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
 import { EtcdFault, faultOf } from './etcd-fault.ts';
 
 /**
- * Resolves once an endpoint has shown that it reaches the quorum of the cluster that is meant. S22:
- * at the address of a member another cluster's etcd may answer, and nothing is to be written there.
- * @param clusterId Null where no cluster is known yet: then any will do.
- * @throws EtcdFault `wrong-member` when the endpoint is of another cluster.
+ * Resolves once an endpoint has shown that it reaches the quorum of the expected cluster. S22:
+ * another cluster's etcd may answer at a member's address, and nothing must be written there.
+ * @param clusterId Null if no cluster is known yet, which accepts any cluster.
+ * @throws EtcdFault `wrong-member` if the endpoint belongs to another cluster.
  */
 export async function requireQuorumOf(
   clusterId: ClusterId | null,
@@ -22,8 +22,8 @@ export async function requireQuorumOf(
 }
 
 /**
- * Returns the first of the endpoints that reaches the quorum of the cluster that is meant.
- * @throws EtcdFault `unavailable` when none does.
+ * Returns the first endpoint that reaches the quorum of the expected cluster.
+ * @throws EtcdFault `unavailable` if none does.
  */
 export async function firstWithQuorum(
   clusterId: ClusterId | null,

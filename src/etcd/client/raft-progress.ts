@@ -15,10 +15,9 @@ const variablesSchema = z.object({
 });
 
 /**
- * Reads the index that each member's log has reached, as the leader knows it. etcd has no call for
- * it, but has published raft's own account at `/debug/vars` of its client port since before 3.4.
- * Only the leader's counts.
- * @throws EtcdFault `not-leader` from any other member.
+ * Reads each member's match index from the leader. etcd has no RPC for this, but has published the
+ * raft status at `/debug/vars` on its client port since before 3.4.
+ * @throws EtcdFault `not-leader` if the member is not the leader.
  */
 export async function readRaftProgress(
   url: string,

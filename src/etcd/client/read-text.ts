@@ -9,7 +9,7 @@ const largestAnswerBytes = 4 * 1024 * 1024;
 const defaultTimeoutMs = 1_000;
 
 /**
- * Reads what a member's client port serves to a plain GET, and to no gRPC call: raft's account,
+ * Reads data that a member's client port serves only to a plain GET, such as raft status or
  * metrics.
  */
 export function readText(

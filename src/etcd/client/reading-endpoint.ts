@@ -6,7 +6,7 @@ import { EtcdFault } from './etcd-fault.ts';
 
 type Method = Exclude<keyof EtcdEndpoint, 'url' | 'close' | 'transact'>;
 
-/** Whether a method only asks. A new one does not compile before it is entered here. */
+/** Whether each method is read-only. A new method does not compile until it is listed here. */
 const onlyAsks: Readonly<Record<Method, boolean>> = {
   memberList: true,
   status: true,
@@ -48,8 +48,8 @@ const onlyAsks: Readonly<Record<Method, boolean>> = {
 };
 
 /**
- * Creates a pool whose connections have nothing to change etcd with. `onRefused` hears of each try,
- * whatever the caller makes of its failure.
+ * Creates a pool of read-only endpoints. `onRefused` is called for every attempted write, even if
+ * the caller ignores the error.
  */
 export function createReadingPool(
   options: ConnectionOptions,
@@ -60,7 +60,7 @@ export function createReadingPool(
   );
 }
 
-/** Returns an endpoint that has nothing to change etcd with. */
+/** Wraps an endpoint so that it refuses every write. */
 export function readingEndpoint(
   endpoint: EtcdEndpoint,
   onRefused: () => void = () => undefined,
@@ -82,7 +82,7 @@ export function readingEndpoint(
   };
 }
 
-/** etcd serves a transaction that only reads without a write to its log. */
+/** etcd serves a read-only transaction without writing to its log. */
 function changesNothing({ success, failure = [] }: Transaction): boolean {
   return [...success, ...failure].every(({ kind }) => kind === 'get');
 }

@@ -1,6 +1,6 @@
 import { EtcdFault } from './etcd-fault.ts';
 
-/** Takes the part of a blob that lies in `chunk` from `start` up to `end`; it must copy it. */
+/** Receives the part of a blob in `chunk` from `start` to `end`, and must copy it. */
 type TakeBlob = (chunk: Uint8Array, start: number, end: number) => void;
 
 const remainingBytesField = 2;
@@ -11,9 +11,9 @@ const largestVarintBytes = 10;
 const wireType = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 } as const;
 
 /**
- * Reads the messages of `Maintenance.Snapshot` as their bytes come in, however they are cut: gRPC's
- * prefix of five bytes, then the fields of a `SnapshotResponse`. Blobs are handed on in place and
- * never gathered: copying them would be the main cost of reading a database.
+ * Incrementally decodes the messages of `Maintenance.Snapshot`, wherever the chunks are split:
+ * gRPC's five-byte prefix, then the fields of a `SnapshotResponse`. Blobs are passed on in place
+ * and never joined, because copying them would dominate the cost of reading a database.
  */
 export class SnapshotDecoder {
   readonly #takeBlob: TakeBlob;
@@ -26,7 +26,7 @@ export class SnapshotDecoder {
   #field = 0;
   #value = 0;
   #valueBytes = 0;
-  /** Bytes of the current field that are still to come, and whether they are a blob's. */
+  /** The remaining bytes of the current field, and whether that field is a blob. */
   #run = 0;
   #runIsBlob = false;
   #blobBytes = 0;
@@ -38,8 +38,8 @@ export class SnapshotDecoder {
   }
 
   /**
-   * The database's size, which the first message tells: its own blob and what remains. The SHA-256
-   * that etcd sends behind the database is in neither. Null until that message is complete.
+   * The database size: the first message's blob plus its remaining bytes. It excludes the SHA-256
+   * that etcd sends after the database. Null until that message is complete.
    */
   get databaseBytes(): number | null {
     return this.#databaseBytes;
@@ -50,7 +50,7 @@ export class SnapshotDecoder {
     return this.#expect === 'prefix' && this.#prefixLeft === prefixBytes;
   }
 
-  /** @throws EtcdFault `unexpected-answer` where the bytes are no such messages. */
+  /** @throws EtcdFault `unexpected-answer` if the bytes are malformed. */
   push(chunk: Uint8Array): void {
     let at = 0;
     while (at < chunk.length) {
@@ -115,7 +115,7 @@ export class SnapshotDecoder {
     else throw malformed();
   }
 
-  /** Begins the bytes of a field, of which there may be none. */
+  /** Starts reading a field's bytes. The length may be zero. */
   #begin(length: number): void {
     this.#run = length;
     this.#runIsBlob = this.#field === blobField;

@@ -10,21 +10,18 @@ import { SnapshotDecoder } from './snapshot-decoder.ts';
 export interface SnapshotCall {
   readonly tls?: EndpointTls | undefined;
   readonly signal: AbortSignal;
-  /** The longest silence of etcd while its bytes are waited for. */
+  /** The longest wait for more bytes from etcd. */
   readonly silenceMs?: number;
 }
 
 const defaultSilenceMs = 30_000;
-/**
- * The size of the SHA-256 that etcd sends behind the database, and does not count among the
- * remaining bytes.
- */
+/** The size of the SHA-256 that etcd sends after the database. `remaining_bytes` excludes it. */
 const trailerBytes = 32;
 
 /**
- * Calls `Maintenance.Snapshot` over a connection of its own. This is not the client of the other
- * calls because that one takes nearly three times as long for a large database. The connection
- * ends with the chunks, whichever way they end, and with the signal.
+ * Calls `Maintenance.Snapshot` over a separate connection, because the regular client takes nearly
+ * three times as long for a large database. The connection closes when the chunks end or fail, or
+ * when the signal fires.
  */
 export async function openSnapshot(url: string, call: SnapshotCall): Promise<SnapshotStream> {
   if (call.signal.aborted) throw abortedAt(url);
@@ -47,7 +44,7 @@ class SnapshotReader {
   readonly #queue: BlockQueue;
   readonly #decoder: SnapshotDecoder;
   readonly #silenceMs: number;
-  /** Runs while bytes are waited for, and not while the taker has enough to do. */
+  /** Runs only while waiting for etcd, and not while the consumer applies backpressure. */
   #silence: NodeJS.Timeout | null = null;
   #receivedBytes = 0;
   #outcome: EtcdFault | null | undefined;
@@ -144,7 +141,7 @@ class SnapshotReader {
     this.#end(this.#unavailable(problem.message, problem));
   }
 
-  /** The first end counts. */
+  /** Only the first call decides the result. */
   #end(problem: EtcdFault | null): void {
     this.#queue.end(problem);
     if (problem !== null) this.#settleTotal?.reject(problem);

@@ -44,7 +44,7 @@ function operationToWire(operation: Operation): IRequestOp {
   }
 }
 
-/** The first key after all keys that begin with `prefix`, which ends in an ASCII character. */
+/** Returns the end of the key range for `prefix`, whose last character must be ASCII. */
 function prefixEnd(prefix: Buffer): Buffer {
   const end = Buffer.from(prefix);
   const last = end.length - 1;

@@ -7,13 +7,13 @@ import { EtcdFault } from './etcd-fault.ts';
 import { sampleOf } from './read-metrics.ts';
 import { readText } from './read-text.ts';
 
-/** Reading and rewriting a whole database of 8 GiB takes a slow disk minutes. */
+/** Reading and rewriting an 8 GiB database takes minutes on a slow disk. */
 const upkeepTimeoutMs = 15 * 60_000;
 
 type Upkeep = Pick<EtcdEndpoint, 'compact' | 'defragment' | 'disarm' | 'raise' | 'downgrade'>;
 type Roles = Pick<EtcdEndpoint, 'roles' | 'addRole' | 'deleteRole' | 'usersMark'>;
 
-/** Returns the calls that keep a member's database in order. */
+/** Returns the database maintenance calls. */
 export function upkeepOf(connection: Connection): Upkeep {
   return {
     async compact(revision, options) {
@@ -48,8 +48,7 @@ function alarmCall(action: 'Activate' | 'Deactivate', connection: Connection): U
 }
 
 /**
- * Returns the calls for roles. They work even where no key can be written: of a full database etcd
- * caps the keys only.
+ * Returns the role calls. They work even on a full database, where etcd rejects only key writes.
  */
 export function rolesOf(connection: Connection): Roles {
   return {
@@ -73,7 +72,7 @@ export function rolesOf(connection: Connection): Roles {
   };
 }
 
-/** Of calls, those that began less those that ended are under way. */
+/** Snapshot calls in progress are those started minus those handled. */
 const transferMetrics = [
   { name: 'grpc_server_started_total', label: 'grpc_method="Snapshot"', sign: 1 },
   { name: 'grpc_server_handled_total', label: 'grpc_method="Snapshot"', sign: -1 },
@@ -81,7 +80,7 @@ const transferMetrics = [
   { name: 'etcd_network_snapshot_receive_inflights_total', label: '', sign: 1 },
 ] as const;
 
-/** Counts the copies of a member's database that are on their way, by its metrics. */
+/** Counts the snapshots that a member is sending or receiving, from its metrics. */
 export async function readTransfers(
   url: string,
   tls: EndpointTls | undefined,
@@ -91,7 +90,7 @@ export async function readTransfers(
   return transferMetrics.reduce((sum, one) => sum + one.sign * sumOf(text, one), 0);
 }
 
-/** Tells whether a member has been sent the leader's database since its start, by its metrics. */
+/** Returns true if a member's metrics show a snapshot from the leader since it started. */
 export async function readWasSentDatabase(
   url: string,
   tls: EndpointTls | undefined,
@@ -102,7 +101,7 @@ export async function readWasSentDatabase(
   return names.some((name) => sumOf(text, { name, label: '' }) > 0);
 }
 
-/** Adds up the samples of a metric that have a label; 0 where there are none. */
+/** Sums the samples of a metric that have the label. Returns 0 if there are none. */
 function sumOf(
   text: string,
   { name, label }: { readonly name: string; readonly label: string },
@@ -114,7 +113,7 @@ function sumOf(
 }
 
 /**
- * Reads the size of a member's database from its metrics: no call tells the quota before etcd 3.6.
+ * Reads a member's database size and quota from its metrics. No RPC reports the quota before 3.6.
  */
 export async function readRoom(
   url: string,

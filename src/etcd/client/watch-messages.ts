@@ -2,27 +2,28 @@ import type { StoredEvent } from '../../../machines/backup/chain.ts';
 import { CompactedFault, EtcdFault } from './etcd-fault.ts';
 import { decodeMessage, encodeMessage, type Responses } from './messages.ts';
 
-/** An event, with the revision that it belongs to. */
 export interface WatchedEvent {
   readonly revision: number;
-  /** Its bytes are valid until the next answer is asked for. */
+  /** Its bytes are valid only until the next answer is read. */
   readonly event: StoredEvent;
 }
 
-/** One answer to a watch. */
+/** One watch response. */
 export interface WatchAnswer {
-  /** The revision that the member had come to: for the first answer, when the watch began. */
+  /**
+   * The member's current revision. In the first answer, it is the revision when the watch began.
+   */
   readonly revision: number;
   /** In etcd's order. */
   readonly events: readonly WatchedEvent[];
-  /** True when the rest of its last revision comes with the next answer. */
+  /** True if the last revision continues in the next answer. */
   readonly isPartial: boolean;
 }
 
 const deletion = 1;
 const emptyPair = decodeMessage('KeyValue', Buffer.alloc(0));
 
-/** Asks for all events of all keys from a revision on. */
+/** Encodes a request for all events on all keys, starting at a revision. */
 export function encodeWatch(
   from: number,
   { inFragments }: { readonly inFragments: boolean },
@@ -34,8 +35,8 @@ export function encodeWatch(
 }
 
 /**
- * @throws EtcdFault `compacted` where history was forgotten from the wanted revision on, and the
- *   fault that etcd names where it ends the watch for another reason.
+ * @throws EtcdFault `compacted` if the requested revision was compacted, or etcd's own error if it
+ * cancels the watch for another reason.
  */
 export function decodeWatchAnswer(message: Buffer): WatchAnswer {
   const response = decodeMessage('WatchResponse', message);

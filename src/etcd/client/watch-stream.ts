@@ -8,7 +8,7 @@ import type { WatchAnswer } from './watch-messages.ts';
 
 export interface WatchCall {
   readonly tls?: EndpointTls | undefined;
-  /** The first revision whose events are wanted. */
+  /** The first revision to watch. */
   readonly from: number;
   readonly signal: AbortSignal;
 }
@@ -16,16 +16,16 @@ export interface WatchCall {
 /** gRPC's error for a message of 2 GiB or more, which etcd cannot send. */
 const tooLong = /message (?:larger than max|too large)/;
 
-/** No event may come for hours: whether anybody is there is asked apart from that. */
+/** There may be no events for hours, so pings check that the server is still there. */
 const pingEveryMs = 10_000;
 
 /**
- * Watches all keys over a connection of its own, which ends with the answers, whichever way they
- * end, and with the signal. The first answer has no events: it tells that the watch has begun.
- * While nobody reads on, etcd keeps what comes, and forgets it only by a compaction.
+ * Watches all keys over a separate connection, which closes when the answers end or fail, or when
+ * the signal fires. The first answer has no events and confirms that the watch has started. While
+ * the consumer is not reading, etcd keeps new events until they are compacted.
  *
- * Only an answer that is too long for gRPC is requested again in fragments. The time that etcd
- * needs to cut them grows with the square of their events: minutes for 150,000 deleted keys.
+ * Fragments are requested only for an answer that is too large for gRPC. The time that etcd needs
+ * to split an answer is quadratic in its events: minutes for 150,000 deleted keys.
  */
 export async function* watchAllKeys(url: string, call: WatchCall): AsyncGenerator<WatchAnswer> {
   let { from } = call;
@@ -64,7 +64,8 @@ async function* answersOf(
       stays: true,
     });
     session.on('error', (problem) => request.destroy(problem));
-    // Whoever reads it is told. Once nobody does, it would end the process.
+    // The reader gets the error. Once there is no reader, an unhandled error would crash the
+    // process.
     request.on('error', () => undefined);
     let outcome: EtcdFault | null | undefined;
     const note = (headers: Parameters<typeof faultOfGrpcStatus>[0]) => {
@@ -85,7 +86,7 @@ async function* answersOf(
   }
 }
 
-/** Ends a session at whose other end nobody answers any more. */
+/** Destroys the session when the server stops answering pings. */
 function keepPinging(session: ClientHttp2Session): () => void {
   let isAnswered = true;
   const timer = setInterval(() => {

@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { syncFolder } from '../../files/sync-folder.ts';
 
 /**
- * Replaces a file as a whole: after a crash either the old text or the new one is there, never a
- * part of it. The file is readable by its owner only.
+ * Replaces a file atomically, so a crash leaves either the old or the new text. Only the owner can
+ * read the file.
  */
 export async function writeFileAtomically(path: string, text: string): Promise<void> {
   const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`;

@@ -8,23 +8,23 @@ const leafPageFlag = 0x02;
 const leafElementBytes = 16;
 const pageSizes = [4096, 1024, 2048, 8192, 16384, 32768, 65536];
 
-/** The state of a bbolt database by its two meta pages, and the buckets at its root. */
+/** The state of a bbolt database according to its two meta pages, and its root buckets. */
 export type BoltFile =
   | { readonly kind: 'missing' }
   | { readonly kind: 'empty' }
   | { readonly kind: 'damaged'; readonly problem: string }
-  /** `rootBuckets` is null when the root is too large to be that of an unused database. */
+  /** `rootBuckets` is null if the root is too large for an unused database. */
   | { readonly kind: 'sound'; readonly rootBuckets: readonly string[] | null };
 
 export interface Meta {
   readonly pageSize: number;
   readonly rootPage: number;
-  /** Pages in use: the file is never shorter than this many. */
+  /** The number of pages in use. The file is never shorter than that. */
   readonly pageCount: number;
   readonly transaction: bigint;
 }
 
-/** Looks at a bbolt file without locking it; a running etcd is not disturbed. */
+/** Inspects a bbolt file without locking it, so a running etcd is not disturbed. */
 export async function readBoltFile(path: string): Promise<BoltFile> {
   const file = await open(path, 'r').catch(nullIfMissing);
   if (file === null) return { kind: 'missing' };
@@ -71,11 +71,11 @@ async function metaAt(file: FileHandle, offset: number): Promise<Meta | null> {
     pageCount: Number(meta.readBigUInt64LE(40)),
     transaction: meta.readBigUInt64LE(48),
   };
-  // The checksum is no secret: what it covers may still be anything.
+  // Anyone can compute a valid checksum, so the values still need validation.
   return pageSizes.includes(found.pageSize) && found.rootPage < found.pageCount ? found : null;
 }
 
-/** The names in the root page, when that is a single leaf. */
+/** Returns the bucket names in the root page if it is a single leaf, or else null. */
 async function rootBuckets(file: FileHandle, meta: Meta): Promise<readonly string[] | null> {
   const page = await readAt(file, meta.rootPage * meta.pageSize, meta.pageSize);
   if (page === null || (page.readUInt16LE(8) & leafPageFlag) === 0) return null;

@@ -5,10 +5,10 @@ const headerBytes = 16;
 const elementBytes = 16;
 const leafFlag = 0x02;
 const branchFlag = 0x01;
-/** The most levels to go down: no tree of bbolt is as deep, unless it has a circle in it. */
+/** No bbolt tree is this deep unless it has a cycle. */
 const deepest = 64;
 
-/** A page with its overflow pages, or a page that lies in the value of its bucket. */
+/** A page with its overflow pages, or an inline page in a bucket's value. */
 export type Page = Buffer;
 
 /** The content of a file is not a valid database. */
@@ -17,13 +17,12 @@ export class InvalidDatabase extends Error {}
 interface Element {
   readonly key: Buffer;
   readonly value: Buffer;
-  /** The number of the page that a branch leads to; 0 in a leaf. */
+  /** The id of the child page of a branch element; 0 in a leaf. */
   readonly child: number;
 }
 
 /**
- * Opens a member's database and reads it from its root on. Rejects when the file is no such
- * database.
+ * Opens a member's database and calls `read` with its root page. Rejects if the file is invalid.
  */
 export async function readingTree<T>(
   path: string,
@@ -72,14 +71,13 @@ export class Tree {
   }
 
   /**
-   * Returns the entries of a bucket that is small enough for one page, as all are that hold no data
-   * of clients.
+   * Returns the entries of a single-page bucket. All buckets without client data fit in one page.
    */
   entriesIn(page: Page): Promise<readonly Pick<Element, 'key' | 'value'>[]> {
     return this.#leaf(page, () => true);
   }
 
-  /** Yields all entries of a bucket, the last first. */
+  /** Yields all entries of a bucket in reverse order. */
   async *backwards(page: Page, depth = 0): AsyncGenerator<Pick<Element, 'key' | 'value'>> {
     if (depth > deepest) throw damaged();
     for (const element of elementsOf(page).reverse()) {
@@ -93,7 +91,8 @@ export class Tree {
   }
 
   /**
-   * Finds a leaf. On each level it follows the last branch that `isOnTheWay`, or else the first.
+   * Finds a leaf. On each level, it follows the last branch that matches `isOnTheWay`, or the
+   * first.
    */
   async #leaf(page: Page, isOnTheWay: (element: Element) => boolean): Promise<readonly Element[]> {
     let at = page;

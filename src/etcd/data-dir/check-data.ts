@@ -11,8 +11,8 @@ import { type DatabaseEnd, readDatabaseEnd } from './database-end.ts';
 const codesOfWrongLayout = new Set(['EISDIR', 'ENOTDIR']);
 
 /**
- * Reads all of a member's database and WAL, and finds out what a cluster could be rebuilt from.
- * The daemon and the CLI both use this. Rejects if the files cannot be accessed.
+ * Reads a member's entire database and WAL to find out what a cluster could be rebuilt from. The
+ * daemon and the CLI both use this. Rejects if the files cannot be accessed.
  */
 export async function checkData(member: string, signal: AbortSignal): Promise<DataCheck> {
   const database = await checkDatabase(join(member, 'snap', 'db'), signal).catch(defectOf);

@@ -8,7 +8,7 @@ const alignmentBytes = 8;
 const sectorBytes = 512;
 
 export interface CheckedWal {
-  /** The first damage that was found. A torn last write is none: etcd repairs that. */
+  /** The first damage found. A torn last write does not count, because etcd repairs it. */
   readonly defect: string | null;
   /** The intact entries that follow the given index without a gap. */
   readonly entries: readonly LoggedEntry[];
@@ -95,7 +95,7 @@ function findAnchor(bytes: Buffer, from: number): WalRecord | null {
   return null;
 }
 
-/** Tells whether a record was written only in part: it is cut short, or has an unwritten sector. */
+/** Returns true if a record was partly written: it is truncated, or has an unwritten sector. */
 function isTorn(bytes: Buffer, offset: number): boolean {
   const record = recordAt(bytes, offset);
   if (record === null || !record.isWhole) return true;

@@ -7,7 +7,7 @@ import { readLogEnd } from './wal-end.ts';
 /** Finds the end of a member's log, and the revision of its keys once all of the log is applied. */
 export async function readDataEnd(member: string): Promise<LogEnd> {
   const end = await readLogEnd(join(member, 'wal'));
-  // What cannot be read of its keys says nothing of its log.
+  // An unreadable database does not invalidate the end of the log.
   const revision = await revisionOf(member).catch(() => undefined);
   return revision === undefined ? end : { ...end, revision };
 }

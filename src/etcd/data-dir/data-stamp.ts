@@ -3,8 +3,8 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /**
- * Returns a stamp of a member's files. Other files have another one, and it changes when somebody
- * touches the files. Null when there are none.
+ * Returns a fingerprint of a member's files, which changes when they are modified or replaced. Null
+ * if there are no files.
  */
 export async function stampOf(member: string): Promise<string | null> {
   const paths = await Promise.all(['snap', 'wal'].map((name) => filesIn(join(member, name))));

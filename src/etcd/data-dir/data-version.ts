@@ -3,14 +3,14 @@ import { stepBetween } from '../../../machines/versions/fit.ts';
 import { readingTree } from './bolt-tree.ts';
 import { hasHadLeader } from './wal-end.ts';
 
-/** etcd's own word for a cluster that has not heard from all of its members yet. */
+/** etcd reports version 3.0 until the cluster has heard from all of its members. */
 const undecided = /^3\.0\./;
 
 /**
- * Reads the version that the cluster of a member's data works by, `3.5.0` for any 3.5; or that of
- * the data itself, while etcd still has to take it down to that. Null where the data does not say,
- * and for a restored snapshot that no etcd has served yet: its list of members is new, and any etcd
- * that takes the snapshot may run on it.
+ * Reads the cluster version from a member's data (`3.5.0` for any 3.5), or the storage version
+ * while etcd has yet to downgrade the data. Null if the data has no version. Also null for a
+ * restored snapshot that no etcd has served yet: its member list is new, and any etcd that accepts
+ * the snapshot may run on it.
  */
 export async function readDataVersion(dataDir: string): Promise<string | null> {
   try {
@@ -27,7 +27,7 @@ export async function readDataVersion(dataDir: string): Promise<string | null> {
     if (version === null || undecided.test(version)) return null;
     return higherOf(version, told(storage) ?? version);
   } catch {
-    // What is wrong with data is for etcd to say.
+    // Reporting damaged data is left to etcd.
     return null;
   }
 }

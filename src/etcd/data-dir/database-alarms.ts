@@ -1,16 +1,15 @@
 import { readingTree } from './bolt-tree.ts';
 import { readFields } from './wal-records.ts';
 
-/** An alarm as etcd keeps it. */
+/** An alarm as etcd stores it. */
 export interface DatabaseAlarm {
   readonly memberId: bigint;
-  /** The number of its kind. */
+  /** The numeric alarm type. */
   readonly alarm: bigint;
 }
 
 /**
- * Reads the alarms that were raised when a snapshot was taken. Rejects when the file is no member's
- * database.
+ * Reads the alarms that were active when a snapshot was taken. Rejects if the database is invalid.
  */
 export function readDatabaseAlarms(path: string): Promise<readonly DatabaseAlarm[]> {
   return readingTree(path, async (tree, root) => {

@@ -2,21 +2,21 @@ import { readingTree } from './bolt-tree.ts';
 
 /** The last log entry and the revision in a member's database. */
 export interface DatabaseEnd {
-  /** The index of the last log entry that is in it. */
+  /** The index of the last applied log entry. */
   readonly index: number;
   readonly revision: number;
 }
 
 /**
- * Reads the end of a member's database from a few pages, without etcd's lock: nobody may write to
- * it meanwhile. Rejects when the file is no member's database.
+ * Reads the end of a member's database from a few pages. It does not take etcd's lock, so nothing
+ * may write to the file meanwhile. Rejects if the database is invalid.
  */
 export function readDatabaseEnd(path: string): Promise<DatabaseEnd> {
   return readingTree(path, async (tree, root) => {
     const told = await tree.bucket(root, 'meta');
     const index = await tree.valueOf(told, 'consistent_index');
-    // A key's first eight bytes are its revision. Where the latest were compacted away, etcd goes
-    // by the revision that it had compacted to.
+    // A key's first eight bytes are its revision. If the latest revisions were compacted away, etcd
+    // uses the compact revision.
     const revisions = [
       await tree.lastKey(await tree.bucket(root, 'key')),
       await tree.valueOf(told, 'scheduledCompactRev'),

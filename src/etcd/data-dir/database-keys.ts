@@ -3,12 +3,12 @@ import { readFields } from './wal-records.ts';
 
 /** The fields of etcd's `KeyValue`. */
 const [keyField, createField, valueField] = [1, 2, 5];
-/** A deletion has a letter behind its revision, `<8 bytes>_<8 bytes>`. */
+/** A revision is `<8 bytes>_<8 bytes>`. A deletion has one more letter after it. */
 const revisionBytes = 17;
 
 /**
- * Reads the value that a key had at a revision from a snapshot; null when it did not exist. The
- * newest entries are read first, and all of them for a key that is not there.
+ * Reads a key's value at a revision from a snapshot, or null if the key did not exist. It scans
+ * from the newest entry, so a missing key costs a full scan.
  */
 export function readKeyAt(
   path: string,
@@ -23,8 +23,8 @@ export function readKeyAt(
 }
 
 /**
- * Reads all keys that there were at a revision from a snapshot, in latin1, each with what `markOf`
- * makes of its value.
+ * Reads all keys that existed at a revision from a snapshot. Maps each key, in latin1, to `markOf`
+ * of its value.
  */
 export function readKeysAt(
   path: string,
@@ -58,7 +58,7 @@ export function readLastWrite(
   });
 }
 
-/** Yields the versions of all keys, the newest first; the value of a deletion is null. */
+/** Yields the versions of all keys, newest first. A deletion has the value null. */
 async function* versionsUpTo(revision: number, tree: Tree, root: Page) {
   for await (const entry of tree.backwards(await tree.bucket(root, 'key'))) {
     if (Number(entry.key.readBigUInt64BE(0)) > revision) continue;

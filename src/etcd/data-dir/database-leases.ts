@@ -1,12 +1,12 @@
 import { readingTree } from './bolt-tree.ts';
 import { readFields } from './wal-records.ts';
 
-/** The field of etcd's `Lease` with the seconds that it was granted for. */
+/** The field of etcd's `Lease` message that holds the granted TTL in seconds. */
 const secondsField = 2;
 
 /**
- * Reads the leases in a member's database: by their ids, the seconds that each was granted for.
- * Nobody may write to it meanwhile. Rejects when the file is no member's database.
+ * Reads the granted TTL in seconds of each lease in a member's database, by lease id. Nothing may
+ * write to the file meanwhile. Rejects if the database is invalid.
  */
 export function readDatabaseLeases(path: string): Promise<ReadonlyMap<string, number>> {
   return readingTree(path, async (tree, root) => {

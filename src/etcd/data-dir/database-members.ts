@@ -10,8 +10,8 @@ const memberSchema = z.object({
 });
 
 /**
- * Reads the members of a cluster from a database: that of a member whose etcd does not run, or a
- * snapshot. Rejects when the file is no member's database.
+ * Reads the member list from a snapshot or from the database of a stopped member. Rejects if the
+ * database is invalid.
  */
 export function readDatabaseMembers(path: string): Promise<readonly Omit<Member, 'learner'>[]> {
   return readingTree(path, async (tree, root) => {

@@ -4,12 +4,12 @@ import { readOnlyRemedy } from '../../errors/disk-trouble.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 
 /**
- * Creates a directory that only its owner may enter, or narrows an existing one to that: etcd warns
- * about anything wider. Throws `E2D_DATA_DIR` when it cannot be had.
+ * Creates a directory with mode 0700, or changes an existing one to that mode, because etcd warns
+ * about anything wider. Throws `E2D_DATA_DIR` on failure.
  */
 export async function ensureDataDir(directory: string): Promise<void> {
   try {
-    // Node's own recursive mkdir never ends where a file system refuses folders, as /proc does.
+    // Node's recursive mkdir loops forever on a file system that refuses directories, like /proc.
     for (const folder of await missingFolders(directory)) await makeFolder(folder);
     const { mode } = await stat(directory);
     if ((mode & 0o777) !== 0o700) await chmod(directory, 0o700);
@@ -29,9 +29,8 @@ async function makeFolder(folder: string): Promise<void> {
 }
 
 /**
- * Returns the remedy for a directory that cannot be used. Where access is forbidden it is to give
- * this one to the user of e2d, and not to name another: that would be empty, and this one may hold
- * all the data there is.
+ * Returns the remedy for an unusable directory. If access is denied, it suggests changing the owner
+ * and not choosing another directory, because this one may hold the only copy of the data.
  */
 async function remedyFor(directory: string, error: unknown): Promise<string> {
   if ((error as NodeJS.ErrnoException).code === 'EROFS') return readOnlyRemedy;
@@ -49,8 +48,8 @@ async function remedyFor(directory: string, error: unknown): Promise<string> {
 }
 
 /**
- * Returns the directory itself, or the nearest one above it that this user can see, where that one
- * hides the rest; null where the directory does not exist.
+ * Returns the directory itself, or the nearest visible ancestor if permissions hide it. Null if the
+ * directory does not exist.
  */
 async function firstSeen(directory: string): Promise<string | null> {
   return lstat(directory).then(
@@ -59,7 +58,7 @@ async function firstSeen(directory: string): Promise<string | null> {
   );
 }
 
-/** Returns the folders that are to be made for this one, the outermost first. */
+/** Returns the directories that must be created for this path, outermost first. */
 async function missingFolders(directory: string): Promise<readonly string[]> {
   const isThere = await lstat(directory).then(
     () => true,
@@ -74,9 +73,9 @@ function isForbidden(error: unknown): boolean {
 }
 
 /**
- * Does the same as `ensureDataDir` for the folder of the control socket, the identity and the event
- * log. The folder must belong to this user, and what lies in it to this user or root: nobody else
- * may have put something there, or be able to. Throws `E2D_STATE_DIR`.
+ * Like `ensureDataDir`, for the directory of the control socket, the identity and the event log. It
+ * must belong to this user, and its files to this user or root, so that no other user can have put
+ * anything there. Throws `E2D_STATE_DIR`.
  */
 export async function ensureStateDir(directory: string): Promise<void> {
   const ownUid = process.geteuid?.();
@@ -96,9 +95,8 @@ export async function ensureStateDir(directory: string): Promise<void> {
 }
 
 /**
- * Throws `E2D_STATE_DIR` when a folder belongs to another user. That is most likely the user whom
- * e2d normally runs as, and files made by this one would be in the way. A folder that does not
- * exist belongs to nobody.
+ * Throws `E2D_STATE_DIR` if the directory exists and belongs to another user. That is probably the
+ * user that e2d normally runs as, and files created by this user would block it.
  */
 export async function refuseOthersFolder(kind: 'data' | 'state', directory: string): Promise<void> {
   const ownUid = process.geteuid?.();

@@ -6,24 +6,27 @@ import { writeFileAtomically } from './atomic-file.ts';
 import { movedAsideAt } from './move-aside.ts';
 
 export interface ExpiryPolicy {
-  /** Older than this: removed. */
+  /** Data older than this is removed. */
   readonly maxAgeMs: number;
-  /** Below this share of free disk space (0 to 1) the oldest go first, until there is enough. */
+  /**
+   * Below this fraction of free disk space (0 to 1), the oldest data is removed until there is
+   * enough.
+   */
   readonly minFreeShare: number;
-  /** Younger than this: kept even on a full disk, so that a person has time to look. */
+  /**
+   * Data younger than this is kept even on a full disk, so that an operator has time to inspect it.
+   */
   readonly minAgeMs: number;
 }
 
-/**
- * Seven days; earlier, but not within the first hour, when less than a tenth of the disk is free.
- */
+/** Keeps data for seven days, or for at least an hour if less than 10% of the disk is free. */
 export const defaultExpiryPolicy: ExpiryPolicy = {
   maxAgeMs: 7 * 24 * 3_600_000,
   minFreeShare: 0.1,
   minAgeMs: 3_600_000,
 };
 
-/** Tells a person about `defaultExpiryPolicy` before data is moved aside. */
+/** Explains `defaultExpiryPolicy` to the operator before data is moved aside. */
 export const expiryLines: readonly string[] = [
   'What is moved aside is removed after seven days, or after an hour where less than a tenth of the',
   'disk is free: copy it elsewhere to keep it.',
@@ -32,9 +35,11 @@ export const expiryLines: readonly string[] = [
 export interface ExpiryOptions {
   readonly policy: ExpiryPolicy;
   readonly now: Date;
-  /** The file that keeps the ages from one look to the next. */
+  /** The file that stores the ages between checks. */
   readonly ledger: string;
-  /** The share of free space where `directory` is; asked again after each removal. */
+  /**
+   * Returns the fraction of free space on the disk of `directory`. Called again after each removal.
+   */
   readonly freeShare?: (directory: string) => Promise<number>;
 }
 
@@ -44,9 +49,8 @@ export interface Expired {
 }
 
 /**
- * Removes data that was moved aside long enough ago, and says what and why. The time between two
- * looks counts for half of `minAgeMs` at the most, whatever the clock says: data that is gone
- * cannot be had back when the clock is put right.
+ * Removes expired moved-aside data, and returns what was removed and why. The time between two
+ * checks counts as at most half of `minAgeMs`, because a clock jump must not delete data early.
  */
 export async function expireMovedAside(
   dataDir: string,
@@ -71,10 +75,10 @@ export async function expireMovedAside(
 const ledgerSchema = z.object({ seenAtMs: z.number(), agesMs: z.record(z.string(), z.number()) });
 type Ledger = z.infer<typeof ledgerSchema>;
 
-/** What a full disk did not take, by the path of the ledger: there, time has to pass as well. */
+/** Ledgers that a full disk could not store, by path. The data must keep aging in that case too. */
 const unwritten = new Map<string, Ledger>();
 
-/** Returns the ages of the directories by name. Without a ledger nothing has an age yet. */
+/** Returns the ages of the directories by name. Without a ledger, all ages start at zero. */
 async function agesOf(
   moved: readonly Moved[],
   { ledger, now, policy }: ExpiryOptions,
@@ -92,7 +96,7 @@ async function agesOf(
     }),
   );
   const seen: Ledger = { seenAtMs: nowMs, agesMs };
-  // A disk that is full is the very reason to go on.
+  // A failed write must not stop the expiry, which matters most on a full disk.
   await writeFileAtomically(ledger, `${JSON.stringify(seen)}\n`).then(
     () => unwritten.delete(ledger),
     () => unwritten.set(ledger, seen),
@@ -104,7 +108,7 @@ async function readLedger(path: string): Promise<Ledger | null> {
   try {
     return ledgerSchema.parse(JSON.parse(await readFile(path, 'utf8')));
   } catch {
-    // It is missing before the first look. One that is damaged costs nothing but time.
+    // The ledger is missing before the first check. A damaged one only delays the expiry.
     return null;
   }
 }

@@ -11,9 +11,9 @@ interface Folders {
 }
 
 /**
- * Makes the folder of etcd's data, if this identity is the first to say that etcd begins a cluster
- * here. A power cut may come before etcd has written anything: without the folder, the node would
- * take its disk for lost (S8).
+ * Creates etcd's member directory when the identity first records that etcd bootstraps a cluster
+ * here. Power may fail before etcd writes anything, and without the directory the node would assume
+ * that it lost its disk (S8).
  */
 export async function prepareFirstStart(
   identity: Identity,
@@ -34,7 +34,7 @@ async function makeMemberFolder(dataDir: string): Promise<void> {
 }
 
 /**
- * Moves what a start that was cut short has left aside: etcd would resume it, alone and for ever.
+ * Moves aside the leftovers of an interrupted start. etcd would resume it and wait alone forever.
  */
 export async function clearAbandonedStart(dataDir: string, now: Date): Promise<void> {
   if ((await readdir(join(dataDir, 'member'))).length === 0) return;

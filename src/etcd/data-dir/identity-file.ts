@@ -95,9 +95,9 @@ export function identityPath(stateDir: string): string {
 }
 
 /**
- * Reads the identity that this node had when it last ran. Null only when there is no such file. A
- * file that cannot be read is never taken for a new node (S8): it throws `E2D_DISK` when the disk
- * is the trouble, which passes, and else `E2D_IDENTITY_UNREADABLE`.
+ * Reads this node's saved identity. Null only if the file does not exist: an unreadable file is
+ * never treated as a new node (S8). Throws `E2D_DISK` for a temporary disk problem, and
+ * `E2D_IDENTITY_UNREADABLE` otherwise.
  */
 export async function readIdentity(stateDir: string): Promise<Identity | null> {
   const path = identityPath(stateDir);
@@ -113,8 +113,8 @@ export async function readIdentity(stateDir: string): Promise<Identity | null> {
 }
 
 /**
- * Replaces the identity as a whole (mode 0600), but for fields of a later e2d, creating the state
- * dir (0700) when needed.
+ * Replaces the identity file (mode 0600), but keeps fields that a newer e2d wrote. Creates the
+ * state dir (0700) if needed.
  */
 export async function writeIdentity(stateDir: string, identity: Identity): Promise<void> {
   await ensureDataDir(stateDir);

@@ -21,8 +21,8 @@ function pathIn(stateDir: string): string {
 }
 
 /**
- * Records the version of the etcd that is started on this node's data: a change to another minor
- * version is a step that S23 limits.
+ * Records the version of the etcd that starts on this node's data, because S23 limits changes of
+ * the minor version.
  */
 export async function writeLastEtcd(
   stateDir: string,
@@ -32,7 +32,7 @@ export async function writeLastEtcd(
   await writeFileAtomically(pathIn(stateDir), `${JSON.stringify({ version, previous })}\n`);
 }
 
-/** Records the version of an etcd that already runs, unless its launch did. */
+/** Records the version of a running etcd, unless its launch already did. */
 export async function ensureLastEtcd(stateDir: string, version: string): Promise<void> {
   if (!versionSchema.safeParse(version).success) return;
   const text = await readSmallFile(pathIn(stateDir)).catch(nullIfMissing);
@@ -40,14 +40,14 @@ export async function ensureLastEtcd(stateDir: string, version: string): Promise
 }
 
 /**
- * Reads the version of the etcd that last ran on this node's data. Null when it is not known, from
- * which nothing follows. Given `dataDir`, a version that exited without changing the data does not
- * count. Rejects when the file is there and cannot be read.
+ * Reads the version of the etcd that last ran on this node's data, or null if it is unknown. With
+ * `dataDir`, a version that exited without changing the data is ignored. Rejects if the file exists
+ * but cannot be read.
  */
 export async function readLastEtcd(stateDir: string, dataDir?: string): Promise<string | null> {
   const text = await readSmallFile(pathIn(stateDir)).catch(nullIfMissing);
   if (text === null) {
-    // An earlier e2d wrote only this, and only while etcd runs.
+    // Older e2d versions wrote only the pid file, and only while etcd was running.
     const running = await readPidFile(stateDir);
     return running === null || running === 'damaged' ? null : running.version;
   }

@@ -4,17 +4,17 @@ import type { MemberId } from '../../../machines/facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { readFields, readWritten, recordsIn, recordTypes, walNamesIn } from './wal-records.ts';
 
-/** An entry that changes the members: {Type = 1, Data = 4}. */
+/** The type of a membership change entry {Type = 1, Data = 4}. */
 const confChangeEntry = 1n;
-/** The change itself: {Type = 2, NodeID = 3, Context = 4}. */
+/** The type of a removal in a change {Type = 2, NodeID = 3, Context = 4}. */
 const removal = 1n;
 
-/** The member as etcd writes it into a change; a promotion names no addresses. */
+/** The member as etcd writes it into a change. A promotion has no addresses. */
 const contextSchema = z.object({ peerURLs: z.array(z.string()).min(1) });
 
 /**
- * Reads the peer URLs that the end of a log gives to members. They are newer than those of the
- * database: it lags behind the log after a crash, and etcd 3.5 never writes a new address into it.
+ * Reads the members' peer URLs from the end of the WAL. They are newer than those in the database,
+ * which lags behind after a crash, and to which etcd 3.5 never writes a changed address.
  */
 export async function readLoggedAddresses(
   directory: string,
@@ -23,7 +23,7 @@ export async function readLoggedAddresses(
   for (const name of (await walNamesIn(directory)).slice(-2)) {
     const bytes = await readWritten(join(directory, name));
     for (const at of recordsIn(bytes)) {
-      // Of ordinary entries, whose type is 0, nothing but the first byte has to be read.
+      // Normal entries have type 0, and can be skipped after their first byte.
       if (at.type !== recordTypes.entry || at.data[0] !== 0x08) continue;
       const change = changeIn(at.data);
       if (change !== null) found.set(...change);

@@ -7,9 +7,9 @@ import { syncFolder } from '../../files/sync-folder.ts';
 const movedName = /^member\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.[a-z0-9-]+$/;
 
 /**
- * Renames `<data-dir>/member` to `<data-dir>/member.<utc time>.<reason>` and returns the new path
- * (S3: data is never deleted here); null where nothing lies there. Only a rename inside the data
- * dir, so that it may be a mount point. Throws `E2D_MOVE_ASIDE`; nothing has moved then.
+ * Renames `<data-dir>/member` to `<data-dir>/member.<utc time>.<reason>`, and never deletes data
+ * (S3). Returns the new path, or null if there is nothing to move. The rename stays inside the data
+ * dir, which may be a mount point. Throws `E2D_MOVE_ASIDE` if nothing could be moved.
  */
 export async function moveAside(
   dataDir: string,
@@ -34,10 +34,7 @@ export async function moveAside(
   return to;
 }
 
-/**
- * Returns the time at which a directory was moved aside, by its name. Null for a name that
- * `moveAside` did not make.
- */
+/** Parses the time at which a directory was moved aside from its name. Null for other names. */
 export function movedAsideAt(name: string): Date | null {
   const parts = movedName.exec(name)?.slice(1);
   if (parts === undefined) return null;

@@ -15,22 +15,22 @@ const none: Found = { data: { kind: 'none' }, abandonedStart: false };
 const abandoned: Found = { data: { kind: 'none' }, abandonedStart: true };
 
 /**
- * Names that may stand in a data dir without `member/`. In `restoring` a restore is made ready:
- * nothing in it counts until it is installed.
+ * Names that are allowed in a data dir without `member/`. A restore is staged in `restoring`, whose
+ * content does not count until it is installed.
  */
 const expectedNames = new Set(['e2d', 'lost+found', 'restoring']);
 
-/** Tells whether a name beside `member/` is not etcd's, and yet no reason for doubt. */
+/** Returns true for a name alongside `member/` that is not etcd's but is harmless. */
 function isExpectedBesideMember(name: string): boolean {
   return expectedNames.has(name) || name.startsWith('.') || name.startsWith('member.');
 }
 
-/** How etcd's files are opened: as etcd does, or so that they could not even be changed. */
+/** Whether to open etcd's files as etcd does, or read-only. */
 type Access = 'as-etcd' | 'for-reading';
 
 /**
- * Reads the state of the data dir before etcd starts, and whether leftovers of a start that was cut
- * short are in the way. Never throws: what cannot be seen is `unknown`.
+ * Reads the state of the data dir before etcd starts, and whether an interrupted start left files
+ * behind. Never throws: data that cannot be accessed is `unknown`.
  */
 export async function surveyDataDir(
   dataDir: string,
@@ -64,12 +64,14 @@ async function surveyMember(folder: string, access: Access): Promise<Found> {
   const wal = await readWalFiles(join(folder, 'wal'));
   if (wal.kind === 'missing') return surveyWithoutLog(folder);
   if (wal.kind === 'unused') return abandoned;
-  // Whether it is whole is for etcd to say: it has the last word on its own files.
+  // etcd decides whether its own files are intact.
   const member = await readOwner(join(folder, 'wal')).catch(() => null);
   return { data: { kind: 'readable', member }, abandonedStart: false };
 }
 
-/** Rejects with the first file that etcd could not open, which says nothing about what is in it. */
+/**
+ * Rejects at the first file that etcd could not open. That says nothing about the file's content.
+ */
 async function expectUsable(member: string, access: Access): Promise<void> {
   for (const folder of ['snap', 'wal']) {
     for (const name of (await namesIn(join(member, folder))) ?? []) {
@@ -81,9 +83,9 @@ async function expectUsable(member: string, access: Access): Promise<void> {
 }
 
 /**
- * Surveys a member folder without a log. etcd makes the database before the log, so an unused
- * database is left by a first start that was cut short. With any other database etcd would not
- * notice that its log is missing, and would begin anew.
+ * Checks a member directory without a WAL. etcd creates the database before the WAL, so an unused
+ * database comes from an interrupted first start. With any other database, etcd would not notice
+ * the missing WAL and would start as a new member.
  */
 async function surveyWithoutLog(member: string): Promise<Found> {
   const db = await readBoltFile(join(member, 'snap', 'db'));
@@ -100,8 +102,8 @@ async function surveyWithoutLog(member: string): Promise<Found> {
 }
 
 /**
- * Tells whether etcd was making its very first log, which it does in `wal.tmp`: its database has
- * all of its buckets by then, and lists no member. One that was in use does.
+ * Returns true if etcd was creating its first WAL, in `wal.tmp`. At that point the database has all
+ * of its buckets but, unlike a used one, no members.
  */
 async function isBeginning(member: string): Promise<boolean> {
   if ((await namesIn(join(member, 'wal.tmp'))) === null) return false;
@@ -110,8 +112,8 @@ async function isBeginning(member: string): Promise<boolean> {
 }
 
 /**
- * Tells whether a path looks like that of a disk that is not mounted: an empty folder, or a
- * symbolic link that leads nowhere (S1).
+ * Returns true if a path looks like an unmounted disk: an empty directory or a dangling symlink
+ * (S1).
  */
 async function isBarePlace(path: string): Promise<boolean> {
   const entry = await lstat(path).catch(() => null);
@@ -128,7 +130,7 @@ async function namesIn(directory: string): Promise<readonly string[] | null> {
   return readdir(directory).catch(nullIfMissing);
 }
 
-/** Nothing here is e2d's to move aside, so no member can be made in its place (S3). */
+/** e2d must not move these files aside, so it cannot create a member here (S3). */
 function notAMembers(problem: string): Found {
   const remedy = 'move what is in it elsewhere, or start e2d with another --data-dir';
   return { data: { kind: 'unknown', problem, remedy }, abandonedStart: false };

@@ -1,11 +1,11 @@
 import protobuf from 'protobufjs';
 
-/** The number of a field, and what is in it: a number, or bytes such as those of a message. */
+/** A field number and its value: a number, or bytes such as a nested message. */
 export type Field = readonly [number: number, value: number | bigint | Uint8Array];
 
 const batchFields = 1_000;
 
-/** Encodes a protobuf message. What etcd puts in its log is made of numbers and bytes alone. */
+/** Encodes a protobuf message. etcd's log entries contain only numbers and bytes. */
 export function message(...fields: readonly Field[]): Buffer {
   return encode(fields);
 }

@@ -7,12 +7,15 @@ import { readFields, readWritten, recordsIn, recordTypes, walNamesIn } from './w
 
 const attributesSchema = z.object({ clientURLs: z.array(z.string()).min(1) });
 
-/** What etcd 3.6 and later tell of themselves: {member_ID = 1, member_attributes = 2}. */
+/**
+ * The request by which etcd 3.6 and later publish attributes {member_ID = 1, member_attributes =
+ * 2}.
+ */
 const attributesRequest = 1301;
 
 /**
- * Reads at which URLs a member last told its cluster that it serves clients: etcd does so at each
- * start. Null where the database has them: up to 3.5 it may lack them, or have those of long ago.
+ * Reads the client URLs that a member last published to its cluster, which etcd does at each start.
+ * Null if the database has them. Up to 3.5, the database may lack them or have stale ones.
  */
 export async function readPublishedUrls(
   dataDir: string,
@@ -26,14 +29,14 @@ export async function readPublishedUrls(
   return inSnapshot(join(dataDir, 'member', 'snap'), id);
 }
 
-/** Returns what a file of the log says last of it; undefined where it says nothing. */
+/** Returns the last URLs published in a WAL file, or undefined if it has no such request. */
 function toldIn(bytes: Buffer, id: MemberId): readonly string[] | null | undefined {
   let told: readonly string[] | null | undefined;
   for (const at of recordsIn(bytes)) {
     if (at.type !== recordTypes.entry) continue;
     const data = readFields(at.data).get(4);
     if (!Buffer.isBuffer(data)) continue;
-    // Up to 3.5 it is a request to the store of v2: {Path = 3, Val = 4}.
+    // Up to 3.5, it is a request to the v2 store: {Path = 3, Val = 4}.
     const request = readFields(data);
     const [path, value, later] = [3, 4, attributesRequest].map((field) => request.get(field));
     if (Buffer.isBuffer(later) && idIn(later) === id) told = null;
@@ -56,7 +59,7 @@ function urlsIn(text: string): readonly string[] | null {
   return attributesSchema.safeParse(jsonOrNull(text)).data?.clientURLs ?? null;
 }
 
-/** The log of a member that ran for long begins after its start: the snapshot before it has it. */
+/** The WAL of a long-running member no longer covers its start, so read the raft snapshot. */
 async function inSnapshot(folder: string, id: MemberId): Promise<readonly string[] | null> {
   const newest = (await readdir(folder))
     .filter((name) => name.endsWith('.snap'))

@@ -2,10 +2,7 @@ import { open } from 'node:fs/promises';
 
 const mostBytes = 1024 * 1024;
 
-/**
- * Reads one of e2d's own small files. Rejects, without reading it, a file that is far too long to
- * be one.
- */
+/** Reads one of e2d's own small files. Rejects an oversized file without reading it. */
 export async function readSmallFile(path: string): Promise<string> {
   const file = await open(path, 'r');
   try {

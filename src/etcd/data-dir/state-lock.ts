@@ -14,29 +14,28 @@ const holderSchema = z.object({
   pid: z.int().positive(),
   startTime: z.string().min(1),
   bootId: z.string().min(1),
-  /** Tells two locks of one process apart. */
+  /** Distinguishes two locks of the same process. */
   nonce: z.string().min(1),
-  /** The folder that it was made for: a copy of the folder is another one. */
+  /** The directory that the lock was created for, to detect a copy of that directory. */
   folder: z.object({ path: z.string(), id: z.string() }).optional(),
 });
 type Holder = z.infer<typeof holderSchema>;
 
 export interface StateLock {
   readonly path: string;
-  /** Gives the lock up; only if it is still this one. */
+  /** Releases the lock, unless another one has replaced it. */
   release(): Promise<void>;
 }
 
 const attempts = 10;
 
 /**
- * Makes sure that one e2d only works with a state dir. The lock is a file that names its holder;
- * one whose holder has ended (or ran before the last boot) is taken over. It appears with its text
- * in it (a hard link of a finished file), so that nobody ever reads a half-written one.
+ * Ensures that only one e2d uses a state dir. The lock is a file that names its holder, and is
+ * taken over if the holder has exited or ran before the last boot. It is created as a hard link to
+ * a complete file, so it is never read half-written. Throws `E2D_ALREADY_RUNNING`.
  *
- * What e2d removes from a full disk it removes under this lock, which must take no new room itself:
- * so the file of a former lock stays as `e2d.lock.free`, and is written over for the next one.
- * Throws `E2D_ALREADY_RUNNING`.
+ * e2d frees space on a full disk under this lock, so taking it must not need new disk space. A
+ * released lock file is therefore kept as `e2d.lock.free`, and overwritten for the next lock.
  */
 export async function acquireStateLock(stateDir: string): Promise<StateLock> {
   await ensureStateDir(stateDir);
@@ -50,7 +49,7 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
   try {
     await writeDraft(draft, text, freeIn(stateDir)).catch(async (problem) => {
       if (!takesNoWrites(problem)) throw problem;
-      // The lock that a killed e2d has left has room for ours.
+      // Reuse the disk space of the lock that a killed e2d left behind.
       await clearIfStale(path, stateDir, `${draft}.old`);
       await writeDraft(draft, text, freeIn(stateDir));
     });
@@ -80,7 +79,7 @@ function freeIn(stateDir: string): string {
   return join(stateDir, 'e2d.lock.free');
 }
 
-/** Writes the text over that of a former lock, in the same block of the disk, if there is one. */
+/** Overwrites a released lock file if there is one, to reuse its disk block. */
 async function writeDraft(draft: string, text: string, free: string): Promise<void> {
   if (!(await renameIfThere(free, draft))) {
     return writeFile(draft, text, { mode: 0o600 });
@@ -94,9 +93,7 @@ async function writeDraft(draft: string, text: string, free: string): Promise<vo
   }
 }
 
-/**
- * Throws while the holder lives. Else puts the lock out of the way, if it is still the stale one.
- */
+/** Throws if the holder is alive. Otherwise removes the lock, if it is still the stale one. */
 async function clearIfStale(path: string, stateDir: string, grave: string): Promise<void> {
   const seen = await readOrNull(path);
   if (seen === null) return;
@@ -113,12 +110,12 @@ async function clearIfStale(path: string, stateDir: string, grave: string): Prom
     await renameIfThere(grave, freeIn(stateDir));
     return;
   }
-  // Another e2d has taken the stale lock over between our look and our rename: give it back.
+  // Another e2d took over the stale lock between our read and our rename, so restore its lock.
   await linkUnlessThere(grave, path);
   await rm(grave, { force: true });
 }
 
-/** Tells whether there was a file to rename. */
+/** Returns false if there was no file to rename. */
 async function renameIfThere(from: string, to: string): Promise<boolean> {
   return (await rename(from, to).catch(nullIfMissing)) !== null;
 }
@@ -154,8 +151,8 @@ function alreadyRunning(stateDir: string, holder: string): E2dError {
 }
 
 /**
- * Makes the error for a copied state dir. It does not say to stop the holder of the lock: that
- * would stop a node that is well.
+ * The error for a copied state dir. It must not advise stopping the holder, which is a healthy
+ * node.
  */
 function copied(stateDir: string, holder: { readonly pid: number; readonly path: string }) {
   return new E2dError(

@@ -8,11 +8,11 @@ import {
   walNamesIn,
 } from './wal-records.ts';
 
-/** A request to etcd as it stands in the log: a write, or another change of what clients see. */
+/** A request in the WAL: a write, or another change that clients can see. */
 export interface LoggedRequest {
   readonly index: number;
   readonly bytes: Buffer;
-  /** True for a write of keys, which makes a revision unless it finds nothing to change. */
+  /** True for a key write, which creates a revision unless it changes nothing. */
   readonly isWrite: boolean;
 }
 
@@ -28,15 +28,15 @@ const entryFields = { type: 1, term: 2, index: 3, data: 4 } as const;
 /** The fields of a request that write keys: put, delete, transaction. */
 const writes = [4, 5, 6];
 /**
- * Tells whether a field of a request is written by members about themselves: in etcd's old store,
- * or of their addresses and versions.
+ * Returns true for request fields in which members write about themselves: to the v2 store, or
+ * their addresses and versions.
  */
 const ofMembers = (field: number) => field === 2 || (field >= 1_300 && field < 1_400);
 
 /**
- * Reads the requests of clients after entry `index`, to the end of the log. They count whether
- * committed or not: this member may have acknowledged them together with one that is lost. Rejects
- * when the log does not go on after that entry.
+ * Reads the client requests after entry `index`, to the end of the log. Uncommitted ones are
+ * included, because this member and a lost one may together have acknowledged them. Rejects if the
+ * log has a gap after that entry.
  */
 export async function readRequestsAfter(
   directory: string,
@@ -54,7 +54,7 @@ export async function readRequestsAfter(
         entries = [];
         continue;
       }
-      // An entry takes the place of those after it.
+      // An entry replaces those at and after its index.
       if ((entries.at(-1)?.index ?? 0) >= entry.index) {
         entries = entries.filter((one) => one.index < entry.index);
       }

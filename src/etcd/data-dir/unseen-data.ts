@@ -3,13 +3,12 @@ import { dirname } from 'node:path';
 import type { OwnData } from '../../../machines/disk-facts.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 
-/** Errors that tell what a path is; every other one only tells that it cannot be seen now. */
+/** These errors describe the path itself. Any other only means that it is not accessible now. */
 const tellingCodes = new Set(['ENOTDIR', 'ELOOP', 'ENAMETOOLONG']);
 
 /**
- * Returns the state of the data after an error while the data dir was looked at. A missing
- * permission, a disk that does not answer or too many open files say nothing about the data itself
- * (S1).
+ * Returns the state of the data after reading the data dir failed. A missing permission, an
+ * unresponsive disk or too many open files say nothing about the data itself (S1).
  */
 export async function unseenData(dataDir: string, error: unknown): Promise<OwnData> {
   const { code = '', path = dataDir } = error as NodeJS.ErrnoException;
@@ -34,7 +33,7 @@ async function forbidden(dataDir: string, path: string): Promise<OwnData> {
   };
 }
 
-/** The path itself, or the first folder above it that shows whose it is. */
+/** Returns the path itself, or its nearest ancestor whose owner can be read. */
 async function nearestVisible(
   path: string,
 ): Promise<{ readonly shown: string; readonly uid: number }> {

@@ -4,19 +4,16 @@ import type { LogEnd } from '../../../machines/facts.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { readFields, recordAt, recordTypes, walNamesIn } from './wal-records.ts';
 
-/**
- * The bytes to read at a time. A file of the log has 64 MB or more, and the content of its entries
- * is skipped.
- */
+/** The bytes to read at a time. A WAL file has 64 MB or more, and entry contents are skipped. */
 const windowBytes = 1024 * 1024;
 /** The bytes needed to read the term and the index of an entry. */
 const headBytes = 128;
 
-/** The last entry of a write-ahead log, or the snapshot that took the place of all of them. */
+/** Reads the last entry of a WAL, or the snapshot that replaced all entries. */
 export async function readLogEnd(directory: string): Promise<LogEnd> {
   const names = await walNamesIn(directory);
   let ends: Ends = { entry: nowhere, snapshot: nowhere };
-  // A power cut may leave the last file empty; a new one begins with a snapshot of before.
+  // A power cut may leave the last file empty, and a new file starts with an earlier snapshot.
   for (const name of names.slice(-2)) {
     const file = await open(join(directory, name), 'r');
     try {
@@ -28,10 +25,10 @@ export async function readLogEnd(directory: string): Promise<LogEnd> {
   return ends.snapshot.index > ends.entry.index ? ends.snapshot : ends.entry;
 }
 
-/** etcd's tool writes a restored log in this term; the first leader begins the next one. */
+/** etcd's restore tool writes the log in this term. The first leader starts the next term. */
 export const restoredTerm = 1;
 
-/** Tells whether an etcd has ever served this log: one that was only restored had no leader yet. */
+/** Returns true if etcd has ever served this log. A freshly restored log has had no leader yet. */
 export async function hasHadLeader(directory: string): Promise<boolean> {
   const end = await readLogEnd(directory).catch(nullIfMissing);
   return end !== null && end.term > restoredTerm;
@@ -52,7 +49,7 @@ async function endsOf(file: FileHandle, before: Ends): Promise<Ends> {
     while (at + headBytes <= bytes.length || (isEnd && at < bytes.length)) {
       const record = recordAt(bytes, at);
       if (record === null) return { entry, snapshot };
-      // An entry {Term = 2, Index = 3} takes the place of those after it.
+      // An entry {Term = 2, Index = 3} replaces those at and after its index.
       if (record.type === recordTypes.entry) entry = logEndIn(record.data, 2, 3);
       if (record.type === recordTypes.snapshot) snapshot = logEndIn(record.data, 2, 1);
       at = record.nextOffset;

@@ -4,21 +4,18 @@ import { nullIfMissing } from '../../files/missing.ts';
 import { recordAt, recordTypes, walNamesIn } from './wal-records.ts';
 
 const firstWalName = `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`;
-/**
- * The bytes to read of a log: the first records lie within them, or the one that decides begins
- * there.
- */
+/** Enough bytes to cover the first records, or at least the start of the deciding one. */
 const headBytes = 4096;
 
 export type WalFiles =
   | { readonly kind: 'missing' }
-  /** Made, but not one entry or vote was ever written: nothing was acknowledged from here. */
+  /** The WAL exists but has no entry or vote, so this member never acknowledged anything. */
   | { readonly kind: 'unused' }
   | { readonly kind: 'used' };
 
 /**
- * Finds out whether anything was ever written to the log in `<member>/wal`. Only etcd can tell
- * whether the log is whole: it mends what the loss of power leaves, such as an empty last file.
+ * Finds out whether anything was ever written to `<member>/wal`. Only etcd can tell whether the WAL
+ * is intact, because it repairs the effects of a power loss, such as an empty last file.
  */
 export async function readWalFiles(directory: string): Promise<WalFiles> {
   const names = await walNamesIn(directory).catch(nullIfMissing);
@@ -35,9 +32,8 @@ export async function readWalFiles(directory: string): Promise<WalFiles> {
 }
 
 /**
- * Tells whether a log was made but never used. Only its first records matter: a log that is in use
- * has an entry or a state among them. A file that does not begin like a log was made by no first
- * start.
+ * Returns true if a WAL was created but never used. A used WAL has an entry or a state among its
+ * first records. A file that does not begin like a WAL cannot come from a first start.
  */
 async function holdsNothing(file: FileHandle): Promise<boolean> {
   const head = Buffer.alloc(headBytes);

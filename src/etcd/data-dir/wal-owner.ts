@@ -3,13 +3,10 @@ import { join } from 'node:path';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import { readFields, recordsIn, recordTypes, walNamesIn } from './wal-records.ts';
 
-/** The metadata is the second record of each file of the log, some forty bytes in. */
+/** The metadata is the second record of each WAL file, about 40 bytes from the start. */
 const headBytes = 512;
 
-/**
- * Reads from a write-ahead log which member and which cluster it belongs to. Rejects when it does
- * not say.
- */
+/** Reads the member and cluster ids from a WAL. Rejects if it has none. */
 export async function readOwner(directory: string): Promise<DataOwner> {
   return ownerIn(await readHead(directory));
 }

@@ -6,7 +6,7 @@ export const recordTypes = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 
 const frameHeaderBytes = 8;
 const walName = /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/;
 
-/** The files of a log, the oldest first. */
+/** Lists the WAL files, oldest first. */
 export async function walNamesIn(directory: string): Promise<readonly string[]> {
   return (await readdir(directory)).filter((name) => walName.test(name)).sort();
 }
@@ -16,11 +16,11 @@ export function indexIn(name: string): number {
   return Number.parseInt(name.slice(17, 33), 16);
 }
 
-/** A record {type = 1, crc = 2, data = 3}, as far as it lies in what was read of the file. */
+/** A record {type = 1, crc = 2, data = 3}, or the part of it that was read. */
 export interface WalRecord {
   readonly type: number;
   readonly data: Buffer;
-  /** The checksum over the data of all records up to here. */
+  /** The running checksum over the data of all records so far. */
   readonly crc: number;
   readonly isWhole: boolean;
   readonly nextOffset: number;
@@ -29,8 +29,8 @@ export interface WalRecord {
 const chunkBytes = 1024 * 1024;
 
 /**
- * Reads what was written of a file of the log, and little of the zeros behind it: etcd gives each
- * file its 64 MB at once, and to read them all would be a third of a start.
+ * Reads the written part of a WAL file and skips most of the zeros after it. etcd preallocates 64
+ * MB per file, and reading all of that would take a third of the startup time.
  */
 export async function readWritten(path: string): Promise<Buffer> {
   const file = await open(path, 'r');
@@ -54,7 +54,7 @@ export async function readWritten(path: string): Promise<Buffer> {
   }
 }
 
-/** Reads where the record at an offset ends, and where the next one begins; null at the zeros. */
+/** Returns where the record at an offset ends and where the next one begins. Null at the zeros. */
 function frameAt(bytes: Buffer, offset: number) {
   const frame = bytes.readBigUInt64LE(offset);
   if (frame === 0n) return null;
@@ -88,8 +88,8 @@ export function* recordsIn(bytes: Buffer): Generator<WalRecord> {
 }
 
 /**
- * Reads the numbers and byte strings of a protobuf message, by field: records consist of nothing
- * else. Of a message that is cut short it returns the fields that are there.
+ * Reads the varint and bytes fields of a protobuf message, the only types in WAL records. For a
+ * truncated message, it returns the fields that are present.
  */
 export function readFields(message: Buffer): Map<number, bigint | Buffer> {
   const fields = new Map<number, bigint | Buffer>();

@@ -1,5 +1,5 @@
 import type { EtcdVersion } from '../binaries/etcd-version.ts';
-/** The one place where e2d's opinion of a good etcd is written down. */
+/** All of e2d's defaults for etcd flags are defined in this file. */
 
 /** The spelling of a flag in a range of etcd versions. */
 export interface FlagSpelling {
@@ -11,12 +11,14 @@ export interface FlagSpelling {
 
 export interface DefaultFlag {
   readonly value: string;
-  /** Oldest first; the last one whose `since` is reached is used. Older etcd gets nothing. */
+  /**
+   * Oldest first. The last spelling whose `since` is reached applies. Older versions get no flag.
+   */
   readonly spellings: readonly FlagSpelling[];
   readonly why: string;
-  /** Left out of the first start after a restore. */
+  /** Omitted on the first start after a restore. */
   readonly notOfRestored?: true;
-  /** Set for a flag that is given only where clients show etcd a certificate. */
+  /** The flag is passed only if etcd requires client certificates. */
   readonly withClientCertificates?: true;
 }
 

@@ -10,11 +10,11 @@ import {
   parseExtraArguments,
 } from './extra-arguments.ts';
 
-/** Paths only: a secret never stands in a process's arguments. */
+/** Paths only, because secrets must never appear in process arguments. */
 export interface ListenerTls {
   readonly certFile: string;
   readonly keyFile: string;
-  /** Whoever connects must then show a certificate signed by this authority. */
+  /** If set, every client must present a certificate signed by this CA. */
   readonly trustedCaFile?: string;
 }
 
@@ -29,17 +29,17 @@ export interface EtcdArgumentsInput {
   readonly launch: EtcdLaunch | null;
   readonly tls?: { readonly client?: ListenerTls; readonly peer?: ListenerTls };
   readonly etcdVersion: EtcdVersion;
-  /** As given to etcd's own command line; they win over `defaultFlags`. */
+  /** Arguments in etcd's own syntax. They override `defaultFlags`. */
   readonly extraArgs?: readonly string[];
-  /** Variables that will be in etcd's environment; a flag they set is left to them. */
+  /** Variables to pass to etcd. A flag that one of them sets is not passed as an argument. */
   readonly passEnv?: readonly string[];
 }
 
 type Flags = Map<string, string | null>;
 
 /**
- * etcd's command line, one `--flag=value` each. Throws `E2D_BAD_ETCD_ARGS` (exit 2) when the extra
- * arguments cannot be read or touch what e2d must set itself.
+ * Builds etcd's command line, as `--flag=value` arguments. Throws `E2D_BAD_ETCD_ARGS` (exit 2) if
+ * the extra arguments are malformed or set a flag that e2d manages.
  */
 export function etcdArguments(input: EtcdArgumentsInput): readonly string[] {
   const problems = extraArgumentProblems(input.extraArgs ?? [], input.passEnv ?? []);
@@ -64,7 +64,7 @@ function isFor(row: DefaultFlag, input: EtcdArgumentsInput): boolean {
   const { launch, tls, listenClientUrls } = input;
   if (row.notOfRestored && launch?.isRestored) return false;
   const showThem = tls?.client?.trustedCaFile !== undefined;
-  // Clients in plain, on their way to TLS, still have all that they had.
+  // During a migration to TLS, plaintext clients keep everything that they had before.
   return !row.withClientCertificates || (showThem && listenClientUrls.every(isTls));
 }
 
@@ -108,7 +108,7 @@ function tlsFlags(prefix: '' | 'peer-', files: ListenerTls | undefined): [string
   return flags;
 }
 
-/** Adds what these rows say to `flags`, and returns the feature gates among them. */
+/** Adds the defaults in `rows` to `flags`, and returns the feature gates among them. */
 function addDefaults(
   flags: Flags,
   version: EtcdVersion,
@@ -129,9 +129,9 @@ function spellingFor(row: DefaultFlag, version: EtcdVersion): FlagSpelling | und
 }
 
 /**
- * Applies the operator's own flags, which win over the defaults. Gates are merged key by key. etcd
- * 3.6 refuses a setting that is given in its old and its new spelling at once, so the operator's
- * flag, however spelled, takes the place of every spelling of the default.
+ * Applies the operator's flags, which override the defaults. Feature gates are merged by key. etcd
+ * 3.6 refuses a setting given in both its old and its new spelling, so the operator's flag replaces
+ * every spelling of the default.
  */
 function applyExtra(flags: Flags, gates: Map<string, string>, extra: readonly ExtraFlag[]): void {
   for (const { flag, value } of extra) {

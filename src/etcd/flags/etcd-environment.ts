@@ -1,9 +1,10 @@
 /**
- * etcd reads a variable for each of its flags and refuses to start when one contradicts a flag,
- * tells systemd that "the service" is ready, and lends its environment to whoever may read `/proc`.
- * So it gets what a Go program needs and nothing else: no `ETCD_*`, no `NOTIFY_SOCKET`, no
- * credentials. No proxy either: etcd would send its peers' traffic there, and take what a proxy
- * answers for a peer's word, such as that its member was removed.
+ * etcd gets only the variables that a Go program needs:
+ * - No `ETCD_*`, because etcd refuses to start if a variable conflicts with a flag.
+ * - No `NOTIFY_SOCKET`, because etcd would tell systemd that the service is ready.
+ * - No credentials, because they would be readable through `/proc`.
+ * - No proxy, because etcd would send peer traffic to it, and mistake its responses for a peer's,
+ * such as "member removed".
  */
 const needed = new Set([
   'PATH',

@@ -1,6 +1,4 @@
-/**
- * Flags that e2d must set itself, because its own safety rests on them, and what to use instead.
- */
+/** Flags that e2d must set itself for safety, with what to use instead. */
 const ownedFlags: Readonly<Record<string, string>> = {
   name: 'use --name',
   'data-dir': 'use --data-dir',
@@ -36,7 +34,7 @@ const ownedFlags: Readonly<Record<string, string>> = {
 
 export interface ExtraFlag {
   readonly flag: string;
-  /** Null for a switch without a value. */
+  /** Null for a flag without a value. */
   readonly value: string | null;
 }
 
@@ -52,7 +50,7 @@ export function parseExtraArguments(args: readonly string[]): {
     const parts = /^--?([a-z][a-z0-9-]*)(?:=(.*))?$/s.exec(argument);
     const flag = parts?.[1];
     if (flag === undefined) {
-      // It may be a value that lost its flag, and a secret: it is not repeated.
+      // It may be a secret value whose flag is missing, so the message does not quote it.
       problems.push(`word ${index + 1} of etcd's extra arguments is no flag; write --flag=value`);
       continue;
     }
@@ -73,7 +71,7 @@ export function flagsOfEnvironment(names: readonly string[]): readonly string[] 
     .map((name) => name.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-'));
 }
 
-/** Everything that is wrong with arguments and variables a person wants to hand to etcd. */
+/** Lists the problems with the arguments and variables that an operator wants to pass to etcd. */
 export function extraArgumentProblems(
   args: readonly string[],
   passEnv: readonly string[] = [],

@@ -1,7 +1,7 @@
 import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
 import { flagsOfEnvironment, parseExtraArguments } from './extra-arguments.ts';
 
-/** As `EtcdArgumentsInput` has them. */
+/** See `EtcdArgumentsInput`. */
 interface Extra {
   readonly extraArgs: readonly string[];
   readonly passEnv: readonly string[];
@@ -10,9 +10,9 @@ interface Extra {
 const quotaFlag = 'quota-backend-bytes';
 
 /**
- * Returns a node's own arguments and variables for etcd with the settings that all members share,
- * which outrank them. Only a higher quota of the node's own stays: a full database takes no
- * order, and this is the way out.
+ * Merges a node's own etcd arguments and variables with the cluster-wide settings, which take
+ * precedence. The exception is a higher local quota: a full database cannot store a settings
+ * request, so this is the only way to raise its quota.
  */
 export function withShared(own: Extra, shared: EtcdSettings['flags'] = {}): Extra {
   const ownQuota = quotaIn(own.extraArgs);
@@ -33,8 +33,8 @@ function quotaIn(args: readonly string[]): number {
 }
 
 /**
- * Says which of a node's own options its etcd does not start with, because the cluster has others.
- * Their values stay unsaid: they may be secrets.
+ * Returns warnings about local options that cluster-wide settings override. The local flag values
+ * are omitted, because they may be secrets.
  */
 export function unheeded(
   own: Extra & { readonly version: string | null },

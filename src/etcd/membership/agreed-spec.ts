@@ -12,8 +12,8 @@ const schema = z.object({
 });
 
 /**
- * Reads what the control files and the cluster last agreed on. Null where this lineage never looked
- * at the files, and where a client has written something else there.
+ * Reads the spec on which the control files and the cluster last agreed. Null if this lineage has
+ * never read the files, or if a client has overwritten the key.
  */
 export async function readAgreed(
   endpoint: EtcdEndpoint,

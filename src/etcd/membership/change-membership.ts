@@ -25,9 +25,7 @@ import {
 import { askMembers } from './member-statuses.ts';
 import { writeUnderLock } from './membership-lock.ts';
 
-/**
- * The longest time that a member may take to answer for itself before it counts as not answering.
- */
+/** A member that does not report its status within this time counts as unresponsive. */
 const answerTimeoutMs = 4_000;
 
 const betweenLooksMs = 1_000;
@@ -38,11 +36,10 @@ const hourSeconds = 3_600;
 const cloudTimeoutMs = 2_000;
 
 /**
- * Makes one guarded change of the member list (S10 to S14): takes the cluster's lock, observes the
- * cluster afresh, asks the rules, records the change under the lock, requests it by member id, and
- * checks it in the list afterwards. Tries each step once; never rejects. Dying at any point is
- * harmless: the lock ends with its lease, and the next change is planned from what is then
- * observed.
+ * Makes one guarded membership change (S10 to S14). It takes the cluster-wide lock, observes the
+ * cluster again, checks the rules, records the change under the lock, requests it by member id, and
+ * verifies it in the member list. It tries each step once and never rejects. A crash at any point
+ * is harmless: the lock expires with its lease, and the next change starts from a new observation.
  */
 export async function changeMembership(
   change: MembershipChange,
@@ -61,9 +58,8 @@ export interface Replacement {
 }
 
 /**
- * Removes a dead member and adds a learner at the same peer URL, under one lock. Before each of the
- * two steps the cluster is observed, and the rules are asked, anew. `memberId` of the outcome is
- * the learner's.
+ * Removes a dead member and adds a learner at the same peer URL, under one lock. Before each step,
+ * it observes the cluster and checks the rules again. The outcome has the learner's `memberId`.
  */
 export function replaceMember(
   { memberId, peerUrl }: Replacement,
@@ -98,7 +94,7 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
   return { kind: 'done', ...after, memberId };
 }
 
-/** S23: adds to etcd's refusal of a new member what is known to be behind it. */
+/** S23: adds the known cause to etcd's refusal of a new member. */
 function explained(problem: unknown, change: MembershipChange, evidence: ClusterEvidence): unknown {
   const isUnhealthy = problem instanceof EtcdFault && problem.code === 'unhealthy-cluster';
   const why = isUnhealthy && change.kind === 'addLearner' ? whyNoAddition(evidence) : null;
@@ -107,15 +103,15 @@ function explained(problem: unknown, change: MembershipChange, evidence: Cluster
 }
 
 /**
- * Tells whether a change would be wrong if the member lived: then the leader is asked about it too.
- * A stale learner goes even where it lives.
+ * Returns true if the change would be wrong for a live member, so the leader must confirm that it
+ * is dead. A stale learner is removed even if it is alive.
  */
 export function restsOnSilence(change: MembershipChange): boolean {
   if (change.kind === 'move') return change.isUnheard;
   return change.kind === 'remove' && change.ground.kind !== 'staleLearner';
 }
 
-/** S11: has the cloud testify on a member that is to be removed where the leader does not. */
+/** S11: if the leader gives no evidence on the member to remove, asks the cloud instead. */
 async function askCloud(
   change: MembershipChange,
   { members, raft }: ClusterEvidence,
@@ -128,7 +124,7 @@ async function askCloud(
   return { isTerminated: await deps.isTerminated(name, signal).catch(() => false) };
 }
 
-/** S14: looks up how often the disk of a member was lost within the hour, and when last. */
+/** S14: looks up how often a member lost its disk in the last hour, and when it last did. */
 async function lostBefore(
   change: MembershipChange,
   { deps, lock, bounds }: LockedWork,
@@ -147,13 +143,13 @@ async function lostBefore(
 
 interface Observed {
   readonly evidence: ClusterEvidence;
-  /** The endpoint at which each member that answers was found. */
+  /** The endpoint of each member that answered. */
   readonly found: ReadonlyMap<MemberId, EtcdEndpoint>;
-  /** Undefined where it was not found. */
+  /** Undefined if the leader was not found. */
   readonly leader: EtcdEndpoint | undefined;
 }
 
-/** Observes the cluster as it is now. The member list comes first, for it says whom to ask. */
+/** Observes the current cluster. The member list is read first, to know which members to query. */
 export async function observe(
   { deps, lock, bounds }: LockedWork<ClusterDeps>,
   { asksRaft }: { readonly asksRaft: boolean },
@@ -181,9 +177,9 @@ export async function observe(
 }
 
 /**
- * Asks the leader twice how far the log of each member reaches. Taking the lock was a write: by the
- * second look, an election time-out later, every member that lives has it. Null when the leader
- * does not say.
+ * Reads each member's match index from the leader twice. Taking the lock was a write, and every
+ * live member has it by the second read, one election timeout later. Null if the leader fails to
+ * answer.
  */
 async function lookAtRaft(
   leader: EtcdEndpoint,
@@ -199,9 +195,7 @@ async function lookAtRaft(
   }
 }
 
-/**
- * Adds an entry to raft's log that even a full database takes: the end of a lease that never was.
- */
+/** Revokes a nonexistent lease, which adds a raft entry even if the database is full. */
 async function writeNothing(endpoint: EtcdEndpoint, bounds: LockedWork['bounds']): Promise<void> {
   await endpoint.revokeLease('1', bounds).catch((problem) => {
     if (!(problem instanceof EtcdFault) || problem.code !== 'not-found') throw problem;
@@ -209,9 +203,9 @@ async function writeNothing(endpoint: EtcdEndpoint, bounds: LockedWork['bounds']
 }
 
 /**
- * Records the change in etcd, provided that the lock is still ours. Keys that last for an hour
- * count removed voters, and learners that were not promoted. Resolves to the lease of such a key,
- * or to null where the change is not counted.
+ * Records the change in etcd if this node still holds the lock. Keys with a one-hour lease count
+ * removed voters and learners that were not promoted. Resolves to that lease, or to null if the
+ * change is not counted.
  */
 async function recordChange(
   change: MembershipChange,
@@ -239,14 +233,14 @@ async function recordChange(
     const urls = members.find(({ id }) => id === change.memberId)?.peerUrls ?? [];
     writes.push(...urls.map((url) => allUnder(additionsOf(url))));
   }
-  // S25: whoever gave the order may have taken it back meanwhile.
+  // S25: the operator may have withdrawn the request in the meantime.
   const modRevision = lock.size?.modRevision ?? '0';
   const only = isOrdered ? [{ key: clusterRecordKey, modRevision }] : [];
   await writeUnderLock(deps.endpoint, lock, { writes, only, bounds });
   return leaseId;
 }
 
-/** S14: what etcd refused has not happened, and does not count. If this fails, it counts. */
+/** S14: a change that etcd refused does not count toward the limit, unless this call fails. */
 async function dropCount(leaseId: LeaseId, { deps, bounds }: LockedWork): Promise<void> {
   await deps.endpoint.revokeLease(leaseId, bounds).catch(() => undefined);
 }
@@ -256,7 +250,7 @@ function allUnder(prefix: string): Operation {
   return { kind: 'delete', key: prefix, end: `${prefix.slice(0, -1)}0` };
 }
 
-/** Asks etcd for the change; resolves to the id of the member it concerns. */
+/** Sends the change to etcd, and resolves to the id of the affected member. */
 async function request(
   change: MembershipChange,
   { members, leader }: Pick<Observed, 'leader'> & Pick<ClusterEvidence, 'members'>,
@@ -266,7 +260,7 @@ async function request(
     case 'addLearner':
       return (await endpoint.addLearner([change.peerUrl], bounds)).memberId;
     case 'promote':
-      // Another member passes it on to the leader, which then knows no user who asks for it.
+      // Another member would forward the request to the leader without the user's identity.
       await (leader ?? endpoint).promote(change.memberId, bounds);
       return change.memberId;
     case 'move':
@@ -285,10 +279,10 @@ async function request(
 }
 
 /**
- * Returns the members that are still listed at the peer URL of a move, with that URL respelled.
- * etcd lists no URL twice, so that two members could never exchange theirs, but it compares URLs as
- * text. So such a member keeps the address, with capitals in its scheme, until it is listed
- * elsewhere. Wherever it is, no other member loses sight of it by that.
+ * Returns the members that still have the target peer URL of a move, with that URL respelled. etcd
+ * rejects duplicate URLs, so two members could never swap theirs, but it compares URLs as text.
+ * Such a member therefore keeps its address, with capitals in the scheme, until it is moved too.
+ * This does not affect whether other members can reach it.
  */
 function respelled(
   members: readonly Member[],
@@ -307,7 +301,7 @@ function respelled(
     }));
 }
 
-/** @throws EtcdFault when the list does not show the change, or is another cluster's. */
+/** @throws EtcdFault if the list does not show the change, or belongs to another cluster. */
 function verify(
   change: MembershipChange,
   memberId: MemberId,

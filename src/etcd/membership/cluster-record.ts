@@ -6,10 +6,10 @@ import { namePattern } from '../../errors/shown.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue } from '../client/endpoint.ts';
 import { clusterRecordKey } from './keys.ts';
 
-/** Whatever stands there is announced to other nodes, logged and shown. */
+/** Names are validated, because they are gossiped, logged and displayed. */
 const name = z.string().regex(namePattern);
 
-/** Settings as the record and each member's identity hold them; the order of the fields counts. */
+/** Settings as stored in the cluster record and in each identity. The field order matters. */
 export const settingsSchema = z.object({
   flags: z.record(z.string().regex(/^[a-z][a-z0-9-]*$/), name),
   version: z
@@ -54,7 +54,10 @@ const clusterRecordSchema = z.object({
     .exactOptional(),
 });
 
-/** Returns the sizes that a cluster had, or was to have, before it has this one; none: nothing. */
+/**
+ * Returns the cluster's earlier actual and desired sizes, other than `size`. Empty if there are
+ * none.
+ */
 export function withFormer(
   size: number,
   { requiredSize, wantedSize, formerSizes = [] }: Partial<ClusterRecord>,
@@ -65,8 +68,8 @@ export function withFormer(
 }
 
 /**
- * Reads the cluster record. Null while the cluster has none: it was just formed, was not made by
- * e2d, or a client wrote something else there.
+ * Reads the cluster record. Null if there is none: the cluster is new, e2d did not create it, or a
+ * client overwrote the key.
  */
 export async function readClusterRecord(
   endpoint: EtcdEndpoint,
@@ -77,8 +80,8 @@ export async function readClusterRecord(
 }
 
 /**
- * Writes the record once: what is there already stays, and is returned if it is a record. It is
- * read first, for a full database refuses also a write that would not come to pass.
+ * Writes the record unless the key exists, and returns the existing record if it is valid. It reads
+ * first, because a full database rejects even a conditional write that would not run.
  */
 export async function writeClusterRecord(
   endpoint: EtcdEndpoint,
@@ -101,8 +104,8 @@ export async function writeClusterRecord(
 }
 
 /**
- * Writes the record anew when it is gone or something else stands in its place, and returns it.
- * Null while the record stands, and when somebody else wrote there at the same time.
+ * Rewrites the record if it is missing, invalid or `isWrong`, and returns it. Null if the existing
+ * record is fine, or if a concurrent write won.
  */
 export async function renewClusterRecord(
   endpoint: EtcdEndpoint,
@@ -123,15 +126,12 @@ export async function renewClusterRecord(
   return succeeded ? record : null;
 }
 
-/** Returns the text of a record that takes the place of another one of the same cluster. */
+/** Serializes an update of the record, keeping fields that a newer e2d wrote. */
 export function nextRecord(record: ClusterRecord, before = ''): string {
   return JSON.stringify({ ...fieldsOfLater(before, clusterRecordSchema), ...record });
 }
 
-/**
- * Parses a cluster record. Null when the value is something else: that is as good as no record, and
- * is replaced by one.
- */
+/** Parses a cluster record. Null for an invalid value, which counts as missing and is replaced. */
 export function parseClusterRecord({ value }: Pick<KeyValue, 'value'>): ClusterRecord | null {
   const { data } = clusterRecordSchema.safeParse(jsonOrNull(value));
   if (data === undefined) return null;

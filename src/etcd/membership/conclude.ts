@@ -7,8 +7,8 @@ import { releaseLock } from './membership-lock.ts';
 type Deps = Pick<MembershipDeps, 'endpoint' | 'nodeName'>;
 
 /**
- * Writes down that the cluster has the size that was ordered, if it has: while somebody is just
- * being added or removed, he would be one too many, or missing, for good.
+ * Records that the cluster has reached the desired size, if it has. It takes the lock, because a
+ * member that is just being added or removed would leave the size permanently wrong.
  */
 export async function concludeSize(
   deps: Deps,
@@ -24,8 +24,8 @@ export async function concludeSize(
 }
 
 /**
- * Writes down that every member runs with these settings. A member that is just restarting may do
- * so by an order of before.
+ * Records that every member runs with these settings. A member that is just restarting may be doing
+ * so for an earlier request.
  */
 export async function concludeSettings(
   deps: Deps,
@@ -35,7 +35,7 @@ export async function concludeSettings(
   await unlessBusy(deps, signal, (bounds) => writeSettingsReached(deps.endpoint, reached, bounds));
 }
 
-/** Runs `work` under the lock on membership; leaves it for later while somebody else has that. */
+/** Runs `work` under the membership lock. Does nothing if another node holds the lock. */
 async function unlessBusy(
   deps: Deps,
   signal: AbortSignal,

@@ -15,8 +15,8 @@ export interface EtcdCluster {
 }
 
 /**
- * If our member leads, hands the leadership to the healthy voter whose log is furthest, but not to
- * those that are passed by.
+ * If the local member is the leader, transfers leadership to the healthy voter with the longest
+ * log, excluding `passedBy`.
  */
 export async function handOverOwn(
   { own, endpoints }: EtcdCluster,
@@ -35,12 +35,12 @@ export async function handOverOwn(
   return { moved: true };
 }
 
-/** The members of a cluster, and their answers. */
+/** The member list and the members' statuses. */
 export type ClusterSight = MemberList & MemberAnswers;
 
 /**
- * Asks our member for the list, and all on it how they are. Where quorum is lost, or our member is
- * a learner, the list is the one that it knows: that is enough to tell who does not answer.
+ * Gets the member list from the local member, and the status of every member on it. Without quorum,
+ * or on a learner, it uses the local list, which is enough to tell who is unreachable.
  */
 export async function lookAtCluster(
   { own, endpoints }: EtcdCluster,
@@ -53,39 +53,39 @@ export async function lookAtCluster(
   return { ...list, ...(await askMembers(list, endpoints, bounds)) };
 }
 
-/** An order to the leader, by what was seen of the cluster. */
+/** A leadership transfer request, with the observation that it is based on. */
 export interface HandOver {
   readonly seen: ClusterSight;
   readonly from: MemberId;
   readonly to: MemberId;
 }
 
-/** What a majority of the voters said after an order to hand over. */
+/** What a majority of the voters reported after a leadership transfer. */
 export interface HandedOver {
-  /** The leader that it follows; null while it follows none. */
+  /** The leader that the majority follows, or null if there is none. */
   readonly leaderId: MemberId | null;
   /** The longest time for which there may have been no leader. */
   readonly leaderlessMs: number;
-  /** Why the old leader did not do it; null where it did, or has not said. */
+  /** Why the transfer failed. Null if it succeeded or the old leader has not answered yet. */
   readonly fault: Fault | null;
 }
 
-/** raft gives a transfer up after an election time-out, which is a second unless set otherwise. */
+/** raft aborts a transfer after one election timeout, which is one second by default. */
 const orderTimeoutMs = 5_000;
 const watchLimitMs = 10_000;
 const lookTimeoutMs = 500;
 const betweenLooksMs = 5;
 
 /**
- * Has the leader hand over, and resolves once a majority of the voters follows another one, or once
- * that is not to be expected any more. The voters are asked all the while: the old leader itself
- * answers some time after the new one leads.
+ * Transfers leadership, and resolves once a majority of the voters follows a new leader, or the
+ * transfer has failed. It polls the voters, because the old leader answers only some time after the
+ * new one has taken over.
  */
 export async function handOver(
   { seen: { clusterId, members, statuses: before, found }, from, to }: HandOver,
   { own, endpoints, clock, signal }: EtcdCluster & { clock: Timers; signal: AbortSignal },
 ): Promise<HandedOver> {
-  // One that was silent before would hold up every look.
+  // A member that was already unreachable would delay every poll.
   const asked = { clusterId, members: votersOf(members).filter(({ id }) => id in before) };
   const order: { fault: Fault | null } = { fault: null };
   let followedMs = clock.nowMs();
@@ -95,7 +95,7 @@ export async function handOver(
     order.fault = faultOf(problem);
   });
   for (;;) {
-    // Read before the look: the voters may have answered before the leader gave up.
+    // Read before the poll, because the voters may answer before the leader aborts the transfer.
     const { fault } = order;
     const askedMs = clock.nowMs();
     const { statuses } = await askMembers(asked, endpoints, { signal, timeoutMs: lookTimeoutMs });

@@ -2,38 +2,38 @@ import type { MemberId } from '../../../machines/facts.ts';
 
 /** e2d's own keys in etcd. They are volatile: a restore clears them. */
 export const clusterRecordKey = '/_e2d/cluster';
-/** The latest orders about the members of the cluster. */
+/** The latest operator requests about the cluster's members. */
 export const ordersKey = '/_e2d/orders';
-/** What the control files of the store and the cluster last agreed on. */
+/** The spec on which the backup store's control files and the cluster last agreed. */
 export const controlKey = '/_e2d/control';
 export const lockKey = '/_e2d/membership/lock';
 export const changeKey = '/_e2d/membership/change';
-/** A person's word that e2d changes nothing in the cluster; it ends with its lease. */
+/** An operator's request that e2d changes nothing in the cluster. It expires with its lease. */
 export const pauseKey = '/_e2d/pause';
-/** The prefix of what the latest defragmentation of each member was like. */
+/** The prefix for the result of each member's latest defragmentation. */
 export const defragmentationPrefix = '/_e2d/defragmentation/';
-/** The snapshot that the cluster was restored from; the first e2d kept its time there. */
+/** The snapshot that the cluster was restored from. The original e2d stored its time here. */
 export const snapshotMarkerKey = '/_e2d/snapshot';
-/** The plan by which an operator has the running cluster go back. */
+/** The plan for a restore of the running cluster that an operator requested. */
 export const restoreOrderKey = '/_e2d/restore';
-/** The prefix of all of e2d's own keys, the first e2d's too. */
+/** The prefix of all e2d keys, including those of the original e2d. */
 export const volatilePrefix = '/_e2d';
 export const removalsPrefix = '/_e2d/membership/removals/';
-/** Learners that were added within the hour and are no voters yet, by their peer URLs. */
+/** Learners that were added in the last hour and are not yet promoted, by peer URL. */
 export const additionsPrefix = '/_e2d/membership/additions/';
-/** The prefix under which each member's e2d says which user of etcd it is. */
+/** The prefix under which each member's e2d reports its etcd user name. */
 export const e2dUsersPrefix = '/_e2d/users/';
 
-/** The change of authorities that is under way, or the last one. */
+/** The current or most recent CA rotation. */
 export const rotationKey = '/_e2d/pki/rotation';
 /**
- * The prefix of the certificates that were issued in its course, each under the fingerprint of the
+ * The prefix for certificates issued during a CA rotation, each stored under the fingerprint of the
  * certificate that it replaces.
  */
 export const reissuedPrefix = '/_e2d/pki/rotation/certificates/';
 /**
- * The prefix under which each member's e2d reports the authorities that its node trusts, and the
- * certificates that it shows.
+ * The prefix under which each member's e2d reports the CAs that its node trusts and the
+ * certificates that it presents.
  */
 export const pkiNodesPrefix = '/_e2d/pki/nodes/';
 
@@ -41,14 +41,14 @@ export function removalKey(memberId: MemberId): string {
   return `${removalsPrefix}${memberId}`;
 }
 
-/** Returns the prefix of all attempts to add a learner at an address; each has a key of its own. */
+/** Returns the prefix for attempts to add a learner at an address. Each attempt has its own key. */
 export function additionsOf(peerUrl: string): string {
   return `${additionsPrefix}${encodeURIComponent(peerUrl)}/`;
 }
 
 /**
- * Returns the peer URL that a key under `additionsOf` is about; null for a key that e2d did not
- * write: any client may have put it there.
+ * Returns the peer URL of a key under `additionsOf`. Null for a malformed key, which any client
+ * could have written.
  */
 export function addedUrlOf(key: string): string | null {
   try {

@@ -18,34 +18,33 @@ import {
   releaseLock,
 } from './membership-lock.ts';
 
-/** The data and the connections that work on the members of a cluster needs. */
+/** The data and connections needed for work on a cluster's members. */
 export interface ClusterDeps {
-  /** A voter's endpoint: the requests go through it. */
+  /** The endpoint of a voter, which receives all requests. */
   readonly endpoint: EtcdEndpoint;
-  /** The endpoints at which each member is asked, by its own client URLs. */
+  /** The endpoints for querying each member at its own client URLs. */
   readonly endpoints: EndpointPool;
-  /** The other nodes as gossip shows them at the time of the call. */
+  /** Returns the other nodes as gossip currently shows them. */
   readonly peers: () => readonly Peer[];
   /** Reads the free disk space of all nodes, this one included. Only defragmentation uses it. */
   readonly disks?: () => Promise<readonly NodeDisk[]>;
-  /** This node's own; absent where its zone is not known, or does not matter. */
+  /** This node's location. Absent if its zone is unknown or does not matter. */
   readonly place?: Place;
   readonly requiredSize: number;
-  /** Asks the cloud whether the machine of the member of this name was terminated. */
+  /** Asks the cloud whether the named member's machine was terminated. */
   readonly isTerminated?: (name: string, signal: AbortSignal) => Promise<boolean>;
-  /** This node's name: what others read as the holder of the lock. */
+  /** This node's name, which other nodes see as the lock holder. */
   readonly nodeName: string;
-  /** The clock for the time limits of the work. */
   readonly clock: Timers;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The same for a change of the member list. */
+/** Adds what a membership change needs. */
 export interface MembershipDeps extends ClusterDeps {
   readonly policy: MembershipPolicy;
 }
 
-/** The lock, and the bounds of every call made under it. */
+/** The lock, and the signal and timeout for every call made under it. */
 export interface LockedWork<Deps extends ClusterDeps = MembershipDeps> {
   readonly deps: Deps;
   readonly lock: MembershipLock;
@@ -53,23 +52,25 @@ export interface LockedWork<Deps extends ClusterDeps = MembershipDeps> {
 }
 
 /**
- * The longest time that one step may take. A write through a member with a slow disk waits for some
- * syncs, one after the other; etcd itself gives up after seven seconds.
+ * The timeout of one step. A write through a member with a slow disk waits for several consecutive
+ * syncs. etcd's own timeout is seven seconds.
  */
 export const stepTimeoutMs = 8_000;
 
-/** A cluster without a leader is to be noticed, and waited out by the caller, within about this. */
+/**
+ * A missing leader should be detected within about this time, so that the caller can wait for one.
+ */
 export const leaderTimeoutMs = 2_000;
 
-/** Returns the bounds of one such step. */
+/** Returns the signal and timeout for one step. */
 export function boundsOf({ signal }: Pick<ClusterDeps, 'signal'>): LockedWork['bounds'] {
   return { signal: signal ?? new AbortController().signal, timeoutMs: stepTimeoutMs };
 }
 
 const renewEveryMs = 1_500;
-/** A leader whose disk is busy with a change of members answers only after some seconds. */
+/** A leader whose disk is busy with a membership change takes several seconds to answer. */
 const renewAgainAfterMs = 100;
-/** Whoever has not made a change by then gives way to the others. */
+/** A holder that has not finished by then lets the lock go to other nodes. */
 const longestWorkMs = 60_000;
 
 type Failed = ChangeOutcome & { readonly kind: 'failed' };
@@ -79,7 +80,7 @@ const outOfTime = new EtcdFault(
   'The change was not made in the time that its lock allows.',
 );
 
-/** Runs `work` under the cluster's lock on membership, in less time than the lock lasts. */
+/** Runs `work` under the membership lock, and aborts it before the lock can expire. */
 export async function underLock(
   purpose: string,
   deps: MembershipDeps,
@@ -99,25 +100,25 @@ export async function underLock(
   if (acquired.kind === 'failed') return acquired;
   const locked = { deps, lock: acquired.lock, bounds };
   const outcome = await whileHeld(locked, limit, () => work(locked)).catch(failed);
-  // One that cannot be given back ends by itself within seconds.
+  // If the release fails, the lock expires within seconds.
   await releaseLock(deps.endpoint, locked.lock).catch(() => undefined);
   return outcome;
 }
 
-/** Tries once to take the lock; `options` may say how long it is to outlast its holder. */
+/** Tries once to take the lock. `options` can set how long the lock outlives its holder. */
 export async function attemptLock(
   purpose: string,
   { endpoint, nodeName }: Pick<MembershipDeps, 'endpoint' | 'nodeName'>,
   options: Parameters<typeof acquireLock>[2],
 ): Promise<LockAttempt> {
-  // A read ends as soon as a new leader is there; a write to one that was lost waits in vain.
+  // A read completes as soon as there is a new leader, but a write to a lost leader just times out.
   await endpoint.linearizableRead({ ...options, timeoutMs: leaderTimeoutMs });
   return acquireLock(endpoint, { node: nodeName, change: purpose }, options);
 }
 
 /**
- * Runs `work` and renews the lease of its lock meanwhile. Aborts `limit` when the lock is not known
- * to last much longer: what is slower than that could change members at the same time as another.
+ * Runs `work` and keeps renewing the lock's lease. Aborts `limit` when the lock may be about to
+ * expire, because the work could otherwise overlap with another node's membership change.
  */
 async function whileHeld<T>(
   { deps: { endpoint, clock }, lock: { leaseId }, bounds }: LockedWork,
