@@ -9,7 +9,7 @@ interface Topic {
   /** As in `e2d help keys`. */
   readonly word: string;
   readonly title: string;
-  /** The commands, or families of commands, that the first help has a line for. */
+  /** Commands or command groups that get their own line in the top-level help. */
   readonly shown: readonly string[];
   readonly named: readonly string[];
 }
@@ -44,8 +44,8 @@ const topics: readonly Topic[] = [
 const purpose = 'e2d runs highly available etcd clusters: one e2d beside each etcd.';
 
 /**
- * `e2d help`: one screen of 24 lines, the prompt among them, by purpose. A family of commands has
- * one line, and what is needed less often is only named.
+ * Renders `e2d help`, grouped by purpose. It must fit in 24 lines including the prompt, so a
+ * command group gets one line and less common commands are only named.
  */
 export function firstHelp(commands: readonly Command[]): string {
   const lineOf = (name: string) => {
@@ -67,7 +67,7 @@ export function firstHelp(commands: readonly Command[]): string {
   ]);
 }
 
-/** What a line has room for behind the name of a family. */
+/** The columns available after the name of a command group. */
 const roomColumns = 66;
 
 function inRoom(members: readonly string[]): string {
@@ -76,13 +76,13 @@ function inRoom(members: readonly string[]): string {
   return `${all.slice(0, all.lastIndexOf(', ', roomColumns - 5))}, ...`;
 }
 
-/** Returns the commands of a topic; none where there is no such topic. */
+/** Returns the commands of a help topic, or none if the topic does not exist. */
 export function commandsAbout(word: string, commands: readonly Command[]): readonly Command[] {
   const { shown = [], named = [] } = topics.find((topic) => topic.word === word) ?? {};
   return [...shown, ...named].flatMap((name) => commands.filter(({ words }) => words[0] === name));
 }
 
-/** `e2d help snapshot`: the commands of one family, or topic, with an example of each. */
+/** Renders help for a command group or topic, such as `e2d help snapshot`, with examples. */
 export function overview(commands: readonly Command[]): string {
   const width = Math.max(...commands.map(({ words }) => words.join(' ').length));
   return text([
@@ -155,7 +155,7 @@ function flagLines(name: string, option: Option): string[] {
   return [...start, ...rest.map((line) => indent + line)];
 }
 
-/** The purpose of an option, with its default: `address for clients of etcd (default :2379)`. */
+/** Returns an option's help text with its default appended, such as `(default :2379)`. */
 export function withDefault({ kind, help, default: value, defaultNote }: Option): string {
   if (defaultNote !== undefined) return `${help} (default: ${defaultNote})`;
   return value === undefined || kind.placeholder === null ? help : `${help} (default ${value})`;

@@ -11,16 +11,16 @@ import { hostOf } from '../runtime/host-of.ts';
 
 export interface LoadingOptions {
   readonly ask?: AskSource;
-  /** Whether a member waits for the address at which the others know it, where that is missing. */
+  /** Whether a member waits for the address that its peers know, if this machine lacks it. */
   readonly awaitsKnown?: boolean;
 }
 
 /**
- * Loads the configuration of this node. Where nobody names its host, a member stays at the address
- * where the others know it, and a new node takes the one at which the others are told to look for
- * it: the first interface may lead to a network in which all machines have the same address.
- *
- * @throws E2dError as `loadConfig`; `E2D_NOT_READY` also while that address is missing or not told
+ * Loads this node's configuration. Without `--host`, a member keeps the address that its peers
+ * know, and a new node uses the one under which peers discover it. The first interface is not
+ * reliable, because it may be on a network where every machine has the same address.
+ * @throws E2dError as `loadConfig` does, and `E2D_NOT_READY` while that address is missing or
+ * unknown
  */
 export async function loadNodeConfig(
   flags: CommandLine,
@@ -43,11 +43,11 @@ export async function loadNodeConfig(
   const known = await knownHosts(config);
   const [first] = known;
   if (first !== undefined) {
-    // One that was given for its peers alone says nothing of where its clients look for it.
+    // An explicit peer address does not imply the address that clients use.
     if (!isUnspecified(values['peer-addr'].host ?? '0.0.0.0')) return config;
     const here = known.find((host) => own.includes(host));
     if (here !== undefined) return here === config.host ? config : at('identity.json', here);
-    // At boot it may be late. A name says nothing of which address is meant.
+    // At boot, the address may appear late. A DNS name does not identify an address to wait for.
     if (awaitsKnown && isIP(first) !== 0) throw notThere(first);
     return config;
   }
@@ -55,7 +55,7 @@ export async function loadNodeConfig(
   const { findOwnAddress } = await import('../discovery/own-address.ts');
   const found = await findOwnAddress({
     own: [...new Set([config.host, ...own])],
-    // Seeds may be names, which lead to addresses as those of a source do.
+    // Seeds may be DNS names, so they are resolved like any other discovery source.
     methods: [{ name: 'static', argument: seedHosts(values).join() }, ...methods],
     access: { doToken, env: environment.env },
     ask,
@@ -63,9 +63,9 @@ export async function loadNodeConfig(
   return found === null || found === config.host ? config : at('--peer-discovery', found);
 }
 
-/** Returns the hosts at which the others know this member, or may; none for a node that is none. */
+/** Returns the hosts under which peers may know this member. Empty if the node is not a member. */
 async function knownHosts({ stateDir }: NodeConfig): Promise<readonly string[]> {
-  // Whatever is wrong with the file is told by the node itself.
+  // The node itself reports any problem with this file.
   const identity = await readIdentity(stateDir).catch(() => null);
   if (identity === null || (identity.memberId === null && identity.plan === null)) return [];
   const { movedFrom, peerUrl } = identity;

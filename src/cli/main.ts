@@ -6,10 +6,10 @@ import { runCli } from './run-cli.ts';
 process.emitWarning = withoutKnownWarnings(process.emitWarning);
 
 const [, program = '', ...given] = process.argv;
-// A link of that name stands in for etcd-manager's own tool.
+// A symlink with this name replaces etcd-manager-ctl.
 const args = basename(program) === 'etcd-manager-ctl' ? ['ctl', ...given] : given;
 
-// Never process.exit: the process ends when its work has, with nothing left unwritten.
+// Do not call process.exit, which could cut off output. The process exits when its work is done.
 void runCli(args, processTerminal()).then((code) => {
   process.exitCode = code;
 });

@@ -6,8 +6,8 @@ import type { Command, Invocation } from './command.ts';
 type Called = Pick<Invocation, 'command' | 'flags'>;
 
 /**
- * Returns the value of one of the command's own flags, such as `--json`. When it is not given, that
- * is its default, or undefined.
+ * Returns the value of one of the command's own flags, such as `--json`. Falls back to its default,
+ * or undefined.
  */
 export function ownFlag(name: string, { command, flags }: Called): unknown {
   const option = command.flags[name];
@@ -23,8 +23,8 @@ export function isOn(name: string, called: Called): boolean {
 }
 
 /**
- * Returns a sentence for each invalid value of the command's own flags. Options of the node are
- * checked with its configuration.
+ * Returns a message for each invalid value of the command's own flags. Node options are validated
+ * with the configuration instead.
  */
 export function ownFlagProblems(command: Command, given: Invocation['flags']['given']): string[] {
   return given.flatMap(({ option: name, origin, text }) => {
@@ -37,7 +37,7 @@ export function ownFlagProblems(command: Command, given: Invocation['flags']['gi
   });
 }
 
-/** Throws `E2D_BAD_CONFIG` when flags are wrong. For commands that read no configuration. */
+/** Throws `E2D_BAD_CONFIG` if a flag is invalid. For commands that load no configuration. */
 export function refuseBadFlags({ command, flags }: Invocation): void {
   if (flags.problems.length > 0) throw badConfig(flags, helpOf(command));
 }
@@ -47,7 +47,6 @@ export function helpOf({ words }: Command): string {
   return `e2d ${words.join(' ')} --help`;
 }
 
-/** Returns the error for a command that was called the wrong way. */
 export function usageError(problem: string, { command }: Pick<Invocation, 'command'>): E2dError {
   return badConfig({ problems: [problem], warnings: [] }, helpOf(command));
 }

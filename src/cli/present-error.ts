@@ -3,8 +3,8 @@ import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { harmlessLines } from '../errors/shown.ts';
 
 /**
- * Writes an error for a person: one sentence, and on the next line what to do. `verbose` adds its
- * code, its causes and where it was thrown. An error that e2d did not expect is called a defect.
+ * Formats an error for the operator: the message, then the remedy on the next line. `verbose` adds
+ * the code, causes and stack. An unexpected error is reported as a bug in e2d.
  */
 export function presentError(error: unknown, { verbose }: { readonly verbose: boolean }): string {
   const [sentence, remedy] =

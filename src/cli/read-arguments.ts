@@ -15,9 +15,9 @@ interface Flag {
 }
 
 /**
- * Reads `--flag value`, `--flag=value`, `-f value`, `-fvalue`, `-f=value` and switches. Values stay
- * the texts they are (`007` is a name; common parsers make it 7). All problems are found in one
- * pass, where common parsers stop at the first.
+ * Parses `--flag value`, `--flag=value`, `-f value`, `-fvalue`, `-f=value` and switches. Unlike
+ * common parsers, it keeps values as strings (the name `007` must not become 7), and it reports all
+ * problems instead of only the first.
  */
 export function readArguments(
   args: readonly string[],
@@ -44,7 +44,7 @@ export function readArguments(
       problems.push(
         `${shortened(spelling, 80)} is not a flag of this command.${didYouMean(spelling, known.keys())}`,
       );
-      // What follows can only be its value, and must not be taken for an argument.
+      // Skip the unknown flag's value, so that it is not parsed as a positional argument.
       if (inline === undefined && isValue(args[index + 1], known)) index += 1;
       continue;
     }

@@ -10,8 +10,8 @@ import { withUsersOf } from './as-e2d.ts';
 import { badUser } from './issue-user.ts';
 
 /**
- * Names that no new user may have. `backup` is reserved as in the tool that e2d grew from, `e2d` is
- * the name of e2d's own role, and nodes show certificates with the default common names.
+ * Reserved user names. `backup` is reserved as in e2d's predecessor, `e2d` is e2d's own role, and
+ * the default common names belong to the nodes' certificates.
  */
 const taken = new Set(['', 'root', 'backup', 'e2d', ...Object.values(defaultCommonNames)]);
 

@@ -21,7 +21,7 @@ const output = option(choice('json', 'file'), {
 });
 const user: Argument = { name: 'USER', count: 1 };
 
-/** The commands of `e2d etcd` for etcd's users, in the order of help. */
+/** The `e2d etcd` subcommands that manage etcd users, in help order. */
 export const etcdUserCommands: readonly Command[] = [
   {
     words: ['etcd', 'auth'],

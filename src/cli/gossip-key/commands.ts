@@ -9,7 +9,7 @@ const output = option(file, {
   default: 'gossip.key',
 });
 
-/** The family of `e2d gossip-key`, in the order of help. */
+/** The `e2d gossip-key` subcommands, in help order. */
 export const gossipKeyCommands: readonly Command[] = [
   {
     words: ['gossip-key', 'generate'],

@@ -6,8 +6,8 @@ import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 
 /**
- * Writes a key where `--output` says; to standard output only when that is asked for. Throws
- * `E2D_OUTPUT_FILE`, also when the file already exists: nodes may be using it.
+ * Writes a key to `--output`, and to standard output only on request. Throws `E2D_OUTPUT_FILE`. It
+ * never overwrites a file, because nodes may be using that key.
  */
 export async function writeGossipKey(key: GossipKey, invocation: Invocation): Promise<void> {
   const { terminal } = invocation;

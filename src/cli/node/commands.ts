@@ -15,7 +15,7 @@ const asked = {
   yes: option(toggle, { group: 'Output', help: 'do not ask' }),
 };
 
-/** The family of `e2d node`, in the order of help. */
+/** The `e2d node` subcommands, in help order. */
 export const nodeCommands: readonly Command[] = [
   {
     words: ['node', 'leave'],

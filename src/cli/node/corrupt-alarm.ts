@@ -13,11 +13,11 @@ import { compareMembers } from '../../member/compare-members.ts';
 import type { Bounds, Reached } from '../cluster/through-quorum.ts';
 
 /**
- * Returns what it means to replace a member while etcd's alarm `corrupt` stands, as a sentence;
- * null while it does not. Nothing can be ordered of a cluster that refuses every write, so the
- * alarm is taken back first: only where the member can leave at once, for wrong data would spread.
- * Throws `E2D_REPLACEMENT_REFUSED` where it cannot, and `E2D_DATA_AGREES` for a member that does
- * not differ from most, unless it is replaced despite that.
+ * Describes the consequence of replacing a member during etcd's `corrupt` alarm. Returns null if
+ * there is no such alarm. The alarm blocks all writes, including the request, so it must be
+ * disarmed first. That is allowed only if the member can leave immediately, because corrupt data
+ * could spread. Throws `E2D_REPLACEMENT_REFUSED` if it cannot, and `E2D_DATA_AGREES` if the
+ * member's data does not differ from the majority's, unless `isDespiteMajority` is set.
  */
 export async function alarmAtReplacing(
   member: Member,
@@ -34,7 +34,7 @@ export async function alarmAtReplacing(
   return `etcd's alarm corrupt is taken back for it: the cluster takes writes again, and until ${name} has left, whoever reads from it may read wrong data.`;
 }
 
-/** Ends the alarm. etcd may raise it again at its next check, until the member has left. */
+/** Disarms the alarm. etcd may raise it again at each check until the member has left. */
 export async function endCorruptAlarm(etcd: EtcdEndpoint, bounds: Bounds): Promise<void> {
   for (const alarm of await corruptAlarms(etcd, bounds)) await etcd.disarm(alarm, bounds);
 }
@@ -43,7 +43,7 @@ async function corruptAlarms(etcd: EtcdEndpoint, bounds: Bounds) {
   return (await etcd.status(bounds)).alarms.filter(({ kind }) => kind === 'corrupt');
 }
 
-/** S25: a healthy member leaves only while all others are healthy, and nothing is paused. */
+/** S25: a healthy member can leave only if all others are healthy and the cluster is not paused. */
 function refuseLasting(
   member: Member,
   { members, statuses, isPaused }: ClusterSight & { readonly isPaused: boolean },
@@ -60,7 +60,7 @@ function refuseLasting(
   );
 }
 
-/** Whoever joins anew gets the data of the leader. */
+/** Refuses if the leader's data is corrupt too, because a new member copies it. */
 function refuseWrongLeader(
   member: Member,
   { members, statuses }: ClusterSight,

@@ -27,7 +27,7 @@ export function run(invocation: Invocation): Promise<number> {
   return sendAway(invocation);
 }
 
-/** Has a member leave. Its node may join again as a new one, or stands by until it may. */
+/** Asks a member to leave. With `mayReturn`, its node may rejoin as a new member. */
 export async function sendAway(
   invocation: Invocation,
   after: Pick<LeavingMember, 'mayReturn'> = {},
@@ -43,7 +43,7 @@ export async function sendAway(
       if (seen.members.length === 1) throw onlyMember(name);
       const { record, orders } = await readOrders(etcd, bounds);
       const spares = standingBy(known.report, seen.members, record);
-      // Others may have been told to leave as well, and be there still.
+      // Other members may have been asked to leave and still be listed.
       const staying = seen.members.filter((one) => one === member || !isToLeave(one, record));
       terminal.out(`${harmless(outlook(member, { ...seen, members: staying }, spares))}\n`);
       const isDespiteMajority = isOn('despite-majority', invocation);
@@ -71,19 +71,19 @@ export async function sendAway(
         const asked = { by, at: systemClock.wallTime(), seen: { record, orders } };
         const order = { ...asked, member: { id: member.id, name, ...after } };
         await orderDeparture(etcd, order, bounds).catch(async (problem: unknown) => {
-          // Nobody leaves, and the data still differs.
+          // The request failed and the data still differs, so raise the alarm again.
           if (alarm !== null) await etcd.raise({ memberId: member.id, kind: 'corrupt' }, bounds);
           throw problem;
         });
       }
-      // The alarm may come back until the member has left, and would keep it from leaving.
+      // Always wait during an alarm: it may return before the member leaves, and block the removal.
       const isAwaited = isOn('wait', invocation) || alarm !== null;
       if (isAwaited) {
         const keepGoing = alarm === null ? async () => {} : () => endCorruptAlarm(other, bounds);
         const needsMe = alarm !== null;
         const lock = new LockWatch(invocation.terminal.err);
         await untilGone(member, { known, keepGoing, needsMe, lock }, bounds);
-        // A check that had begun before may raise it once more.
+        // A check that was already running may raise the alarm once more.
         await keepGoing().catch(() => undefined);
       }
       const done = isAwaited ? 'has left the cluster' : 'was told to leave';
@@ -121,9 +121,9 @@ function outlook(
 
 interface Watch {
   readonly known: KnownHere;
-  /** Removes what is in the way, again and again. */
+  /** Called on every poll to clear whatever blocks the removal. */
   readonly keepGoing: () => Promise<void>;
-  /** Nobody else does that. */
+  /** True if only this command can clear that blocker. */
   readonly needsMe: boolean;
   readonly lock: LockWatch;
 }
@@ -135,15 +135,15 @@ async function untilGone(
 ): Promise<void> {
   const watch = new OperatorWatch();
   for (;;) {
-    // What fails here is tried again with the next look.
+    // A failure here is retried at the next poll.
     await keepGoing().catch(() => undefined);
     const orders = await Promise.any(asked.map((one) => readOrders(one, bounds))).catch(() => null);
     const found = await Promise.any(asked.map((etcd) => etcd.memberList(bounds))).catch(() => null);
     if (found !== null && !found.members.some(({ id }) => id === member.id)) return;
-    // It was read before the members were: whoever leaves is named in it until then.
+    // The record was read before the member list, so it must name a member that is still leaving.
     const { leaving = [] } = orders?.record ?? { leaving: [member] };
     if (!leaving.some(({ id }) => id === member.id)) throw stays(member);
-    // With a corruption alarm, this command is the operator's help, so it must keep running.
+    // During a corruption alarm, the removal depends on this command, so it must keep running.
     const report = needsMe ? null : await askAgain();
     watch.check(report, unmanagedMember(report, memberName(member)));
     await lock.check(asked, bounds);

@@ -1,4 +1,4 @@
-/** Writes a size for people, who need no exact number: `4.2 MiB`. */
+/** Formats an approximate size, such as `4.2 MiB`. */
 export function sizeInWords(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   const power = bytes < 1 ? 0 : Math.min(units.length - 1, Math.floor(Math.log2(bytes) / 10));
@@ -14,7 +14,7 @@ const units = [
   ['s', 1],
 ] as const;
 
-/** Writes an age by its two largest units: `3h12m`, `12d4h`. A time in the future is `0s` old. */
+/** Formats an age with its two largest units: `3h12m`, `12d4h`. A negative age gives `0s`. */
 export function ageInWords(durationMs: number): string {
   let seconds = Math.max(0, Math.floor(durationMs / 1000));
   const parts: string[] = [];
@@ -28,7 +28,7 @@ export function ageInWords(durationMs: number): string {
   return parts.length === 0 ? '0s' : parts.join('');
 }
 
-/** Writes a number of things: `1 member`, `5 members`. */
+/** Formats a count with its noun: `1 member`, `5 members`. */
 export function countOf(count: number, thing: string): string {
   return `${count} ${thing}${count === 1 ? '' : 's'}`;
 }

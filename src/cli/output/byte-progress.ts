@@ -1,7 +1,7 @@
 import { sizeInWords } from './amounts.ts';
 import type { Terminal } from './terminal.ts';
 
-/** The progress of a piece of work. `totalBytes` is null while it is not known. */
+/** The progress of a task. `totalBytes` is null while it is unknown. */
 export interface Passing {
   readonly what: string;
   readonly doneBytes: number;
@@ -10,21 +10,19 @@ export interface Passing {
 
 export interface ByteProgress {
   show(passing: Passing): void;
-  /** Clears the progress line of a terminal, so that the next output has a line of its own. */
+  /** Clears the progress line on a terminal, so that the next output starts on an empty line. */
   end(): void;
 }
 
 const barCells = 30;
 const plainStepPercent = 25;
-/**
- * The smallest total whose progress is written to a log: less is done before anybody reads of it.
- */
+/** Without a terminal, smaller tasks show no progress, because they finish too quickly. */
 const plainLeastBytes = 8 * 2 ** 20;
 const clearLine = '\r\u001b[K';
 
 /**
- * Shows progress: on a terminal as a line that is redrawn; elsewhere, and only for large work, as a
- * new line at each quarter.
+ * Shows progress. A terminal gets one line that is redrawn. Other outputs get a new line every 25%,
+ * and only for large tasks.
  */
 export function byteProgress(terminal: Pick<Terminal, 'err' | 'errIsTerminal'>): ByteProgress {
   let shown = '';

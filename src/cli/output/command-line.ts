@@ -2,8 +2,8 @@ import { shellWord } from '../../errors/shown.ts';
 import type { Invocation } from '../command.ts';
 
 /**
- * Returns the command line of a call, with further flags: for a person to copy. A secret in it is
- * replaced by `...`.
+ * Returns the current command line with extra flags, for the operator to copy. Secrets are replaced
+ * with `...`.
  */
 export function callWith(
   further: string,

@@ -8,16 +8,15 @@ export interface Question {
   readonly sentence: string;
   /** The word that has to be typed to confirm. */
   readonly word: string;
-  /** The whole command that does the same where nobody can type. */
+  /** The full command that does the same without a prompt. */
   readonly command: string;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
 }
 
 /**
- * Has a person type a word to confirm, so that nothing is done by mistake. Throws `E2D_INTERRUPTED`
- * on Ctrl-C, and `E2D_NOT_CONFIRMED` when something else is typed, or when there is no terminal to
- * ask on.
+ * Asks the operator to type a word as confirmation. Throws `E2D_INTERRUPTED` on Ctrl-C, and
+ * `E2D_NOT_CONFIRMED` if the input differs or there is no terminal.
  */
 export async function confirm(question: Question): Promise<void> {
   const { sentence, word, command, terminal, signal } = question;
@@ -28,13 +27,13 @@ export async function confirm(question: Question): Promise<void> {
     });
   }
   const lines = createInterface({ input: process.stdin, output: process.stderr });
-  // While readline reads the keys, the terminal makes no signal of Ctrl-C.
+  // While readline reads input, Ctrl-C does not raise SIGINT.
   const ctrlC = new AbortController();
   lines.once('SIGINT', () => ctrlC.abort());
   const ended = anySignal([signal, ctrlC.signal]);
   try {
     const asked = lines.question(`${sentence} Type "${word}" to go on: `, { signal: ended });
-    // Ctrl-D is a no like any other.
+    // Ctrl-D counts as "no".
     const typed = await asked.catch(() => '');
     if (ended.aborted) {
       throw new E2dError('Nothing was done.', {

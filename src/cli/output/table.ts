@@ -1,14 +1,13 @@
 import { largest } from '../../../machines/largest.ts';
 import { harmless, shortened } from '../../errors/shown.ts';
 
-/** The longest cell that is shown in full: nothing that e2d or etcd makes is as long. */
+/** Longer cells are truncated. No value from e2d or etcd is this long. */
 const longestCell = 300;
 const gap = '  ';
 
 /**
- * Returns the lines of a table. Columns are as wide as their widest cell, and two spaces apart. A
- * terminal that is narrower gets it without the columns in `spare`: as few of them as it takes, the
- * first ones first.
+ * Returns the lines of a table. Columns are as wide as their widest cell, and two spaces apart. If
+ * the terminal is too narrow, the columns in `spare` are dropped in order until it fits.
  */
 export function table(
   header: readonly string[],

@@ -1,19 +1,19 @@
 import { harmlessOutput } from '../../errors/shown.ts';
 
-/** Where a command writes: answers to `out`, everything else to `err`. */
+/** A command's output streams: results go to `out`, everything else to `err`. */
 export interface Terminal {
   readonly out: (text: string) => void;
   readonly err: (text: string) => void;
   readonly errIsTerminal: boolean;
-  /** Present where the process has nothing else to do than this command, and ends with it. */
+  /** Set if the process runs only this command and exits with it. */
   readonly ownsProcess?: true;
 }
 
 /**
- * Returns this process's own streams. Node writes to files, pipes and terminals synchronously on
- * Linux, so nothing is pending when the process ends by itself. A reader that went away (`e2d ... |
- * head`) is no failure, and neither is a terminal that was closed. Text for a terminal is made
- * harmless, so that it cannot control the terminal; files and programs get it unchanged.
+ * Returns this process's streams. On Linux, Node.js writes to files, pipes and terminals
+ * synchronously, so no output is pending at a normal exit. A closed pipe (`e2d ... | head`) or
+ * terminal is not an error. Text for a terminal is sanitised so that it cannot control the
+ * terminal. Files and pipes get it unchanged.
  */
 export function processTerminal({ stdout, stderr }: Streams = process): Terminal {
   for (const stream of [stdout, stderr]) {
@@ -40,7 +40,7 @@ function writerTo(stream: Stream): (text: string) => void {
   return (text) => void stream.write(stream.isTTY === true ? harmlessOutput(text) : text);
 }
 
-/** Tells whether the reader is gone: a pipe reports that as EPIPE, a terminal as EIO. */
+/** A closed pipe reports EPIPE, and a closed terminal reports EIO. */
 function isReaderGone({ code }: NodeJS.ErrnoException): boolean {
   return code === 'EPIPE' || code === 'EIO';
 }

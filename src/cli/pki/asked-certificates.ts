@@ -7,25 +7,25 @@ import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import { type AuthorityFiles, textFlag } from './session.ts';
 
-/** A pair of files that a node's configuration names, and the authority that is to sign it. */
+/** A certificate and key from the node's configuration, and the CA that should sign it. */
 export interface NodeCertificate extends PairFiles {
   readonly profile: Profile;
   readonly caCertFile: string;
 }
 
 export interface AskedCertificates extends AuthorityFiles {
-  /** The certificates of the node, unless the call names files or a directory. */
+  /** The node's certificates. Empty if the command names files or a directory. */
   readonly ofNode: readonly NodeCertificate[];
-  /** Where others are looked for. */
+  /** The directory to search for other certificates. */
   readonly dir: string;
-  /** Whether a flag or the configuration names the authority: then it must be there. */
+  /** True if a flag or the configuration names the CA, which must then exist. */
   readonly isAuthorityNamed: boolean;
 }
 
 /**
- * Finds the certificates that a command is about. Where the call names neither a file nor a
- * directory, they are those of the node on this machine, as its configuration has them; where it
- * has none, they lie in this directory. Throws as `loadValues` does.
+ * Selects the certificates for a command. If it names no file or directory, they are those in the
+ * local node's configuration, or else those in the current directory. Throws the errors of
+ * `loadValues`.
  */
 export async function askedCertificates(invocation: Invocation): Promise<AskedCertificates> {
   const { command, flags, args } = invocation;

@@ -73,8 +73,8 @@ const dir = option(directory, {
   defaultNote: 'those that the node on this machine shows; without one, this directory',
 });
 /**
- * The flags for the authority, for commands that work on existing certificates: by default it is
- * that of the node, or lies beside them.
+ * CA flags for commands that work on existing certificates. The default is the node's CA, or the
+ * one in the certificates' directory.
  */
 const authorityBeside = {
   'ca-cert': option(file, {
@@ -90,7 +90,7 @@ const authorityBeside = {
 };
 const certificateFiles = { name: 'FILE', isFile: true, many: true, optional: true } as const;
 
-/** The family of `e2d pki`, in the order of help. */
+/** The `e2d pki` subcommands, in help order. */
 export const pkiCommands: readonly Command[] = [
   {
     words: ['pki', 'init'],

@@ -28,9 +28,9 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /**
- * Returns the names and addresses for a certificate. Every machine has the loopback addresses.
- * Clients also call a server "localhost"; in a peer certificate, etcd would look that name up for
- * each connection from an address that the certificate does not list.
+ * Returns the names and addresses for a certificate, including the loopback addresses. Only a
+ * server gets "localhost". In a peer certificate, etcd would resolve that name for every connection
+ * from an address that the certificate does not list.
  */
 function hostsOf(profile: Profile, hosts: readonly string[]): readonly string[] {
   if (profile === 'client') return [];

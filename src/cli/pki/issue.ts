@@ -17,7 +17,7 @@ export async function run(invocation: Invocation): Promise<number> {
     throw usageError('--role is for people and programs: give --profile client.', invocation);
   }
   const name = textFlag('name', invocation);
-  // Without one it would be the name of the nodes' own clients, who may do everything in etcd.
+  // The default name is that of the nodes' own clients, which have full access to etcd.
   if (name === undefined && profile === 'client') {
     throw usageError('--name is needed: to etcd it is the user, and no two share one.', invocation);
   }

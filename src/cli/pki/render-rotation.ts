@@ -27,10 +27,7 @@ export function phaseLine({ phase }: Pick<Rotation, 'phase'>): string {
   return `The change of authorities is ${phases[phase]}.`;
 }
 
-/**
- * Writes a change of authorities for people: for `--status`, and on a terminal while the command
- * runs.
- */
+/** Renders a CA rotation, for `--status` and for live progress on a terminal. */
 export function rotationLines(state: RotationState, now: Date): readonly string[] {
   const { rotation } = state;
   if (rotation === null) {
@@ -42,7 +39,7 @@ export function rotationLines(state: RotationState, now: Date): readonly string[
     standing === null ? '-' : wordsOf(standing.files),
     standing?.etcd == null ? '-' : wordsOf(standing.etcd),
     standing === null ? '-' : wordsOf(standing.certificates),
-    // Once it is over, a member that has told nothing of the last phase holds nobody up.
+    // After the rotation, a member that never reported the last phase no longer blocks it.
     step === 'unheard' && !isUnderWay(rotation.phase) ? steps.done : steps[step],
   ]);
   const header = ['MEMBER', 'FILES TRUST', 'ETCD TRUSTS', 'SHOWS', 'WAITS FOR'];
@@ -58,7 +55,7 @@ export function problemLines({ name, problems }: Pick<MemberProgress, 'name' | '
   return problems.map((problem) => harmless(`${name}: ${problem}`));
 }
 
-/** Returns a change of authorities as JSON data, for programs. */
+/** Returns the state of a CA rotation for `--json`. */
 export function rotationJson(state: RotationState, now: Date) {
   const { rotation, members, reports, reissued } = state;
   const untold = members.map(({ id, name }) => ({
@@ -103,7 +100,7 @@ function authorityLine({ certificate, fingerprint }: Rotation['old']): string {
   return harmless(`"${named?.subject ?? ''}" until ${until}, SHA-256 ${fingerprint}`);
 }
 
-/** `both`, or `new/old` where its parts differ. */
+/** Returns one value such as `both`, or `new/old` if the parts differ. */
 function wordsOf(parts: readonly string[]): string {
   const changed = parts.filter((part) => part !== 'neither' && part !== 'other');
   return [...new Set(changed)].sort().join('/') || 'another';

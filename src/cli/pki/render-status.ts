@@ -5,12 +5,12 @@ import { table } from '../output/table.ts';
 import type { Surveyed } from './survey.ts';
 
 const header = ['FILE', 'NAME', 'USAGE', 'HOSTS', 'EXPIRES', 'LEFT', 'KEY', 'SIGNED BY'];
-/** What a narrow terminal has no room for, the least telling first. */
+/** Columns to drop on a narrow terminal, least important first. */
 const spare = ['KEY', 'SIGNED BY', 'HOSTS', 'USAGE', 'EXPIRES', 'NAME'];
-/** A certificate that expires within this time is pointed out. */
+/** Certificates that expire within this time get a warning. */
 const soonMs = 30 * 86_400_000;
 
-/** Certificates as a table, and what is wrong with them below it. */
+/** Renders certificates as a table, followed by their problems. */
 export function renderCertificates(all: readonly Surveyed[], now: Date): string {
   const folder = commonFolder(all.map(({ file }) => file));
   const rows = all.flatMap(({ file, certificates }) =>
@@ -31,7 +31,7 @@ export function renderCertificates(all: readonly Surveyed[], now: Date): string 
   ].join('\n');
 }
 
-/** Returns the innermost folder that contains all of the files. */
+/** Returns the deepest directory that contains all of the files. */
 function commonFolder([first = '', ...others]: readonly string[]): string {
   let folder = dirname(first);
   const isIn = (file: string) => file.startsWith(folder === sep ? sep : `${folder}${sep}`);
@@ -53,7 +53,7 @@ function row(file: string, one: Certificate, now: Date): readonly string[] {
   ];
 }
 
-/** Returns the same as `renderCertificates`, for programs. */
+/** The JSON form of `renderCertificates`. */
 export function certificatesAsJson(all: readonly Surveyed[]): unknown {
   return {
     files: all.map(({ file, certificates, problems }) => ({

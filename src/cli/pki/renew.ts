@@ -12,7 +12,7 @@ import { ownFlag } from '../own-flags.ts';
 import { type AskedCertificates, askedCertificates } from './asked-certificates.ts';
 import { authorityOf, keyFileBeside, pairIn, readText, tellWritten } from './session.ts';
 
-/** Files to renew, and that of the authority which is to sign. */
+/** A certificate and key to renew, and the certificate of the CA that signs it. */
 interface SignedFiles extends PairFiles {
   readonly caCertFile: string;
 }
@@ -21,7 +21,7 @@ interface Signable extends SignedFiles {
   readonly authority: Authority;
 }
 
-/** Issues all certificates before it writes one: when one cannot be renewed, nothing changes. */
+/** Issues all certificates before writing any, so that nothing changes if one of them fails. */
 export async function run(invocation: Invocation): Promise<number> {
   const asked = await askedCertificates(invocation);
   const files = await filesToRenew(invocation, asked);
@@ -45,8 +45,8 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /**
- * Opens the authority of each certificate. Members may have one of their own: those that the key at
- * hand cannot sign are left out, with a warning. Rejects when these are all.
+ * Opens the CA of each certificate. Peers may use a separate CA, so certificates that the given key
+ * cannot sign are skipped with a warning. Rejects if all are skipped.
  */
 async function withAuthorities(
   files: readonly SignedFiles[],
@@ -89,8 +89,8 @@ async function renew(
 }
 
 /**
- * Returns the key files that several certificates have, under whatever names. Such a key stays: a
- * new one would fit only the certificate that is written last.
+ * Returns the key files that several certificates share, even through symlinks. Such a key is kept,
+ * because a new one would match only the certificate that is written last.
  */
 async function sharedKeyFiles(pairs: readonly PairFiles[]): Promise<ReadonlySet<string>> {
   const paths = pairs.map(({ keyFile }) => keyFile);
@@ -99,7 +99,7 @@ async function sharedKeyFiles(pairs: readonly PairFiles[]): Promise<ReadonlySet<
 }
 
 /**
- * Returns the files that are named, or else those of the node, or of `e2d pki gencerts` in the
+ * Returns the named files, or else the node's, or else those that `e2d pki gencerts` writes to the
  * directory.
  */
 async function filesToRenew(

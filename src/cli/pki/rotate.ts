@@ -69,7 +69,7 @@ interface RotationParts {
 
 type Outcome = 'begun' | 'goes-on' | 'over';
 
-/** Carries the change of authorities on until this command has nothing left to do. */
+/** Advances the CA rotation until this command has nothing left to do. */
 async function carryOut(parts: RotationParts): Promise<RotationState> {
   const { etcd, progress, session, invocation } = parts;
   let hasBegun = false;
@@ -90,8 +90,8 @@ async function carryOut(parts: RotationParts): Promise<RotationState> {
 }
 
 /**
- * Throws `E2D_ROTATION_REFUSED` when `--drop-old` comes too early: clients get their certificates
- * between the phases, and one flag must not skip that.
+ * Throws `E2D_ROTATION_REFUSED` if `--drop-old` is given too early. Clients need new certificates
+ * between the phases, and a single flag must not skip that step.
  */
 function refuseEarlyDrop(state: RotationState, authority: Authority | null): void {
   const { rotation } = state;
@@ -122,7 +122,7 @@ async function step(
   }
   const carrying = { endpoint, now, bounds, mayDropOld: isOn('drop-old', invocation) };
   const isOfOther = isAnother(authority, rotation);
-  // Whoever called it off meanwhile has not asked for another one.
+  // If another operator aborted the rotation meanwhile, do not start a new one.
   const isCalledOff = rotation?.phase === 'abort' || (hasBegun && rotation?.phase === 'aborted');
   if (!isAbort && isCalledOff) throw calledOff();
   if (authority !== null && old !== null && (rotation === null || isEnded(rotation, isOfOther))) {
@@ -145,14 +145,14 @@ const held =
   'Every member shows certificates of the new authority. Give every client of the cluster one, ' +
   'too, and then run it again with --drop-old: who shows one of the old authority is refused then.';
 
-/** Tells whether an authority is given, and is not the one that the change brings. */
+/** Checks whether a CA is given and differs from the rotation's new CA. */
 function isAnother(authority: Authority | null, rotation: Rotation | null): boolean {
   return authority !== null && fingerprintOf(authority) !== rotation?.new.fingerprint;
 }
 
 /**
- * Tells whether a change of authorities is over, so that another one may begin. A change that is
- * done counts only when another authority is given: without one, the command still reports it.
+ * Checks whether a rotation is over, so that a new one may start. A completed rotation counts only
+ * if a different CA is given. Otherwise the command just reports it.
  */
 function isEnded({ phase }: Rotation, isOfOther: boolean): boolean {
   return phase === 'aborted' || (phase === 'done' && isOfOther);
@@ -194,8 +194,8 @@ async function newAuthority(
 }
 
 /**
- * Returns the old authority with its key: the one that is named, or the only one of `--ca-cert`
- * that is not the new one.
+ * Returns the old CA with its key: the one named by a flag, or else the only one in `--ca-cert`
+ * that is not the new CA.
  */
 async function oldAuthority(
   invocation: Invocation,

@@ -6,14 +6,13 @@ import { newsOf, phaseLine, rotationLines } from './render-rotation.ts';
 
 const csi = '\u001b[';
 /**
- * The codes that turn line wrapping off and on: a line that wraps takes two rows, and could not be
- * drawn over.
+ * Escape codes that turn line wrapping off and on. A wrapped line takes two rows, which would break
+ * redrawing.
  */
 const [noWrap, wrap] = [`${csi}?7l`, `${csi}?7h`];
 
 /**
- * Shows the progress of a change of authorities: on a terminal as a table that is redrawn,
- * elsewhere as a line for each change.
+ * Shows the progress of a CA rotation: a live table on a terminal, otherwise one line per change.
  */
 export class RotationProgress {
   readonly #terminal: Terminal;
@@ -42,13 +41,13 @@ export class RotationProgress {
     this.#members = members;
   }
 
-  /** Writes a line that stays: the table is drawn anew below it. */
+  /** Prints a permanent line. The table is then redrawn below it. */
   say(line: string): void {
     this.#drawn = '';
     this.#terminal.err(`${line}\n`);
   }
 
-  /** Writes a problem only once, until the cluster has answered again. */
+  /** Prints a problem, and suppresses repeats until the cluster answers again. */
   trouble(sentence: string): void {
     if (sentence === this.#trouble) return;
     this.#trouble = sentence;

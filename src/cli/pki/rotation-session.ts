@@ -30,9 +30,8 @@ interface RotationEtcdParts {
 }
 
 /**
- * The connection to the cluster while its authorities are changed. Meanwhile the etcd of this node
- * is restarted, the certificates that it shows and accepts change, and so do the files of this
- * machine.
+ * A connection to the cluster that survives a CA rotation. During the rotation, this node's etcd
+ * restarts, and the certificates that it presents and accepts change, as do the local files.
  */
 export class RotationEtcd {
   readonly #tls: TlsFiles;
@@ -52,7 +51,7 @@ export class RotationEtcd {
     this.#pool = createEndpointPool({ tls: () => this.#shown });
   }
 
-  /** Rejects with `E2D_ROTATION_REFUSED` where the node speaks no TLS, or as `checkClientTls`. */
+  /** Rejects with `E2D_ROTATION_REFUSED` if the node has no TLS, or as `checkClientTls` does. */
   static async open(
     { tls, urls }: Pick<NodeConfig, 'tls' | 'urls'>,
     parts: RotationEtcdParts,
@@ -62,7 +61,7 @@ export class RotationEtcd {
     return new RotationEtcd(tls, urls.clientAdvertise, parts);
   }
 
-  /** Asks one member after the other, this node's own first, until one answers or it is aborted. */
+  /** Tries each member in turn, this node's first, until one answers or the signal aborts. */
   async state(): Promise<Asked> {
     const { signal, onTrouble } = this.#parts;
     const bounds = { signal, timeoutMs: 3_000 };
@@ -97,7 +96,7 @@ export class RotationEtcd {
     this.#pool.keepOnly(this.#urls);
   }
 
-  /** Reads the certificates again. Connections are made anew only when there are others to show. */
+  /** Reloads the certificates. Connections are reopened only if they have changed. */
   async #show(): Promise<void> {
     const { tls } = await endpointTls(this.#tls);
     if (tls?.ca === undefined || tls.certificate === undefined || tls.key === undefined) return;
@@ -113,9 +112,8 @@ export class RotationEtcd {
   }
 
   /**
-   * Returns the certificate to show to etcd. On a machine without a node, nothing replaces the old
-   * certificate in the files. With the new authority's key at hand, it is reissued here all the
-   * same.
+   * Returns the client certificate to present to etcd. On a machine without a node, nothing updates
+   * the certificate file, so it is reissued in memory if the new CA's key is available.
    */
   #ownCertificate(certificate: Buffer): Buffer {
     const { authority } = this.#parts;
@@ -138,7 +136,7 @@ function isSame(shown: EndpointTls, before: EndpointTls): boolean {
   );
 }
 
-/** Tells whether a fault passes with time: etcd restarts, has no leader, or a file is replaced. */
+/** Checks whether an error is transient, as during a restart, an election or a file replacement. */
 function isPassing({ code }: EtcdFault): boolean {
   return ['unavailable', 'deadline', 'no-leader', 'learner-refuses', 'unknown'].includes(code);
 }

@@ -10,7 +10,7 @@ import type { Invocation } from '../command.ts';
 import { callWith } from '../output/command-line.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 
-/** The longest file that is read, in bytes: far longer than a chain of certificates. */
+/** The file size limit in bytes, far above that of any certificate chain. */
 const longestFile = 1024 * 1024;
 const soonMs = 365 * 86_400_000;
 
@@ -20,8 +20,8 @@ export interface AuthorityFiles {
 }
 
 /**
- * Returns the files of the authority for commands that make it or issue with it: those that flags
- * name, or else `ca.crt` and `ca.key` in this directory.
+ * Returns the CA files for commands that create or use a CA. They default to `ca.crt` and `ca.key`
+ * in the current directory.
  */
 export function authorityFiles(invocation: Invocation): AuthorityFiles {
   return {
@@ -62,7 +62,7 @@ export interface Order extends Pick<IssueOptions, 'profile' | 'commonName' | 'or
   readonly files: PairFiles;
 }
 
-/** Issues all certificates that are ordered, and only then writes them: everything or nothing. */
+/** Issues all requested certificates before writing any, so that a failure writes nothing. */
 export async function issueAndWrite(
   orders: readonly Order[],
   invocation: Invocation,
@@ -94,16 +94,15 @@ export function hostsFlag(invocation: Invocation): readonly string[] {
   return Array.isArray(hosts) ? hosts.map(String) : [];
 }
 
-/** A certificate that was written, for people and programs. */
 export interface Written extends PairFiles {
   readonly notAfter: Date;
   readonly isCutShort: boolean;
 }
 
 /**
- * Reports the certificates that were written, and warns when one ends earlier than asked for, with
- * its authority. With the default lifetime, it warns only when the authority ends within a year: by
- * default, a new authority and its certificates end together.
+ * Reports the certificates written, and warns if the CA's expiry shortened their lifetime. With the
+ * default lifetime, it warns only if the CA expires within a year, because by default a new CA and
+ * its certificates expire together.
  */
 export function tellWritten(all: readonly Written[], told: Invocation) {
   const { terminal, flags } = told;
@@ -132,12 +131,14 @@ export function tellWritten(all: readonly Written[], told: Invocation) {
   terminal.out(lines.join(''));
 }
 
-/** `server.crt` and `server.key`. */
+/** Returns a pair of paths such as `server.crt` and `server.key`. */
 export function pairIn(dir: string, name: string): PairFiles {
   return { certFile: join(dir, `${name}.crt`), keyFile: join(dir, `${name}.key`) };
 }
 
-/** Finds the key of a certificate: `a.key` beside `a.crt`, or `a-key.pem` beside `a.pem`. */
+/**
+ * Finds a certificate's key in the same directory: `a.key` for `a.crt`, `a-key.pem` for `a.pem`.
+ */
 export async function keyFileBeside(certFile: string): Promise<string | undefined> {
   const stem = certFile.replace(/\.[^./]*$/, '');
   for (const path of [`${stem}.key`, `${stem}-key.pem`]) {

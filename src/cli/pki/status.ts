@@ -26,7 +26,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return all.some(({ problems }) => problems.length > 0) ? 1 : 0;
 }
 
-/** Surveys what a node shows and trusts, each by the authority that its configuration names. */
+/** Checks a node's certificates and CAs, each against the CA that its configuration names. */
 async function ofNode(
   { ofNode: pairs }: AskedCertificates,
   now: Date,

@@ -8,7 +8,7 @@ import { type Profile, profiles } from '../../pki/profiles.ts';
 import { type Certificate, readCertificates } from '../../pki/read-certificates.ts';
 import { keyFileBeside, readText } from './session.ts';
 
-/** A file, the certificates in it, and what is wrong: whole sentences. */
+/** A file, its certificates, and its problems as full sentences. */
 export interface Surveyed {
   readonly file: string;
   readonly certificates: readonly Certificate[];
@@ -16,12 +16,12 @@ export interface Surveyed {
 }
 
 export interface SurveyOptions {
-  /** The trusted authorities; without them, it is not known which certificates are trusted. */
+  /** The trusted CAs. Without them, the issuer is not checked. */
   readonly authorities: PemFile | undefined;
   readonly now: Date;
-  /** What it is for, where that is known; else its name says so, as in `peer.crt`. */
+  /** The certificate's purpose. If absent, it is taken from the file name, as in `peer.crt`. */
   readonly profile?: Profile;
-  /** Its key, where that is known; else it is looked for beside it. */
+  /** The key file. If absent, it is looked for next to the certificate. */
   readonly keyFile?: string;
 }
 
@@ -31,7 +31,7 @@ const purposesOf: Readonly<Record<Profile, readonly Purpose[]>> = {
   client: ['client'],
 };
 
-/** The files of a directory that may hold certificates, in the order of their names. */
+/** Returns the files in a directory that contain certificates, sorted by name. */
 export async function certificateFilesIn(dir: string): Promise<readonly string[]> {
   const names = (await readdir(dir)).filter((name) => /\.(crt|cert|pem)$/.test(name)).sort();
   const paths = names.map((name) => join(dir, name));
@@ -39,7 +39,7 @@ export async function certificateFilesIn(dir: string): Promise<readonly string[]
   return paths.filter((_, at) => texts[at]?.includes('-----BEGIN CERTIFICATE-----'));
 }
 
-/** Reads and judges one file. A key that lies beside it is judged with it. */
+/** Reads and checks one certificate file, together with its key if that is next to it. */
 export async function survey(given: string, options: SurveyOptions): Promise<Surveyed> {
   const file = resolve(given);
   try {
@@ -71,8 +71,8 @@ function leafProblems(certificate: PemFile, { key, authorities, now, ...options 
 }
 
 /**
- * Returns the problems of a file of authorities. Each authority is judged by itself: while
- * authorities are changed, the old one may expire.
+ * Returns the problems of a CA bundle. Each CA is checked separately, because the old one may
+ * expire during a rotation.
  */
 function authorityProblems(file: PemFile, { certificates, key, now }: Judging): string[] {
   const bundle = examineAuthorities(file);

@@ -3,22 +3,22 @@ import { inSeries } from '../../../machines/in-series.ts';
 import { withoutValuesOf } from '../../config/redact.ts';
 import { shellWord } from '../../errors/shown.ts';
 
-/** An etcd as it runs, for a unit that starts it in the same way. */
+/** How an etcd is running, so that a systemd unit can start it the same way. */
 export interface RunningAs {
   readonly name: string;
   readonly dataDir: string;
-  /** The path of its program, and its arguments. */
+  /** The path of its binary. `args` are its arguments. */
   readonly program: string;
   readonly args: readonly string[];
-  /** Its own variables, as `NAME=value`. */
+  /** Its `ETCD_*` environment variables, as `NAME=value`. */
   readonly variables: readonly string[];
   readonly uid: number;
   readonly gid: number;
 }
 
 /**
- * Returns a unit of systemd for an etcd. Started while another etcd runs on the data, it waits for
- * the end of that one, and takes its place: so nothing has to be restarted for it.
+ * Returns a systemd unit for an etcd. If another etcd is using the data, the unit waits for it to
+ * exit and then takes over, so no restart is needed.
  */
 export function etcdUnit(etcd: RunningAs): string {
   const { name, dataDir, program, args, variables, uid, gid } = etcd;
@@ -56,8 +56,8 @@ WantedBy=multi-user.target
 }
 
 /**
- * Returns the command line that starts an etcd as it ran, without what may be secret (S20): of its
- * variables the names, and `***` for values of its extra flags.
+ * Returns the command that starts etcd as it ran, without secrets (S20). Variables appear by name
+ * only, and the values of extra flags become `***`.
  */
 export function commandOf(
   { program, args, variables, uid }: RunningAs,
@@ -73,7 +73,7 @@ export function commandOf(
   return `this command, as user ${uid}${also.join('')}:\n     ${line}`;
 }
 
-/** Writes a word so that systemd takes it as it is. */
+/** Quotes a word so that systemd reads it literally. */
 function quoted(word: string): string {
   const plain = word.replaceAll('%', '%%').replaceAll('$', '$$$$');
   return /^[\w@%+=:,./~$-]+$/.test(plain) ? plain : `"${plain.replaceAll(/["\\]/g, '\\$&')}"`;

@@ -21,20 +21,20 @@ import { commandOf, etcdUnit, type RunningAs } from './etcd-unit.ts';
 import { endE2d, runningAs, startUnit, unitPath } from './steps.ts';
 import { refused, refuseReturn, returnToKubelet } from './to-kubelet.ts';
 
-/** What is to become of the etcd of this node once e2d has left it. */
+/** How this node's etcd will run after e2d releases it. */
 interface Release {
   readonly etcd: RunningAs;
   readonly config: NodeConfig;
   readonly report: StatusReport | null;
   /** The service that runs e2d, if any. */
   readonly service: string | null;
-  /** The unit that is to run etcd; null where systemd does not run this machine. */
+  /** The unit that will run etcd, or null if this machine does not use systemd. */
   readonly unit: string | null;
-  /** The manifest by which the kubelet ran it before, if it is to do so again. */
+  /** The static pod manifest to restore, if the kubelet is to run etcd again. */
   readonly manifest: string | null;
 }
 
-/** Leaves the etcd of this machine to others: it goes on, and e2d ends for good. */
+/** Runs `e2d release`: stops e2d permanently and leaves etcd running. */
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const { terminal } = invocation;
@@ -105,10 +105,10 @@ async function planRelease(invocation: Invocation, session: Session): Promise<Re
   };
 }
 
-/** An e2d that has just been released is missed in gossip only after some seconds. */
+/** Gossip takes some seconds to notice that a released e2d is gone. */
 const missedWithinMs = 20_000;
 
-/** Throws `E2D_ADOPT_REFUSED` while others have an e2d: they need its keys. */
+/** Throws `E2D_ADOPT_REFUSED` while e2d runs on other nodes, because they need its keys in etcd. */
 async function refuseBesideOthers(
   { config, report }: Release,
   invocation: Invocation,

@@ -7,7 +7,7 @@ import { identifyProcess, isSameProcessAlive, readCommandLine } from '../../etcd
 import { systemctl } from '../systemd/systemctl.ts';
 import type { RunningAs } from './etcd-unit.ts';
 
-/** Returns how an etcd runs; null where it has ended. */
+/** Returns how an etcd is running, or null if it has exited. */
 export async function runningAs(record: EtcdPidFile): Promise<RunningAs | null> {
   const { pid, exe: program, name, dataDir } = record;
   const [, ...args] = (await readCommandLine(pid)) ?? [];
@@ -19,8 +19,8 @@ export async function runningAs(record: EtcdPidFile): Promise<RunningAs | null> 
 }
 
 /**
- * Ends e2d for good and leaves its etcd alone, as a crash does (S16): an orderly stop would end it,
- * too. Resolves once the process is gone.
+ * Kills e2d and disables its service. As in a crash, etcd keeps running (S16), whereas a graceful
+ * stop would stop it too. Resolves once the process is gone.
  */
 export async function endE2d(
   { unit, pid }: { readonly unit: string | null; readonly pid: number | null },
@@ -45,16 +45,13 @@ export function unitPath(unit: string): string {
   return `/etc/systemd/system/${unit}.service`;
 }
 
-/**
- * Writes the unit that runs etcd from now on, and starts it. One of before that lies there is kept
- * beside it.
- */
+/** Writes and starts the unit that runs etcd from now on. An existing unit file is backed up. */
 export async function startUnit(unit: string, text: string, signal: AbortSignal): Promise<void> {
   const path = unitPath(unit);
   const before = await readFile(path, 'utf8').catch(() => text);
   if (before !== text) await rename(path, `${path}.before-release`);
   await writeFileAtomically(path, text);
-  // Flags may be secrets, and systemd reads it as root.
+  // Flags may contain secrets, and systemd reads the file as root.
   await chmod(path, 0o600);
   await systemctl(['daemon-reload'], signal);
   await systemctl(['enable', unit], signal);

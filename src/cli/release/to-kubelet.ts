@@ -15,18 +15,18 @@ import {
 } from '../adopt/take-over.ts';
 import { systemctl } from '../systemd/systemctl.ts';
 
-/** An etcd that the kubelet is to start again. */
+/** An etcd that is being handed back to the kubelet. */
 export interface ReturningEtcd {
   readonly name: string;
-  /** The place of its manifest, which "e2d adopt" has taken from there. */
+  /** The original path of its manifest, from which "e2d adopt" moved it. */
   readonly manifest: string;
   /** The service that runs e2d, if any. */
   readonly service: string | null;
 }
 
 /**
- * Throws `E2D_ADOPT_REFUSED` where the kubelet could not start this etcd again, or the others could
- * not do without it meanwhile (S14, S23).
+ * Throws `E2D_ADOPT_REFUSED` if the kubelet could not start this etcd, or if the cluster cannot
+ * spare the member during the restart (S14, S23).
  */
 export async function refuseReturn(
   { name, manifest, service }: ReturningEtcd,
@@ -50,7 +50,7 @@ export async function refuseReturn(
   const { version } = await cluster.own.status({ signal, timeoutMs: 5_000 });
   const seen = await lookAtCluster(cluster, signal);
   const members = Object.values(seen.statuses).flatMap((status) => status?.version ?? []);
-  // An etcd-manager has several at hand, and takes the one that fits.
+  // etcd-manager's manifest lists several versions, and it picks the matching one.
   const named = [...text.matchAll(/\betcd:v?(\d+\.\d+\.\d+)/g)].map(([, one = '']) => one);
   const misfits = named.map((one) => misfitOfMember(one, version, members));
   const [misfit = null] = misfits;
@@ -63,7 +63,7 @@ export async function refuseReturn(
   refuseWithoutMargin(name, seen);
 }
 
-/** Ends e2d with its etcd, and resolves once the kubelet has started that again. */
+/** Stops e2d and its etcd, and waits until the kubelet has started etcd again. */
 export async function returnToKubelet(
   { name, manifest, service }: ReturningEtcd,
   cluster: EtcdCluster,
@@ -90,7 +90,7 @@ export async function returnToKubelet(
   });
 }
 
-/** Returns the refusal to leave an etcd to others. */
+/** Returns the error for a refused release. */
 export function refused(sentence: string, remedy: string): E2dError {
   return new E2dError(sentence, { code: 'E2D_ADOPT_REFUSED', remedy });
 }

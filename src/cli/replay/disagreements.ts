@@ -4,12 +4,12 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { Disagreement } from '../../journal/replay/disagreements.ts';
 import type { Instant } from '../../journal/replay/timeline.ts';
 
-/** Tells whether an entry was recorded by an e2d that only observed. */
+/** Checks whether an entry was recorded in observe mode. */
 export function isOfShadow({ header }: Instant): boolean {
   return header.config['observes'] === true;
 }
 
-/** Returns the error for the log of an e2d that had nobody to disagree with. */
+/** Returns the error for a log that was not recorded in observe mode. */
 export function actsItself({ run }: Instant): E2dError {
   return new E2dError(`The log of ${run.label} is of an e2d that acted itself.`, {
     code: 'E2D_LOG_FOREIGN',
@@ -24,7 +24,7 @@ interface Looked {
   readonly lastMs: number;
 }
 
-/** Tells the disagreements in sentences, day by day, and how often there was none. */
+/** Describes the disagreements day by day, and how often both managers agreed. */
 export function disagreementLines(
   all: readonly Disagreement[],
   { alike, firstMs, lastMs }: Looked,
@@ -39,7 +39,7 @@ export function disagreementLines(
   ];
 }
 
-/** The same, for a program. */
+/** The JSON form of one disagreement. */
 export function disagreementRecord(one: Disagreement): object {
   const time = new Date(one.atMs).toISOString();
   if (one.kind === 'deed') return { time, other: one.words, e2d: one.instead };

@@ -3,7 +3,7 @@ import { option } from '../../config/option.ts';
 import { whichNode } from '../common-flags.ts';
 import { moment } from './moment.ts';
 
-/** A switch that may be given a file: `--svg`, `--svg=now.svg`. */
+/** A switch with an optional file: `--svg` or `--svg=now.svg`. */
 const svgSwitch: Kind<string> = { ...text, placeholder: null };
 const assignment: Kind<string> = {
   allowed: 'KEY=VALUE, such as health-check-timeout=1m',

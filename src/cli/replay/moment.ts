@@ -3,17 +3,17 @@ import type { Kind } from '../../config/kinds.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Instant, Timeline } from '../../journal/replay/timeline.ts';
 
-/** A place on the time line, as a person wrote it. */
+/** A position on the timeline, as the user wrote it. */
 export type Moment =
-  /** An entry, of the run with this label; null where there is but one run. */
+  /** An entry of the run with this label. The label may be null if there is only one run. */
   | { readonly kind: 'entry'; readonly label: string | null; readonly seq: number }
   | { readonly kind: 'wall'; readonly wallMs: number }
-  /** Milliseconds of the day, in UTC. */
+  /** Milliseconds since midnight, in UTC. */
   | { readonly kind: 'clock'; readonly dayMs: number }
   /** Milliseconds since the log's first entry. */
   | { readonly kind: 'offset'; readonly offsetMs: number };
 
-/** The same, on the time line of the logs at hand. */
+/** A `Moment` resolved against the timeline of the loaded logs. */
 export type Place = { readonly label: string; readonly seq: number } | { readonly wallMs: number };
 
 export const moment: Kind<Moment> = {
@@ -49,7 +49,7 @@ function parseMoment(text: string): Moment | undefined {
   return offsetMs === undefined ? undefined : { kind: 'offset', offsetMs };
 }
 
-/** @throws E2dError `E2D_NO_SUCH_ENTRY` for an entry of no run, or of more than one. */
+/** @throws E2dError `E2D_NO_SUCH_ENTRY` if the entry matches no run, or more than one. */
 export function placeOf(wanted: Moment, { runs, beginsAtMs }: Timeline): Place {
   const startMs = beginsAtMs ?? 0;
   switch (wanted.kind) {
@@ -59,7 +59,7 @@ export function placeOf(wanted: Moment, { runs, beginsAtMs }: Timeline): Place {
       return { wallMs: startMs + wanted.offsetMs };
     case 'clock': {
       const wallMs = startMs - (startMs % dayMs) + wanted.dayMs;
-      // A clock time before the log's start can only be the next day's.
+      // A time of day before the log's start must refer to the next day.
       return { wallMs: wallMs < startMs - (startMs % 1000) ? wallMs + dayMs : wallMs };
     }
     case 'entry': {

@@ -1,6 +1,6 @@
 const chunkCharacters = 64 * 1024;
 
-/** Gathers lines, and writes many of them at once. */
+/** Buffers lines and writes them in batches. */
 export function chunked(out: (text: string) => void): {
   readonly add: (line: string) => void;
   readonly end: () => void;

@@ -10,10 +10,10 @@ export interface PassOptions {
   readonly until: Place | undefined;
   /**
    * Called for each entry from `from` on. `folded` is the replayed entry, or null if it could not
-   * be replayed. `before` is the recorded state before the entry, null where the run begins.
+   * be replayed. `before` is the recorded state before the entry, or null at the start of a run.
    */
   readonly visit?: (instant: Instant, folded: Folded | null, before: string | null) => void;
-  /** Called after each entry; returns true when enough was seen. */
+  /** Called after each entry. Return true to stop. */
   readonly isOver?: () => boolean;
   /** Called for every entry, with the number of entries so far. */
   readonly onProgress?: (entries: number) => void;
@@ -43,8 +43,8 @@ interface OpenRun {
 }
 
 /**
- * Reads the time line once and replays every run on it.
- * @throws E2dError `E2D_NO_SUCH_ENTRY` when `from` or `until` is not there, and as reading does.
+ * Reads the timeline once and replays every run on it.
+ * @throws E2dError `E2D_NO_SUCH_ENTRY` if `from` or `until` does not exist, and any read error.
  */
 export async function passOver(
   { instants }: Timeline,
@@ -90,8 +90,8 @@ function verdictsOf(open: ReadonlyMap<NamedRun, OpenRun>): readonly RunVerdict[]
 }
 
 /**
- * Returns the recorded state before the first entry at hand, by the checkpoint of its segment.
- * Returns null when there is none.
+ * Returns the recorded state before the first available entry, from its segment's checkpoint.
+ * Returns null if there is none.
  */
 function checkpointState({ header, entry }: Instant): string | null {
   const { checkpoint } = header;

@@ -7,7 +7,7 @@ import { ownCharts } from '../../visualize/own-charts.ts';
 import { type Subject, subjectsOf } from '../../visualize/views.ts';
 import { renderPicture, subjectNamed } from '../inspect/picture.ts';
 
-/** Throws `E2D_BAD_CONFIG` when the logs are of several nodes: a picture shows only one. */
+/** Throws `E2D_BAD_CONFIG` if the logs come from several nodes, because a picture shows one. */
 export function refuseSeveralNodes({ runs }: Timeline): void {
   const nodes = [...new Set(runs.map(({ node }) => node))];
   if (nodes.length < 2) return;
@@ -26,7 +26,7 @@ export function chartThatMoved(before: string, after: string): Subject {
   return moved ?? subjectNamed('node');
 }
 
-/** Draws a chart and marks the states that were active at that entry, as the log says. */
+/** Draws a chart and marks the states that the log records as active at that entry. */
 export async function pictureAt(
   format: 'mermaid' | 'svg',
   subject: Subject,

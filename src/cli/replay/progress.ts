@@ -1,15 +1,15 @@
 import type { Terminal } from '../output/terminal.ts';
 
-/** A line on a terminal's standard error that counts entries, once the work takes a while. */
+/** An entry counter on the terminal's standard error. It appears only if the replay is slow. */
 export interface ReplayProgress {
   readonly count: (entries: number) => void;
-  /** Takes the line away. */
+  /** Clears the line. */
   readonly end: () => void;
 }
 
 const quietMs = 500;
 const everyMs = 200;
-/** The number of entries between two looks at the clock. */
+/** The number of entries between two reads of the clock. */
 const everyEntries = 1_000;
 
 export function replayProgress(terminal: Terminal, isWanted: boolean): ReplayProgress {

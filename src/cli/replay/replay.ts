@@ -47,7 +47,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return verdicts.some(({ divergence }) => divergence !== null) ? 1 : 0;
 }
 
-/** Returns the folder of what the node on this machine has recorded. Throws as `loadValues`. */
+/** Returns the local node's event log directory. Throws the errors of `loadValues`. */
 async function ownRecording({ command, flags }: Invocation): Promise<string> {
   const environment = thisMachine();
   const values = await loadValues({ help: helpOf(command), flags }, environment);

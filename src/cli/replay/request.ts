@@ -8,7 +8,7 @@ import { replayFlags } from './flags.ts';
 import type { Moment } from './moment.ts';
 import { readChanges } from './what-if.ts';
 
-/** The arguments of an `e2d replay`, read and checked. */
+/** The validated arguments of `e2d replay`. */
 export interface ReplayRequest {
   readonly files: readonly string[];
   readonly from: Moment | undefined;
@@ -34,7 +34,7 @@ export type View =
       readonly change: (settings: NodeSettings) => NodeSettings;
     };
 
-/** @throws E2dError `E2D_BAD_CONFIG` with all that is wrong with the flags. */
+/** @throws E2dError `E2D_BAD_CONFIG`, listing every problem with the flags. */
 export function readRequest(invocation: Invocation): ReplayRequest {
   const { flags, command, args } = invocation;
   const problems = [...flags.problems];

@@ -21,16 +21,16 @@ interface Layout {
   /** The part of the ISO time that is shown, as arguments for `slice`. */
   readonly time: readonly [number, number];
   readonly widths: readonly (readonly [Column, number])[];
-  /** True when a cell that is too long is cut. */
+  /** True if overlong cells are truncated. */
   readonly cuts: boolean;
 }
 
-/** Tells whether an entry gets a line: the state changed, or something was begun for a reason. */
+/** Checks whether an entry gets a line: the state changed, or it has an effect with a reason. */
 export function isTransition({ entry }: Instant, before: string | null): boolean {
   return before !== entry.state || entry.effects.some((effect) => reasonOf(effect) !== null);
 }
 
-/** Makes one line of each transition; `columns` is the terminal's width, null without one. */
+/** Returns a formatter for transitions. `columns` is the terminal width, or null without one. */
 export function stateLines(
   runs: readonly NamedRun[],
   columns: number | null,
@@ -46,7 +46,7 @@ export function stateLines(
   };
 }
 
-/** The same, for a program. */
+/** The JSON form of one transition. */
 export function stateRecord({ run, entry, wallMs }: Instant, before: string | null): object {
   return {
     time: new Date(wallMs).toISOString(),
@@ -66,7 +66,7 @@ function wordless({ kind, id }: Instant['entry']['effects'][number]) {
 
 const seqWidth = 6;
 
-/** Chooses the columns that fit. As the terminal gets narrower, the least needed go first. */
+/** Chooses the columns that fit. A narrow terminal drops the least important ones first. */
 function layoutFor(runs: readonly NamedRun[], columns: number | null): Layout {
   const longest = Math.max(1, largest(runs.map(({ label }) => label.length)));
   if (columns === null) {

@@ -7,7 +7,7 @@ import {
 } from '../../journal/replay/divergence.ts';
 import type { RunVerdict } from './pass.ts';
 
-/** Describes the result of a replayed run for a person. */
+/** Describes the result of a replayed run. */
 export function verdictLines(verdict: RunVerdict): readonly string[] {
   const { run, first, last, same, total, divergence, notCompared } = verdict;
   const { e2d, commit } = first.header;
@@ -52,7 +52,7 @@ function entries(count: number): string {
   return count === 1 ? '1 entry' : `${count} entries`;
 }
 
-/** The same, for a program. */
+/** The JSON form of `verdictLines`. */
 export function verdictRecord(verdict: RunVerdict, ownHash: string): object {
   const { run, first, last, same, divergence } = verdict;
   return {

@@ -31,7 +31,10 @@ export interface Answering {
   readonly progress: ReplayProgress;
 }
 
-/** Replays, and writes the view that was asked for. @throws E2dError for what is not there. */
+/**
+ * Replays the logs and prints the requested view.
+ * @throws E2dError if a requested item does not exist.
+ */
 export async function answer(view: View, with_: Answering): Promise<readonly RunVerdict[]> {
   switch (view.kind) {
     case 'check':

@@ -36,7 +36,7 @@ function policySetting(kind: Kind<number>, name: keyof NodeSettings['policy']): 
   }));
 }
 
-/** The options that reach the chart; all others change nothing in what it decides. */
+/** The options that the statechart reads. No other option affects its decisions. */
 const settings: Partial<Readonly<Record<OptionName, Setting>>> = {
   'required-cluster-size': setting(options['required-cluster-size'].kind, (all, requiredSize) => ({
     ...all,
@@ -65,7 +65,7 @@ const settings: Partial<Readonly<Record<OptionName, Setting>>> = {
   })),
 };
 
-/** Reads `KEY=VALUE` texts into one change of the settings; what is wrong goes to `problems`. */
+/** Parses `KEY=VALUE` strings into one settings change. Adds any errors to `problems`. */
 export function readChanges(texts: readonly string[], problems: string[]): Change {
   const changes = texts.flatMap((text) => {
     const equals = text.indexOf('=');
@@ -88,7 +88,7 @@ export function readChanges(texts: readonly string[], problems: string[]): Chang
   return (all) => changes.reduce((changed, change) => change(changed), all);
 }
 
-/** The first difference, the recorded and the other side line by line. */
+/** Shows the first difference, with the recorded and the hypothetical outcome. */
 export function renderDifference(
   { run, entry, wallMs }: Instant,
   difference: OutcomeDifference,
@@ -131,7 +131,7 @@ function effectLines({ effects }: Outcome): readonly string[] {
   return effects.length === 0 ? ['none'] : effects.map(effectWords);
 }
 
-/** The same, for a program. */
+/** The JSON form of `renderDifference`. */
 export function differenceRecord(
   { run, entry, wallMs }: Instant,
   difference: OutcomeDifference,

@@ -12,7 +12,7 @@ import { ownCharts } from '../../visualize/own-charts.ts';
 
 type States = ReadonlyMap<string, ChartState>;
 
-/** Explains the state at one entry for a person. */
+/** Explains the state at one entry. */
 export function whyLines(
   { run, wallMs }: Instant,
   explanation: Explanation,
@@ -67,7 +67,7 @@ function transitionsTaken(
     });
 }
 
-/** Returns each rule that the decision, the effects or the transitions name, with its sentence. */
+/** Returns the id and text of each rule that the decision, effects or transitions refer to. */
 function ruleLines(
   { decision, effects }: Explanation,
   taken: readonly ChartTransition[],
@@ -116,7 +116,7 @@ function block(title: string, lines: readonly string[]): readonly string[] {
   return lines.map((line, index) => `${(index === 0 ? title : '').padEnd(10)}${line}`);
 }
 
-/** The same, for a program. */
+/** The JSON form of `whyLines`. */
 export function whyRecord({ run, wallMs }: Instant, explanation: Explanation): object {
   const { decision, effects } = explanation;
   return {

@@ -43,7 +43,7 @@ export interface NodeFiles {
   readonly markerDirs: readonly string[];
   /** The URL of the backup store that the node last used. */
   readonly storeUrl: string | null;
-  /** Describes a disk that the data directory belongs on and that is not mounted. */
+  /** Describes the data directory's disk if it is not mounted. Otherwise null. */
   readonly missingDisk: string | null;
 }
 

@@ -24,7 +24,7 @@ import { renderPreview, renderReceipt } from './render.ts';
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const config = await nodeConfigOf(invocation, session);
-    // What is wrong with the flags is told before anything is fetched.
+    // Validate the flags before downloading anything.
     memberPlanOf(membersGiven(invocation), config, null);
     const { signal } = session;
     const { terminal } = invocation;
@@ -104,10 +104,7 @@ async function storedBytes(source: HandSource): Promise<number> {
   return source.plan.entry.storedBytes;
 }
 
-/**
- * The same call for what was fetched: whoever copies it later means that, and not the latest by
- * then.
- */
+/** Pins the command to the fetched backup, so that running it later does not pick a newer one. */
 function pinnedCall(invocation: Invocation, source: HandSource, fetched: Fetched): Invocation {
   if (source.kind === 'file') return invocation;
   const { id, revision } = fetched.facts;
