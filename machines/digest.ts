@@ -1,4 +1,4 @@
-/** FNV-1a, 64 bits: tells unlike texts apart; it is no protection against a forger. */
+/** A 64-bit FNV-1a hash. It distinguishes texts, but is not secure against forgery. */
 export function digestOf(text: string): string {
   let hash = 0xcbf29ce484222325n;
   for (const character of text) {

@@ -1,35 +1,35 @@
 import type { ClusterId, LogEnd, Member, MemberId } from './facts.ts';
 import type { CloudPlace } from './probe-facts.ts';
 
-/** The member that data belongs to, as etcd's own write-ahead log says. */
+/** The member that the data belongs to, according to etcd's write-ahead log. */
 export interface DataOwner {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
 }
 
 export interface LostMember extends DataOwner {
-  /** See `LogReach`; absent where it was not remembered. */
+  /** See `LogReach`. Absent if it was not recorded. */
   readonly index?: number;
   readonly voters?: readonly KnownVoter[];
-  /** The size of its cluster; absent where it was not remembered. */
+  /** The size of its cluster. Absent if it was not recorded. */
   readonly requiredSize?: number;
-  /** The file that says so. */
+  /** The file in which this member is recorded. */
   readonly rememberedIn?: string;
 }
 
-/** A member as others remember it; it has no name before it has served. */
+/** A member as the others remember it. Its name is empty until it has served. */
 export type KnownVoter = Pick<Member, 'id' | 'name' | 'peerUrls'>;
 
 /** The raft index that a member's log had reached. */
 export interface LogReach extends DataOwner {
   readonly index: number;
-  /** The lineage of its cluster then; absent where it was not known. */
+  /** The cluster's lineage at that time. Absent if it was unknown. */
   readonly lineage?: string;
-  /** The size of its cluster then, by the cluster's own record. */
+  /** The cluster's size at that time, according to the cluster record. */
   readonly requiredSize?: number;
-  /** The voters of its cluster then. */
+  /** The cluster's voters at that time. */
   readonly voters?: readonly KnownVoter[];
-  /** The members that were away while the cluster wrote on, and have not been back. */
+  /** The members that were down while the cluster kept writing, and have not returned since. */
   readonly without?: readonly KnownVoter[];
 }
 
@@ -47,31 +47,33 @@ type CheckProgress = DataCheck | 'pending' | 'failed';
 export type OwnData =
   | {
       readonly kind: 'none';
-      /** The member whose data was here, as the machine remembers it outside of the disk. */
+      /** The member whose data was here, as recorded on this machine outside the data disk. */
       readonly lost?: LostMember;
-      /** The store with snapshots of its cluster, as the machine remembers it in this file. */
+      /** The backup store of the lost cluster, and the file on this machine that records it. */
       readonly backup?: { readonly storeUrl: string; readonly rememberedIn: string };
     }
   | {
       readonly kind: 'readable';
-      /** Null where the log does not say. */
+      /** Null if the WAL does not name a member. */
       readonly member: DataOwner | null;
-      /** Its cluster's members, as the data has them; absent where not known. */
+      /** The cluster's members according to the data. Absent if unknown. */
       readonly members?: readonly KnownVoter[];
-      /** That of this very member: where its cluster looks for it. */
+      /** The peer URL at which the cluster lists this member. */
       readonly listedAt?: string;
-      /** The URL at which another etcd answers as this very member: one of the two is a copy. */
+      /** The URL at which another etcd answers as this same member. One of the two is a copy. */
       readonly runsAt?: string;
       readonly logEnd?: LogEnd;
-      /** An etcd has served from this data since it was looked at: its log ends later by now. */
+      /** etcd has served from this data since it was read, so the log now ends after `logEnd`. */
       readonly hasGrown?: true;
-      /** The index that the log had once reached; present where the data here is an older copy. */
+      /** The index that the log had once reached. Present only if this data is an older copy. */
       readonly reached?: number;
-      /** The number of voters of its cluster then; absent where it was not remembered. */
+      /**
+       * The number of voters when the log had reached that index. Absent if it was not recorded.
+       */
       readonly votersThen?: number;
-      /** See `LogReach.without`: a cluster that was rebuilt from one of them lacks those writes. */
+      /** See `LogReach.without`. A cluster that was rebuilt from one of them lacks those writes. */
       readonly servedWithout?: readonly KnownVoter[];
-      /** The member that this machine was last, where the data here is another one's. */
+      /** The member that last ran on this machine, if this data belongs to a different member. */
       readonly ranLast?: DataOwner & { readonly name?: string };
     }
   | {
@@ -80,34 +82,35 @@ export type OwnData =
       readonly check?: CheckProgress;
       readonly checkError?: string;
     }
-  /** There may be data, but it cannot be looked at now: this node can only wait (S1). */
+  /** Data may exist but cannot be inspected right now, so this node can only wait (S1). */
   | {
       readonly kind: 'unknown';
       readonly problem: string;
-      /** The remedy that a person can apply, where one is known. */
+      /** What an operator can do about it, if that is known. */
       readonly remedy?: string;
     };
 
-/** The result of one look at this node's disks. */
+/** The result of one check of this node's disks. */
 export interface HostSurvey {
   readonly data: OwnData;
   /**
-   * `member/` is there although nothing was ever acknowledged from it. It is moved aside before
-   * etcd begins a new life, or etcd would resume the half-made log, alone and for ever.
+   * `member/` exists, but no write was ever acknowledged from it. It is moved aside before etcd
+   * starts as a new member. Otherwise etcd would resume the incomplete log and stay isolated
+   * forever.
    */
   readonly abandonedStart: boolean;
-  /** Changes with the files of the data, and with nothing else; null where there are none. */
+  /** Changes exactly when the data files change. Null if there are no files. */
   readonly stamp: string | null;
   /** Present for data that is unreadable, or that etcd has rejected. */
   readonly check?: CheckProgress;
   /** Why the check failed, if it did. */
   readonly checkError?: string;
-  /** A sentence that names another program at an address that etcd is to listen at, if any. */
+  /** A message about another program that listens on one of etcd's addresses, if any. */
   readonly occupied?: string;
-  /** A sentence that names an address of this node which the machine has lost for good, if any. */
+  /** A message about a configured address that this machine has permanently lost, if any. */
   readonly lostAddress?: string;
-  /** The versions of the etcd to start, and of the last one here; absent: as before. */
+  /** The etcd version to start, and the one that last ran here. Absent if they are unchanged. */
   readonly etcd?: { readonly version: string; readonly last: string | null };
-  /** See `OwnProbe.place`: whoever has no data yet probes no etcd. */
+  /** See `OwnProbe.place`. It is also here because a node without data has no etcd to probe. */
   readonly place?: CloudPlace;
 }

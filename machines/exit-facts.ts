@@ -1,28 +1,28 @@
-/** The reason why an etcd process ended, as read from its exit and its log. */
+/** Why an etcd process exited, derived from its exit status and its log. */
 export interface EtcdExitReason {
   readonly kind: EtcdExitKind;
-  /** A sentence for a person: what happened, and what it means. */
+  /** A message for the operator that says what happened and what it means. */
   readonly sentence: string;
-  /** Its data could not be read, perhaps only at that moment: the system refused it. */
+  /** The operating system refused to read the data, which may be temporary. */
   readonly mayPass?: true;
 }
 
 export type EtcdExitKind =
-  /** Ended by itself for no reason that is known: restart it, with back-off. */
+  /** etcd exited for an unknown reason. It is restarted with back-off. */
   | 'crashed'
-  /** Ended by a signal that is no orderly stop: restart it. */
+  /** etcd was killed by a signal other than a graceful stop. It is restarted. */
   | 'killed'
-  /** Ended in order, because it was told to. */
+  /** etcd shut down gracefully on request. */
   | 'stopped'
-  /** These may pass: space, the address or the peers may come back. Try again, slowly. */
+  /** Disk space, the address or the peers may come back, so these are retried slowly. */
   | 'disk-full'
   | 'port-taken'
   | 'peers-unreachable'
-  /** These stay as they are until somebody changes something. */
+  /** These persist until an operator changes something. */
   | 'bad-flags'
   | 'data-dir-permissions'
   | 'corrupt-data'
-  /** It differs from that of another member, and no two of them agree against it. */
+  /** The data differs from another member's, but no two members agree that this copy is wrong. */
   | 'disputed-data'
   | 'newer-data'
   | 'removed-from-cluster'

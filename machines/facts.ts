@@ -1,4 +1,4 @@
-/** All facts that a node can know, as plain JSON. `atMs` is its own clock, which is monotonic. */
+/** Every fact that a node can know, as plain JSON. `atMs` is the node's own monotonic clock. */
 
 import type { ClusterOrders, EtcdSettings } from './cluster-orders.ts';
 import type { Ancestor, LineageParent } from './lineage-facts.ts';
@@ -18,13 +18,13 @@ export interface Member {
   readonly learner: boolean;
 }
 
-/** A member list as one endpoint gave it. */
+/** The member list that one endpoint returned. */
 export interface MemberList {
   readonly clusterId: ClusterId;
   readonly members: readonly Member[];
 }
 
-/** The status of a member, by its own account (`Maintenance.Status`). */
+/** The status that a member reports about itself (`Maintenance.Status`). */
 export interface MemberStatus {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
@@ -35,21 +35,21 @@ export interface MemberStatus {
   readonly raftAppliedIndex: number;
   readonly revision: number;
   readonly dbSizeBytes: number;
-  /** The part of it that is in use. Absent in event logs of earlier versions. */
+  /** The part of `dbSizeBytes` that is in use. Absent in event logs of earlier versions. */
   readonly dbSizeInUseBytes?: number;
   readonly version: string;
   readonly learner: boolean;
 }
 
-/** A failure as data: crosses from an adapter into a chart. */
+/** An error as plain data, so that an adapter can pass it to a chart. */
 export interface Fault {
   readonly code: string;
   readonly message: string;
 }
 
 /**
- * The end of a raft log, and the store's revision there. Of two logs, the one with the higher term
- * has more; if the terms are equal, the one with the higher index.
+ * The end of a raft log, and etcd's revision there. The log with the higher term is more complete.
+ * If the terms are equal, the higher index decides.
  */
 export interface LogEnd {
   readonly term: number;
@@ -57,10 +57,12 @@ export interface LogEnd {
   readonly revision?: number;
 }
 
-/** A node's claim about its data. `lost`: it belongs to a cluster, but has no data (S8). */
+/**
+ * What a node reports about its data. `lost` means it belongs to a cluster but has no data (S8).
+ */
 export type DataClaim = 'none' | 'readable' | 'unreadable' | 'unknown' | 'lost';
 
-/** The phase of a node's life, as it tells its peers. */
+/** The lifecycle phase that a node announces to its peers. */
 export type NodeStatus =
   | 'surveying'
   | 'planning'
@@ -81,79 +83,89 @@ export interface Peer {
   readonly data: DataClaim;
   readonly clusterId: ClusterId | null;
   readonly lineage: string | null;
-  /** The lineage that this one was restored from; absent where there is none, or it is not told. */
+  /**
+   * The lineage that this one was restored from. Absent if there is none or it is not announced.
+   */
   readonly parentLineage?: string;
-  /** The lineages before that one, each as its `kinMark`; absent for none, or where not told. */
+  /**
+   * The `kinMark` of each lineage before the parent. Absent if there is none or none is announced.
+   */
   readonly kin?: readonly string[];
-  /** An operator gave up another lineage for its own (S15). */
+  /** An operator discarded another lineage in favour of this peer's lineage (S15). */
   readonly isHeir?: true;
   readonly plan: PlanVote | null;
-  /** While a restore is agreed on: the newest snapshot that it found to be sound. */
+  /** While the nodes agree on a restore: the newest snapshot that this peer has verified. */
   readonly fit?: string;
-  /** The end of its log, while it knows of no quorum. */
+  /** The end of its raft log. Announced only while it sees no quorum. */
   readonly log?: PeerLog;
   /** What is still readable of its unreadable data. Absent if nothing is, or if that is unknown. */
   readonly salvage?: Salvage;
   /** Present if a completed check found nothing readable in its damaged data. */
   readonly hasNothingReadable?: true;
-  /** The members as it last knew them, each as a mark of its id and address; its own first. */
+  /** A short hash of the id and address of each member that it last knew, its own first. */
   readonly memberMarks?: readonly string[];
-  /** Set while the snapshots that it has to take fail, again and again. */
+  /** Present while the snapshots that it is responsible for keep failing. */
   readonly snapshotsFail?: true;
-  /** Its certificates run out, or are unfit, and a person is needed. */
+  /** Its certificates are about to expire or are unusable, and an operator must act. */
   readonly certificatesEnd?: true;
   /** Its etcd has crashed several times in the last minutes. */
   readonly etcdCrashLoops?: true;
-  /** It was started without a snapshot store, and takes no snapshots. */
+  /** It was started without a backup store, and takes no snapshots. */
   readonly hasNoStore?: true;
-  /** It has no data, and the store seems to lack the newest snapshot. */
+  /** It has no data, and the backup store seems to lack the newest snapshot. */
   readonly storeIsInDoubt?: true;
   /** It has no data, and its machine remembers that it was a member. */
   readonly wasMember?: true;
-  /** That member; absent where there was no room to tell. */
+  /** The id of that former member. Absent if it did not fit into the gossip metadata. */
   readonly lostMember?: MemberId;
-  /** Its etcd says that its member was removed: its data brings no quorum back. */
+  /** Its etcd reports that the member was removed, so its data cannot bring quorum back. */
   readonly wasRemoved?: true;
-  /** Its data may be a copy of a member's that lives elsewhere, and is not started (S22). */
+  /** Its data may be a copy of a member that runs elsewhere, so etcd is not started on it (S22). */
   readonly mayBeCopy?: true;
-  /** Its cluster is to go back, and every attempt to get the snapshot ready there has failed. */
+  /**
+   * A rollback was requested, and every attempt to prepare the snapshot on this peer has failed.
+   */
   readonly cannotGoBack?: true;
-  /** Its e2d can go on with a copy of all keys, for another version of etcd. */
+  /** Its e2d can continue from a copy of all keys that was made for another etcd version. */
   readonly copiesKeys?: true;
-  /** Its e2d restores the changes that are stored after a snapshot, too. */
+  /** Its e2d can also restore the change log that follows a snapshot. */
   readonly readsChanges?: true;
   /** Its e2d claims the shutdown record before it restarts etcd (S29). */
   readonly claimsShutdown?: true;
-  /** Its cluster had quorum while another of the same origin was built: it stays (S15). */
+  /**
+   * Its cluster had quorum while a rival of the same origin was built, so it keeps serving (S15).
+   */
   readonly withstands?: true;
-  /** While every etcd is to have other settings: the mark of those that its own has. */
+  /**
+   * While the etcd settings are being changed: the mark of the settings that its etcd runs with.
+   */
   readonly settingsMark?: string;
-  /** The version of etcd that is ordered, or that keys are to be copied for, once it is here. */
+  /** The etcd version that was requested, or that keys will be copied for, once it is available. */
   readonly etcdFetched?: string;
-  /** The mark of ordered settings with which its etcd does not start. */
+  /** The mark of requested settings with which its etcd fails to start. */
   readonly refusedSettings?: string;
-  /** Why: a fallback or a preflight blocker, in words that follow "etcd on NAME". May be cut. */
+  /** Why: a fallback or a preflight blocker, worded to follow "etcd on NAME". May be truncated. */
   readonly fallback?: string;
-  /** The id of its machine in its cloud. */
+  /** The cloud instance id of its machine. */
   readonly machine?: string;
-  /** Its cloud has yet to tell that id, or there was no room to pass it on. */
+  /** Its cloud has not returned that id yet, or the id did not fit into the gossip metadata. */
   readonly machineIsUnknown?: true;
   /** The zone of its machine. */
   readonly zone?: string;
   /** The free space on the disk of its data directory, rounded down. */
   readonly diskFreeBytes?: number;
-  /** The URL where it looks for snapshots, while it runs no etcd; without secrets. */
+  /** The URL of its backup store, without secrets. Announced only while it runs no etcd. */
   readonly storeUrl?: string;
-  /** The digest of what that store lists; absent until it was read. */
+  /** A digest of that backup store's listing. Absent until the store has been read. */
   readonly storeContent?: string;
-  /** It has read that store, and found nothing there; told together with the URL. */
+  /** It has read that backup store and found it empty. Announced together with the URL. */
   readonly storeIsEmpty?: true;
-  /** Only a person can let it go on: its own status says what for. */
+  /** It cannot continue without an operator. Its own status says why. */
   readonly needsOperator?: true;
   /** Members whose endpoints did not answer this peer for its latest probes. */
   readonly unreachable: readonly MemberId[];
   readonly etcdVersion: string;
-  /** An operator named this version, or the programs: it runs no other one to join a cluster. */
+  /** An operator chose this version or these binaries, so it will not switch in order to join. */
   readonly etcdIsNamed?: true;
   readonly e2dVersion: string;
 }
@@ -170,12 +182,13 @@ export interface Salvage extends Required<LogEnd> {
 }
 
 /**
- * A node's progress with a bootstrap plan (S7). `committed` is the coordinator's word that all have
- * acknowledged; `launched` is pinned before etcd is first started, and means that data may exist.
+ * A node's progress with a bootstrap plan (S7). `committed` means that the coordinator has seen all
+ * acknowledgements. `launched` is persisted before etcd first starts, and means that data may
+ * exist.
  */
 export type PlanStage = 'acknowledged' | 'committed' | 'launched';
 
-/** One node's say on a bootstrap plan (S7); only the coordinator's vote has the `proposal`. */
+/** One node's vote on a bootstrap plan (S7). Only the coordinator's vote has a `proposal`. */
 export interface PlanVote {
   readonly id: string;
   readonly stage: PlanStage;
@@ -183,8 +196,8 @@ export interface PlanVote {
 }
 
 /**
- * The nodes that a coordinator proposes to form the cluster, by node id, and the nonce of the
- * proposal. With a snapshot, all of them restore exactly that one (S4).
+ * The ids of the nodes that a coordinator proposes as the cluster, and the proposal's nonce. If
+ * `snapshot` is set, all of them restore exactly that snapshot (S4).
  */
 export interface PlanProposal {
   readonly nonce: string;
@@ -192,60 +205,64 @@ export interface PlanProposal {
   readonly snapshot?: PinnedSnapshot;
 }
 
-/** A bootstrap plan in full, as it is pinned; `id` is also the cluster token and the lineage. */
+/**
+ * A complete bootstrap plan, as it is persisted. `id` is also the cluster token and the lineage.
+ */
 export interface BootstrapPlan {
   readonly id: string;
   readonly coordinator: string;
   readonly members: readonly PlannedMember[];
-  /** Present in a plan that restores: its members start from this snapshot, and from no other. */
+  /** Present in a restore plan. Its members start from exactly this snapshot. */
   readonly snapshot?: PinnedSnapshot;
 }
 
 /** The one snapshot that a restore is bound to (S4). */
 export interface PinnedSnapshot {
   readonly id: string;
-  /** The SHA-256 of what etcd gave when it was taken, in hexadecimal. */
+  /** The hexadecimal SHA-256 of the snapshot as etcd produced it. */
   readonly sha256: string;
   readonly revision: number;
-  /** The lineage that an operator gives up for it: it goes back, or is rebuilt from one node. */
+  /** The lineage that an operator discards for it, in a rollback or a rebuild from one node. */
   readonly replaces?: string;
-  /** The lineage that had taken the place of that one already: it is given up, too. */
+  /** A lineage that had already replaced `replaces`. It is discarded too. */
   readonly successor?: string;
   readonly isRebuild?: true;
-  /** The end of this node's log before its cluster was rebuilt: nobody gives up what came later. */
+  /** The end of this node's log before the rebuild. The operator did not discard later entries. */
   readonly logEnd?: LogEnd;
-  /** An operator asked for it: even nodes that doubt their own reading of the store follow. */
+  /**
+   * An operator requested it, so even nodes that doubt their listing of the backup store follow.
+   */
   readonly isOrdered?: true;
-  /** A person restored it on one node after the other: nobody else was asked. */
+  /** An operator restored it manually on each node, without agreement from other nodes. */
   readonly isByHand?: true;
-  /** The mark of the newest snapshot of its lineage when it was chosen, where that is another. */
+  /** The mark of the lineage's newest snapshot when this one was chosen, if that is another one. */
   readonly leftBehind?: string;
-  /** How many times every node raises the revision; absent: once. 0 where etcd cannot do it. */
+  /** How many revision jumps every node applies. Absent means 1, and 0 means etcd cannot do it. */
   readonly jumps?: number;
   readonly copy?: VersionCopy;
 }
 
 /**
- * An operator's order about a restore:
- * - `approve`: restore a lost cluster, where the policy is to ask
- * - `goBack`: take a running cluster back to a snapshot, or its keys to another version of etcd
- * - `rebuild`: rebuild a cluster that lost its quorum for good, from one node (S15)
- * - `callOff`: drop the node's own order to go back, or a plan whose coordinator is gone
+ * An operator's restore request:
+ * - `approve`: restore a lost cluster whose restore policy is manual
+ * - `goBack`: roll a running cluster back to a snapshot, or copy its keys to another etcd version
+ * - `rebuild`: rebuild a cluster from one node after permanent quorum loss (S15)
+ * - `callOff`: cancel this node's own rollback request, or a plan whose coordinator is gone
  */
 export interface RestoreOrder
   extends Pick<PinnedSnapshot, 'successor'>,
     Partial<Pick<VersionCopy, 'etcdVersion'>> {
   readonly kind: 'approve' | 'goBack' | 'rebuild' | 'callOff';
   /**
-   * A snapshot's id, or the name of a moment after it (see `nameOfMoment`). Null: the newest that
-   * verifies or, for a rebuild, this node's own data.
+   * A snapshot id, or the name of a point in time after it (see `nameOfMoment`). Null means the
+   * newest snapshot that passes verification or, for a rebuild, this node's own data.
    */
   readonly snapshotId: string | null;
-  /** The lineage whose later writes the operator gives up; null where none is known. */
+  /** The lineage whose later writes the operator discards. Null if it is unknown. */
   readonly lineage: string | null;
   /**
-   * For a rebuild from a snapshot: the last revision of the node's own data, 0 for none, as the
-   * operator was shown it. Absent where that was not known, and the operator chose all the same.
+   * For a rebuild from a snapshot: the last revision of the node's own data as it was shown to the
+   * operator, or 0 for no data. Absent if it was unknown and the operator proceeded anyway.
    */
   readonly ownRevision?: number;
 }
@@ -256,15 +273,17 @@ export interface PlannedMember {
   readonly peerUrl: string;
 }
 
-/** The settings for a start of etcd in which the lifecycle paths differ. */
+/** The etcd start settings that differ between the lifecycle paths. */
 export interface EtcdLaunch {
   readonly clusterState: 'new' | 'existing';
   /** `name=peerURL` pairs joined by commas. */
   readonly initialCluster: string;
   readonly clusterToken: string;
-  /** etcd does not compare its data at its start: all have the same, or it is compared later. */
+  /**
+   * Skips etcd's data comparison at startup. All members have the same data, or compare it later.
+   */
   readonly isRestored?: true;
-  /** The settings that all members share, and their mark; absent where there are none. */
+  /** The cluster-wide etcd settings and their mark. Absent if there are none. */
   readonly settings?: Omit<EtcdSettings, 'restarts' | 'via'> & { readonly mark: string };
   /** The version in `settings` is new on this member, so no other binary may stand in for it. */
   readonly isVersionChange?: true;
@@ -273,24 +292,24 @@ export interface EtcdLaunch {
 }
 
 /**
- * The identity of a node, as its e2d keeps it in the state dir. The cluster's record speaks for the
- * orders of a member; before, there is only the size that the node was started for.
+ * A node's identity, as e2d stores it in the state dir. For a member, the desired state comes from
+ * the cluster record. Before the node joins, it has only the size that it was started with.
  */
 export interface Identity extends ClusterOrders {
   readonly nodeId: string;
   readonly name: string;
   readonly peerUrl: string;
   /**
-   * The old address of this member, at which its cluster still lists it. Before etcd starts at the
-   * new one, the cluster is asked whether the member lives elsewhere. Absent for a member at its
+   * This member's old address, which its cluster still lists. Before etcd starts at the new
+   * address, e2d asks the cluster whether the member runs elsewhere. Absent if the member is at its
    * listed address.
    */
   readonly movedFrom?: string;
-  /** The member lives elsewhere, or may do so: etcd is not started on the data here (S22). */
+  /** The member may be running elsewhere, so etcd is not started on this data (S22). */
   readonly mayBeCopy?: true;
   /**
-   * The lineages of clusters that somebody had built in the place of ours, while ours had quorum:
-   * this member gives way neither to them nor to what is restored from them (S15).
+   * The lineages of clusters that were built to replace ours while ours had quorum. This member
+   * does not step down for them, or for any cluster restored from them (S15).
    */
   readonly withstood?: readonly string[];
   readonly memberId: MemberId | null;
@@ -298,29 +317,28 @@ export interface Identity extends ClusterOrders {
   readonly lineage: string | null;
   /** The lineage that ours was restored from. Its snapshots count until ours has one of its own. */
   readonly parentLineage?: string;
-  /** The parent in the cluster's record: the record may be lost, and is then written anew. */
+  /** The parent from the cluster record, kept so that a lost record can be rewritten. */
   readonly parent?: LineageParent;
   /**
-   * The ancestors in the cluster's record. While a restore is carried out: those of the lineage
-   * that it replaces.
+   * The ancestors from the cluster record. During a restore, those of the lineage being replaced.
    */
   readonly ancestors?: readonly Ancestor[];
   /**
-   * The voters of the cluster that ours was, or is to be, restored from. They are looked for:
-   * nothing is restored once one of them is back (S2), and later they must hear of ours before they
-   * serve for long (S15).
+   * The voters of the cluster that ours was, or will be, restored from. e2d keeps probing them.
+   * Nothing is restored once one of them is back (S2). After the restore, they must learn of our
+   * cluster before they serve for long (S15).
    */
   readonly formerMembers?: readonly FormerMember[];
   /** The shutdown record that must be claimed before the acknowledged plan is committed (S29). */
   readonly takesOver?: { readonly lineage: string; readonly number: number };
-  /** The cluster that this node waits beside, without being of it: it may come back (S2). */
+  /** The cluster for which this node is a standby, and not a member. It may come back (S2). */
   readonly standsBy?: KnownCluster;
   /**
-   * The cluster that is in use in the place of the one that the data here is of, by its own record:
-   * the data is not run any more, unless an operator says so (S15).
+   * The cluster that, according to its own record, has replaced the one that this data belongs to.
+   * etcd is not started on this data again unless an operator requests it (S15).
    */
   readonly supersededBy?: Successor;
-  /** The plan to go back that an operator called off here: it is not acknowledged again. */
+  /** The rollback plan that an operator cancelled on this node. It is never acknowledged again. */
   readonly calledOff?: string;
   /** The bootstrap plan this node acknowledged, kept until the cluster is known to exist. */
   readonly plan: PinnedPlan | null;
@@ -339,44 +357,48 @@ export interface PinnedPlan {
 /** The record of a cluster, kept in etcd at `/_e2d/cluster`. */
 export interface ClusterRecord extends ClusterOrders {
   readonly lineage: string;
-  /** The lineage and snapshot that it was restored from; absent for one that was bootstrapped. */
+  /** The lineage and snapshot that it was restored from. Absent for a bootstrapped cluster. */
   readonly parent?: LineageParent;
-  /** The lineages before the parent, latest first: a machine may be away for several restores. */
+  /** The lineages before the parent, latest first, because a machine may miss several restores. */
   readonly ancestors?: readonly Ancestor[];
 }
 
-/** A cluster, and the names of nodes that are of it. */
+/** A cluster and the names of some of its nodes. */
 export interface KnownCluster {
   readonly clusterId: ClusterId;
   readonly names: readonly string[];
 }
 
-/** A later cluster; its lineage is null where nobody here tells it. */
+/** A cluster that replaced another. Its lineage is null if no node here reports it. */
 export interface Successor {
   readonly clusterId: ClusterId;
   readonly lineage: string | null;
 }
 
-/** A cluster as a person knows it. */
+/** A summary of a cluster, for messages to an operator. */
 export interface ClusterSketch extends KnownCluster {
-  /** Null where its record does not say. */
+  /** Null if the cluster record does not provide it. */
   readonly requiredSize: number | null;
 }
 
-/** The answer of the other nodes' endpoints to a node that has no etcd of its own. */
+/** What a node without a running etcd learns from the etcd endpoints of other nodes. */
 export type ClusterAnswer =
   | {
       readonly kind: 'silent';
-      /** Client URLs where TLS failed for a certificate, of theirs or ours; absent: none. */
+      /** Client URLs at which TLS rejected their certificate or ours. Absent if there are none. */
       readonly distrusted?: readonly string[];
-      /** Client URLs where etcd has users, and this node's e2d is none of them; absent: none. */
+      /**
+       * Client URLs at which etcd has authentication on and no user for this e2d. Absent if none.
+       */
       readonly refused?: readonly string[];
-      /** A cluster without quorum for which an operator gave up ours, as its own etcd says. */
+      /** A cluster without quorum whose etcd reports that an operator discarded ours for it. */
       readonly heir?: Heir;
-      /** One answers; another, which may be this node's, does not: that settles nothing (S22). */
+      /**
+       * This cluster answered, but another that may be ours did not, so nothing is decided (S22).
+       */
       readonly candidate?: ClusterId;
     }
-  /** Several clusters answer, and nothing tells which of them is this node's (S22). */
+  /** Several clusters answered, and nothing shows which one this node belongs to (S22). */
   | { readonly kind: 'several'; readonly clusters: readonly ClusterSketch[] }
   | {
       readonly kind: 'answers';
@@ -388,22 +410,22 @@ export type ClusterAnswer =
       readonly record: ClusterRecord | null;
     };
 
-/** A cluster that was built in the place of another, as one of its members remembers it. */
+/** A cluster that was built to replace another, as reported by one of its members. */
 export interface Heir extends MemberList {
   readonly record: ClusterRecord | null;
 }
 
 /**
- * The client URLs at which an etcd answers although gossip hears nobody there; `unasked` until all
- * such addresses were asked.
+ * The client URLs at which an etcd answers although gossip sees no peer there. `unasked` until all
+ * such addresses have been probed.
  */
 export type Unheard = 'unasked' | readonly string[];
 
-/** One sweep over all members, made by a node through its own etcd and every member's endpoints. */
+/** One probe of all members, made through this node's etcd and each member's endpoints. */
 export interface MembersObservation {
   readonly members: readonly Member[];
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
-  /** The leader's account of all logs, while there is a learner or a silent member; else null. */
+  /** The leader's view of all logs. Null unless there is a learner or an unreachable member. */
   readonly progress: RaftProgress | null;
 }
 

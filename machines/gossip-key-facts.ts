@@ -1,11 +1,11 @@
-/** The gossip key file, as far as the node acts on it: keys are named by ids that tell nothing. */
+/** The state of the gossip key file. Keys appear only as ids, which reveal nothing secret. */
 export interface GossipKeyReading {
-  /** The keys that the file holds, the one to send with first; none while it cannot be used. */
+  /** The keys in the file, the sending key first. Empty while the file is unusable. */
   readonly inFile: readonly string[];
-  /** The keys that gossip uses now, likewise. */
+  /** The keys that gossip currently uses, the sending key first. */
   readonly inUse: readonly string[];
-  /** Sentences about what is accepted but deserves a look. */
+  /** Messages about content that is accepted but should be checked. */
   readonly warnings: readonly string[];
-  /** The reason why the present content of the file is not used; null when it is. */
+  /** Why the current content of the file is not in use. Null if it is. */
   readonly problem: string | null;
 }

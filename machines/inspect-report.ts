@@ -5,8 +5,8 @@ import type { Reason } from './runtime/reason.ts';
 import type { PauseReport, StatusReport } from './status-report.ts';
 
 /**
- * The running charts of a node, as `e2d inspect --format json` prints it. Durations are counted up
- * to the moment of asking; `atMs` is the node's monotonic clock.
+ * The running charts of a node, as `e2d inspect --format json` prints them. Durations are measured
+ * up to the time of the request. `atMs` is the node's monotonic clock.
  */
 export interface InspectReport {
   readonly node: StatusReport['node'];
@@ -15,7 +15,7 @@ export interface InspectReport {
     /** Covers all charts. An event log with the same hash was written by the same charts. */
     readonly definitionHash: string;
   };
-  /** When it was asked: on the node's monotonic clock, and wall time for people (ISO 8601). */
+  /** The time of the request, on the node's monotonic clock and as wall time (ISO 8601). */
   readonly atMs: number;
   readonly askedAt: string;
   /** The public state, as in `e2d status`. */
@@ -30,8 +30,8 @@ export interface InspectReport {
   readonly timers: readonly InspectedTimer[];
   readonly actors: readonly InspectedActor[];
   /**
-   * The latest steps of the chart, oldest first. Steps that changed nothing and say the same are
-   * folded into the first of them, until something happens: `times` says how many they are.
+   * The latest steps, oldest first. Identical steps that changed nothing are merged into the first
+   * of them until something changes. `times` counts them.
    */
   readonly recent: readonly InspectedStep[];
   readonly etcd: StatusReport['etcd'];
@@ -101,33 +101,31 @@ export interface InspectedActor {
 }
 
 export interface InspectedStep {
-  /**
-   * Number and time of the first step in its fold. `seq` names it for as long as the node lives.
-   */
+  /** The number and time of the first merged step. `seq` identifies it while the node runs. */
   readonly seq: number;
   readonly atMs: number;
-  /** Number and time of the latest step in its fold; the same where nothing was folded. */
+  /** The number and time of the last merged step. The same as the first if none was merged. */
   readonly lastSeq: number;
   readonly lastAtMs: number;
-  /** The number of steps that it stands for: at least 1, and more only where nothing moved. */
+  /** The number of merged steps. It is above 1 only if they changed nothing. */
   readonly times: number;
   /** The event's type. */
   readonly event: string;
-  /** One line for a person: what the event says. */
+  /** A readable one-line summary of the event. */
   readonly summary: string;
-  /** States as `statePath` writes them; the same where nothing moved. */
+  /** States in the format of `statePath`. They are equal if the state did not change. */
   readonly from: string;
   readonly to: string;
-  /** Effects that began, each with its reason. */
+  /** The effects that this step started, each with its reason. */
   readonly effects: readonly { readonly id: string; readonly reason: Reason | null }[];
-  /** The decision that was made in this step, if it is another than before. */
+  /** The decision made in this step, or null if it did not change. */
   readonly decision: InspectedDecision | null;
 }
 
 export interface RecordingReport {
   readonly state: 'recording' | 'not-recording';
-  /** The file that is written to; null while nothing is. */
+  /** The current event log file, or null while nothing is recorded. */
   readonly file: string | null;
-  /** The reason why nothing is recorded. */
+  /** Why nothing is recorded. */
   readonly problem: string | null;
 }

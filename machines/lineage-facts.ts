@@ -1,7 +1,7 @@
-/** A lineage that a later one took the place of. */
+/** A lineage that a later one replaced. */
 export interface Ancestor {
   readonly lineage: string;
-  /** An operator gave it up, or one that came of it: what is left of it gives way (S15). */
+  /** An operator discarded it or a descendant of it, so its remaining nodes step down (S15). */
   readonly isGivenUp?: true;
 }
 
@@ -10,10 +10,10 @@ export interface LineageParent {
   readonly lineage: string | null;
   readonly snapshotId: string;
   readonly revision: number;
-  /** The lineage that an operator gave up for this one (S15): what is left of it gives way. */
+  /** The lineage that an operator discarded for this one. Its remaining nodes step down (S15). */
   readonly replaces?: string;
-  /** Restored by hand, maybe beside the snapshot's own cluster: no data gives way to it. */
+  /** Restored manually, perhaps alongside the original cluster. No data is discarded for it. */
   readonly isByHand?: true;
-  /** As in `PinnedSnapshot`. */
+  /** See `PinnedSnapshot.leftBehind`. */
   readonly leftBehind?: string;
 }

@@ -1,7 +1,7 @@
 import { digestOf } from './digest.ts';
 import type { MemberId, Peer } from './facts.ts';
 
-/** Marks a member and its address, by any scheme, in eight characters: gossip has little room. */
+/** Hashes a member id and its address, ignoring the scheme, into eight characters to fit gossip. */
 export function markOf(id: MemberId, url: string): string {
   const address = url.replace(/^https?:/i, '');
   return digestOf(id).slice(-4) + digestOf(address).slice(-4);
@@ -11,7 +11,7 @@ export function isOfOneMember(a: string, b: string): boolean {
   return a.slice(0, 4) === b.slice(0, 4);
 }
 
-/** Tells whether a node's data may be this member's: one that tells no marks is not known. */
+/** Tells whether a peer's data may belong to this member. True if the peer announces no marks. */
 export function mayBeMember({ memberMarks }: Pick<Peer, 'memberMarks'>, id: MemberId): boolean {
   const [own] = memberMarks ?? [];
   return own === undefined || isOfOneMember(own, markOf(id, ''));

@@ -6,45 +6,42 @@ import type { E2dEntry } from './snapshot-order.ts';
 
 export interface CandidatesRequest {
   readonly entries: readonly SnapshotEntry[];
-  /** Of the same listing. */
+  /** Unreadable snapshots from the same listing as `entries`. */
   readonly unknown: readonly UnknownSnapshot[];
-  /** The lineage of this cluster, where one of its nodes still knows it. */
+  /** This cluster's lineage, or null if none of its nodes remembers it. */
   readonly lineage: string | null;
-  /**
-   * The snapshot that an operator had this cluster restored from, where it took none of its own
-   * since then.
-   */
+  /** The snapshot that an operator restored this cluster from, if it has taken none since. */
   readonly restoredFrom?: E2dEntry | undefined;
-  /** The version of the etcd that is installed here, e.g. `3.6.14`. */
+  /** The version of the locally installed etcd, e.g. `3.6.14`. */
   readonly etcdVersion: string;
-  /** The ids of the keys that are at hand. */
+  /** The ids of the available decryption keys. */
   readonly keyIds: readonly string[];
 }
 
 export interface PassedOver {
   readonly id: string;
-  /** The reason why it was not chosen. */
+  /** Why the snapshot was not chosen. */
   readonly sentence: string;
 }
 
 export interface Candidates {
-  /** The one to restore first, then those to fall back on. */
+  /** The preferred snapshot first, then the fallbacks. */
   readonly candidates: readonly SnapshotEntry[];
-  /** The reason why each candidate may be restored, by its id. */
+  /** Why each candidate may be restored, by snapshot id. */
   readonly reasons: ReadonlyMap<string, string>;
   readonly passedOver: readonly PassedOver[];
-  /** Those of `passedOver` that would come before the first candidate if they were sound. */
+  /** The entries of `passedOver` that would rank above the first candidate if they were usable. */
   readonly obstructed: readonly PassedOver[];
   /**
-   * Snapshots that may be newer than the first candidate and cannot be read at present: nobody but
-   * an operator may pass them over (S1).
+   * Snapshots that may be newer than the first candidate but cannot be read right now. Only an
+   * operator may skip them (S1).
    */
   readonly inDoubt: readonly UnknownSnapshot[];
-  /** The lineages between which a person has to choose: then there are no candidates. */
+  /** The lineages that an operator must choose between. If set, there are no candidates. */
   readonly ambiguous: readonly string[] | null;
 }
 
-/** Finds the snapshots to restore a lost cluster from, as far as the catalogue can tell. */
+/** Finds the snapshots from which a lost cluster can be restored, using only the listing. */
 export function candidatesFor(request: CandidatesRequest): Candidates {
   const { entries, lineage: known, restoredFrom } = request;
   const isChosen = known !== null && restoredFrom !== undefined;
@@ -83,9 +80,9 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
 }
 
 /**
- * S1: finds the obstructed snapshots that may be sound. The store may have less of one than was put
- * there: no upload leaves that behind, but a store that is still being copied does. Or it cannot be
- * opened here: machines that were built anew may have an older etcd, or not the present key.
+ * S1: finds the obstructed snapshots that may still be intact. One may be truncated, which an
+ * upload never causes but an unfinished copy of the backup store does. Or this node may be unable
+ * to open it, because rebuilt machines can have an older etcd or lack the current key.
  */
 function whatMayOpen(
   order: readonly Judged[],

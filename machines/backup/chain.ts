@@ -1,7 +1,7 @@
-/** The folder of a store for the changes since full snapshots, apart from these. */
+/** The directory in the backup store that holds the change logs, separate from the snapshots. */
 export const chainFolder = 'e2d.chain';
 
-/** An event of etcd, with all that a restore needs to write the same and to check it. */
+/** An etcd event, with everything a restore needs to replay and verify it. */
 export type StoredEvent =
   | {
       readonly kind: 'put';
@@ -15,27 +15,27 @@ export type StoredEvent =
     }
   | { readonly kind: 'delete'; readonly key: Uint8Array };
 
-/** A lease whose id appears for the first time since the node follows etcd. */
+/** A lease whose id appears for the first time since this node began watching etcd. */
 export interface StoredLease {
   /** A decimal string. */
   readonly id: string;
-  /** The time to live that was granted; null when the lease had ended before it could be asked. */
+  /** The granted TTL. Null if the lease had ended before e2d could query it. */
   readonly grantedSeconds: number | null;
 }
 
 /**
- * When something happened, by the wall clock of the node that stored it. It is one moment where the
- * node was told at once, and a range where it caught up.
+ * When a write happened, by the wall clock of the node that stored it. Both times are equal if the
+ * node was notified at once. They form a range if the node was catching up.
  */
 export interface SeenSpan {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** What etcd itself said of all its keys at a revision, to prove a restore by. */
+/** The hash that etcd reported for all its keys at a revision. It is used to verify a restore. */
 export interface LiveHash {
   readonly revision: number;
-  /** The revision up to which history was compacted then; the hash depends on it. */
+  /** The compaction revision at that time. The hash depends on it. */
   readonly compactRevision: number;
   readonly hash: number;
   readonly etcdVersion: string;
@@ -45,24 +45,24 @@ export interface LiveHash {
 export interface StoredRevision {
   readonly revision: number;
   readonly seen: SeenSpan;
-  /** The leases that appear here first. They must be there before the events are applied. */
+  /** The leases that first appear here. They must exist before the events are applied. */
   readonly leases: readonly StoredLease[];
-  /** Of this revision or an earlier one; absent for most. */
+  /** A hash taken at this revision or an earlier one. Most revisions have none. */
   readonly liveHash?: LiveHash;
   /** Never empty. */
   readonly events: readonly StoredEvent[];
 }
 
 /**
- * A point of a history: a revision, and the mark of all events up to it, which are 16 digits of a
- * running hash. Two histories that differ anywhere have different marks from there on.
+ * A position in a history: a revision, and a 16-digit running hash (`mark`) of all events up to it.
+ * Once two histories diverge, their marks differ.
  */
 export interface ChainPoint {
   readonly revision: number;
   readonly mark: string;
 }
 
-/** What the name of a segment tells: the whole revisions in it, and how it joins the others. */
+/** The fields in a segment's name: its range of complete revisions, and its links to others. */
 export interface SegmentName {
   readonly first: number;
   readonly last: number;
@@ -74,7 +74,7 @@ export interface SegmentName {
   readonly seenMs: number;
 }
 
-/** A segment as the store lists it. */
+/** A segment as it appears in a listing of the backup store. */
 export interface Segment extends SegmentName {
   readonly key: string;
   readonly storedBytes: number;
@@ -89,7 +89,7 @@ export function nameOfSegment({ first, last, before, after, seenMs }: SegmentNam
   return `${from}-${to}-${before}-${after}-${time}.gz`;
 }
 
-/** Null when the name is none of a segment. */
+/** Returns null if the name is not a segment name. */
 export function parseSegmentName(name: string): SegmentName | null {
   const [, from = '', to = '', before = '', after = '', time = ''] = NAME.exec(name) ?? [];
   const iso = time.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:');
@@ -99,8 +99,10 @@ export function parseSegmentName(name: string): SegmentName | null {
 }
 
 /**
- * What keeps segments of a chain from being used: revisions before them are missing; they are of
- * another chain; or two histories go on from one point (`forked`), and neither can be believed.
+ * Why some segments of a change log cannot be used:
+ * - `missing`: revisions before them are missing.
+ * - `foreign`: they belong to another change log.
+ * - `forked`: two histories continue from the same point, so neither can be trusted.
  */
 export interface ChainBreak {
   readonly kind: 'missing' | 'foreign' | 'forked';
@@ -113,11 +115,11 @@ export interface ChainBreak {
 export interface JoinedChain {
   /** In order; each begins where the one before ends. */
   readonly segments: readonly Segment[];
-  /** The newest revision that can be reached; that of the full snapshot when there is none. */
+  /** The newest reachable revision. Without segments, it is the revision of the full snapshot. */
   readonly end: ChainPoint;
   /** The newest revision that is stored, whether it can be reached or not. */
   readonly last: number;
-  /** All points that segments lead to, also those that `segments` pass by. */
+  /** Every point that a segment leads to, including those that `segments` skips. */
   readonly points: readonly ChainPoint[];
   readonly breaks: readonly ChainBreak[];
 }
@@ -130,9 +132,9 @@ interface Way {
 }
 
 /**
- * Joins the segments of a chain, by their names alone, in the fewest steps. Several nodes may have
- * stored the same revisions, cut in other places: that is no flaw. Where two histories go on from
- * one point, neither is believed: the chain ends there.
+ * Joins the segments of a change log in the fewest steps, using only their names. It is normal for
+ * several nodes to store the same revisions with different segment boundaries. If two histories
+ * continue from one point, neither is trusted and the change log ends there.
  */
 export function joinChain(start: ChainPoint, listed: readonly Segment[]): JoinedChain {
   const sorted = [...listed].sort((a, b) => a.first - b.first || a.last - b.last);
@@ -152,7 +154,7 @@ function nameOf(revision: number, mark: string): string {
   return `${revision}-${mark}`;
 }
 
-/** The shortest way to each point. All ways to a point are known before one leads on from it. */
+/** Finds the shortest path to each point. Sorting puts all paths into a point before those out. */
 function waysFrom(start: ChainPoint, sorted: readonly Segment[]): Map<string, Way> {
   const ways = new Map<string, Way>();
   ways.set(nameOf(start.revision, start.mark), { point: start, by: null, steps: 0 });
@@ -169,7 +171,7 @@ function waysFrom(start: ChainPoint, sorted: readonly Segment[]): Map<string, Wa
   return ways;
 }
 
-/** The furthest point; where two points of one revision differ, the last that both came through. */
+/** Returns the furthest point or, if two points of one revision differ, their last common point. */
 function commonEnd(ways: readonly Way[]): { readonly end: Way; readonly fork: ChainBreak | null } {
   const furthest = [...ways].sort((a, b) => a.point.revision - b.point.revision);
   let [before] = furthest as [Way];
@@ -185,7 +187,7 @@ function commonEnd(ways: readonly Way[]): { readonly end: Way; readonly fork: Ch
   return { end: before, fork: null };
 }
 
-/** The ways to all points that this one comes through, the last first. */
+/** Returns the path to each point that this path passes through, the last one first. */
 function pointsOf(way: Way): readonly Way[] {
   const passed: Way[] = [];
   for (let at: Way | null = way; at !== null; at = at.by?.from ?? null) passed.push(at);
@@ -198,7 +200,7 @@ function segmentsOf(way: Way): readonly Segment[] {
     .reverse();
 }
 
-/** All segments behind a gap miss the same revisions: the first of them tells. */
+/** All segments after a gap lack the same revisions, so only the first one is reported. */
 function breaksOf(loose: readonly Segment[], end: number): readonly ChainBreak[] {
   const behind = loose.find(({ first }) => first > end + 1);
   const foreign = loose.filter(({ first }) => first <= end + 1);

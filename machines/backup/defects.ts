@@ -1,7 +1,7 @@
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import type { ProofRecord } from './snapshot-record.ts';
 
-/** Returns a sentence on what the catalogue knows to be wrong with a snapshot; null for nothing. */
+/** Describes what the listing shows to be wrong with a snapshot. Returns null if nothing is. */
 export function defectOf(entry: SnapshotEntry): string | null {
   if (entry.kind !== 'e2d') return entry.storedBytes === 0 ? 'It is empty.' : null;
   const { stored, content } = entry.record;
@@ -9,7 +9,7 @@ export function defectOf(entry: SnapshotEntry): string | null {
   if (entry.storedBytes !== stored.sizeBytes) {
     return `It has ${entry.storedBytes} bytes in the store, and had ${stored.sizeBytes} when taken.`;
   }
-  // An older etcd refuses data that is sound.
+  // An older etcd rejects even intact data, so its failed restore test does not count.
   const { proof } = entry;
   if (proof?.outcome === 'failed' && !isOfNewerEtcd(entry, proof.etcdVersion)) {
     return `Its proof failed at ${proof.provenAt}: ${proof.sentence}`;
@@ -17,12 +17,15 @@ export function defectOf(entry: SnapshotEntry): string | null {
   return null;
 }
 
-/** Tells whether the store has less of a snapshot than was put there. */
+/** Tells whether the stored snapshot is smaller than what was uploaded. */
 export function isCutShort(entry: SnapshotEntry): boolean {
   return entry.kind === 'e2d' && entry.storedBytes < entry.record.stored.sizeBytes;
 }
 
-/** Data of a newer etcd must not be tried with an older one; patches do not change the data. */
+/**
+ * Data from a newer minor version must not be opened by an older etcd. Patch versions do not change
+ * the data format.
+ */
 export function versionObstacle(entry: SnapshotEntry, installed: string): string | null {
   if (entry.kind === 'single') return null;
   const version = entry.kind === 'e2d' ? entry.record.etcdVersion : entry.etcdVersion;
@@ -36,7 +39,7 @@ export function versionObstacle(entry: SnapshotEntry, installed: string): string
     : null;
 }
 
-/** Tells whether only a newer etcd can read a snapshot; false where it does not say. */
+/** Tells whether a snapshot needs a newer etcd. Returns false if its version is unknown. */
 export function isOfNewerEtcd(entry: SnapshotEntry, installed: string): boolean {
   if (entry.kind === 'single') return false;
   const theirs = minorOf(entry.kind === 'e2d' ? entry.record.etcdVersion : entry.etcdVersion);
@@ -51,8 +54,8 @@ function minorOf(version: string): { major: number; minor: number } | null {
 }
 
 /**
- * Returns the outcome of a proof as it is told: it failed, too, where the changes after a sound
- * snapshot are of no use, though that itself may still be restored.
+ * Returns the outcome of a restore test as it is reported. The test also counts as failed if the
+ * snapshot is intact but its change log is unusable. The snapshot itself can still be restored.
  */
 export function outcomeTold({ outcome, withoutChanges }: ProofRecord): ProofRecord['outcome'] {
   return withoutChanges === undefined ? outcome : 'failed';

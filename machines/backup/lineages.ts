@@ -2,7 +2,7 @@ import type { SnapshotEntry } from './snapshot-entry.ts';
 import { markOf } from './snapshot-id.ts';
 import { areOfOneHistory, byTime, type E2dEntry, histories } from './snapshot-order.ts';
 
-/** A snapshot, and a sentence that says why it may be restored, or why it may not. */
+/** A snapshot, with a message that says why it may or may not be restored. */
 export interface Judged {
   readonly entry: SnapshotEntry;
   readonly sentence: string;
@@ -11,14 +11,14 @@ export interface Judged {
 export type CurrentLineage =
   | {
       readonly kind: 'one';
-      /** Null where no snapshot tells its lineage. */
+      /** Null if no snapshot records its lineage. */
       readonly lineage: string | null;
       /** The snapshots that may be restored, in the order in which to consider them. */
       readonly order: readonly Judged[];
-      /** All others: those of other histories. */
+      /** The remaining snapshots, which belong to other histories. */
       readonly outside: readonly Judged[];
     }
-  /** Several lineages could be the one that was lost: a person has to say which. */
+  /** Several lineages could be the lost one, so an operator must choose. */
   | { readonly kind: 'ambiguous'; readonly leaves: readonly string[] };
 
 interface Lineage {
@@ -31,8 +31,8 @@ interface Lineage {
 type Lineages = ReadonlyMap<string, Lineage>;
 
 /**
- * Finds the history of a lost cluster that an operator had restored from this snapshot, and that
- * took none of its own: it ends there, whatever else had been written by then.
+ * Finds the history of a lost cluster that an operator restored from `restoredFrom` and that took
+ * no snapshot afterwards. The history ends at that snapshot, even if later writes were stored.
  */
 export function lineageFrom(
   entries: readonly SnapshotEntry[],
@@ -48,9 +48,9 @@ export function lineageFrom(
 }
 
 /**
- * Finds the history that a lost cluster continues. Where one of its nodes still knows its lineage,
- * that is `known`, or the lineage that an operator put in its place; else it is the end of the only
- * chain that the store holds.
+ * Finds the history that a lost cluster should continue. If a node remembers its lineage, this is
+ * `known` or the lineage that an operator replaced it with. Otherwise it is the last lineage of the
+ * only line of descent in the backup store.
  */
 export function currentLineage(
   entries: readonly SnapshotEntry[],
@@ -82,9 +82,9 @@ function historyOf(
 }
 
 /**
- * Returns the lineages that a lost cluster may have been when it was lost: the one that a node
- * knows, and those that took up where it, or one of them, ended. Such a one may be a drill, or the
- * cluster itself, which went on without that node: only a person can tell.
+ * Returns the lineages that a cluster may have had when it was lost: the one that a node remembers,
+ * and every lineage that continues from the end of one already found. Such a lineage may be a
+ * drill, or the real cluster that continued without that node. Only an operator can tell.
  */
 export function lineagesSince(entries: readonly SnapshotEntry[], known: string): readonly string[] {
   const lineages = lineagesOf(entries);
@@ -100,7 +100,7 @@ export function lineagesSince(entries: readonly SnapshotEntry[], known: string):
 
 type Parent = NonNullable<Lineage['parent']>;
 
-/** Returns the points of a lineage from which others took its place. */
+/** Returns the points of a lineage from which other lineages replaced it. */
 export function heirsOf(entries: readonly SnapshotEntry[], name: string): readonly Parent[] {
   const lineages = lineagesOf(entries);
   const before = lineages.get(name);
@@ -114,7 +114,8 @@ export function heirsOf(entries: readonly SnapshotEntry[], name: string): readon
 
 /**
  * Returns the snapshots from which another lineage seems to have taken over, each with the revision
- * that it began at. Only the changes that were stored since can tell whether their own went on.
+ * at which that lineage began. Only the change log after such a snapshot can show whether the
+ * original lineage continued.
  */
 export function takenOver(entries: readonly SnapshotEntry[]): ReadonlyMap<E2dEntry, number> {
   const found = new Map<E2dEntry, number>();
@@ -138,8 +139,8 @@ function lineagesOf(entries: readonly SnapshotEntry[]): Lineages {
 }
 
 /**
- * A cluster that was restored to a moment at which its record was deleted cannot tell what it came
- * of. The snapshot that it names can.
+ * A cluster that was restored to a point at which its cluster record was deleted does not know its
+ * parent lineage. The snapshot that it was restored from does.
  */
 function parentOf([newest]: readonly E2dEntry[], entries: readonly SnapshotEntry[]): Parent | null {
   const parent = newest?.record.parent ?? null;
@@ -148,7 +149,7 @@ function parentOf([newest]: readonly E2dEntry[], entries: readonly SnapshotEntry
   return origin?.kind === 'e2d' ? { ...parent, lineage: origin.record.lineage } : parent;
 }
 
-/** A lineage and those it descends from, as far as the store knows them. */
+/** Returns a lineage and its ancestors, as far as the backup store has them. */
 function pathOf(lineages: Lineages, leaf: string): string[] {
   const path: string[] = [];
   let name: string | null | undefined = leaf;
@@ -159,7 +160,9 @@ function pathOf(lineages: Lineages, leaf: string): string[] {
   return path;
 }
 
-/** The ends of all histories: several where none continues all the others. */
+/**
+ * Returns the last lineage of each history. There are several if no lineage continues all others.
+ */
 function leavesOf(lineages: Lineages): string[] {
   const all = [...lineages.values()];
   const isOver = (lineage: Lineage) =>
@@ -173,17 +176,17 @@ function leavesOf(lineages: Lineages): string[] {
 }
 
 /**
- * Tells whether a lineage may be the other one after a restore. One that was restored by hand,
- * maybe beside its own cluster, takes the place of none.
+ * Tells whether a lineage may be the continuation of `before` after a restore. A manually restored
+ * lineage never is, because it may run alongside the original cluster.
  */
 function takesUp({ parent }: Lineage, before: Lineage): boolean {
   return parent?.lineage === before.name && !parent.isByHand && !wentOn(before, parent);
 }
 
 /**
- * Tells whether a lineage went on after a child was restored from it: it has snapshots, or changes,
- * that are newer than those that the child left behind. Then it was copied, maybe for a drill, and
- * not replaced: its writes may be the ones that count. No clock is asked.
+ * Tells whether a lineage continued after a child was restored from it, that is, whether it has
+ * snapshots or changes newer than those that the child discarded. If so, it was copied (perhaps for
+ * a drill) and not replaced, and its writes may be the real ones. This uses no clock.
  */
 function wentOn({ entries }: Lineage, restoredFrom: Parent): boolean {
   const { leftBehind, ...point } = restoredFrom;
@@ -193,10 +196,7 @@ function wentOn({ entries }: Lineage, restoredFrom: Parent): boolean {
   return upTo({ ...point, snapshotId: last }, entries).length < entries.length;
 }
 
-/**
- * Finds the lineage that an operator put in the place of this one, then the one in the place of
- * that, and so on: returns the last.
- */
+/** Follows the replacements that operators made of this lineage, and returns the last lineage. */
 function successorOf(lineages: Lineages, name: string): string {
   const given = new Set([name]);
   let last = name;
@@ -209,8 +209,8 @@ function successorOf(lineages: Lineages, name: string): string {
 }
 
 /**
- * Lists the snapshots of the leaf, and then, of each lineage that it descends from, those up to the
- * point from which the next one was restored.
+ * Lists the snapshots of the leaf, then those of each ancestor up to the point from which its child
+ * was restored.
  */
 function descend(lineages: Lineages, leaf: string, known: boolean): Judged[] {
   const order: Judged[] = [];
@@ -233,8 +233,8 @@ function descend(lineages: Lineages, leaf: string, known: boolean): Judged[] {
 type Point = Pick<Parent, 'snapshotId' | 'revision'>;
 
 /**
- * The snapshot that a child was restored from, and those before the point that it began at; all,
- * where there is none. With the changes after it a snapshot leads beyond others that are newer.
+ * Returns the snapshot that a child was restored from and those before the child's starting point,
+ * or all snapshots if `from` is null. With its change log, a snapshot can lead past newer ones.
  */
 function upTo(from: Point | null, newestFirst: readonly E2dEntry[]): readonly E2dEntry[] {
   if (from === null) return newestFirst;

@@ -18,9 +18,9 @@ export function isBefore(entry: E2dEntry, moment: Moment): boolean {
 }
 
 /**
- * Returns the revision at which a cluster that was restored from this snapshot, or from changes
- * after it, left its lineage; null when none did, or the lineage went on. What was written there
- * since was given up.
+ * Returns the revision at which a restored cluster branched off this snapshot's lineage, from the
+ * snapshot or from its change log. Later writes of the lineage were discarded. Returns null if no
+ * cluster branched off, or if the lineage continued.
  */
 export function leftAt({ record, id }: E2dEntry, { entries, restored }: Restored): number | null {
   if (restored?.id === id && restored.lineage !== record.lineage) {
@@ -35,16 +35,16 @@ export function leftAt({ record, id }: E2dEntry, { entries, restored }: Restored
 
 interface Restored {
   readonly entries: readonly SnapshotEntry[];
-  /** The snapshot that a node was restored from, and the revision that it began at then. */
+  /** The snapshot that a node was restored from, and the revision at which it then started. */
   readonly restored: {
     readonly id: string;
-    /** The lineage that it became. */
+    /** The lineage that the restore created. */
     readonly lineage: string;
     readonly revision: number;
   } | null;
 }
 
-/** Describes a moment, as in "Revision 7 cannot be reached". */
+/** Describes a point in time for a message, such as "revision 7". */
 export function momentInWords(moment: Moment): string {
   if (moment.kind === 'latest') return 'the latest revision';
   if (moment.kind === 'revision') return `revision ${moment.revision}`;

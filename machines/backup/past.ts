@@ -15,27 +15,27 @@ import {
 } from './snapshot-order.ts';
 import type { SnapshotRecord } from './snapshot-record.ts';
 
-/** The state of a lineage in the store's listing, for a node that adds a snapshot to it. */
+/** What the listing shows of a lineage, for a node that is about to add a snapshot to it. */
 export interface Past {
   readonly newest: E2dEntry | null;
-  /** True when there is a snapshot that cannot be read and may be newer. */
+  /** True if an unreadable snapshot may be newer than `newest`. */
   readonly isInDoubt: boolean;
-  /** The changes that are stored after its snapshots; absent where there are none. */
+  /** The changes stored after the lineage's snapshots. Absent if there are none. */
   readonly changes?: {
-    /** The last revision of them. */
+    /** The last stored revision. */
     readonly upTo: number;
-    /** True where etcd is known to have others of the same revisions. */
+    /** True if etcd is known to have different changes at the same revisions. */
     readonly differ: boolean;
   };
 }
 
-/** The content of a store, as it was listed. */
+/** A listing of the backup store. */
 interface Seen {
   readonly entries: readonly SnapshotEntry[];
   readonly unknown: readonly UnknownSnapshot[];
 }
 
-/** More than the number of times that a cluster is ever rolled back. */
+/** Larger than the number of rollbacks that any cluster will have. */
 const BEYOND_DOUBT = 1_000;
 
 export function pastOf({ entries, unknown }: Seen, lineage: string): Past {
@@ -50,8 +50,8 @@ interface Present extends LogPosition, Pick<SnapshotRecord, 'encryptionKeyId'> {
 }
 
 /**
- * Returns the newest snapshot if it is sound, as far as is known, under the present key, and the
- * cluster is still as it was then: another one would hold nothing more. Else null.
+ * Returns the newest snapshot if a new one would add nothing: it has no known defect, it uses the
+ * current key, and the cluster has not changed since. Otherwise returns null.
  */
 export function newestIfCurrent(
   { newest }: Pick<Past, 'newest'>,
@@ -60,15 +60,16 @@ export function newestIfCurrent(
   if (newest === null || defectOf(newest) !== null) return null;
   if (newest.proof?.withoutChanges !== undefined) return null;
   const { record } = newest;
-  // Who has changed the key may give up the one before.
+  // An operator who has rotated the key may discard the previous one.
   if (record.encryptionKeyId !== now.encryptionKeyId) return null;
   const isOfThese = electorateOf(record.members) === electorateOf(now.members);
   return isOfThese && isUnchanged(now, record) ? record : null;
 }
 
 /**
- * Returns the newest snapshot if the changes since may be stored instead of another one: it is
- * sound as far as is known, of the same members, under the present key, and not old. Else null.
+ * Returns the newest snapshot if its change log may be continued instead of taking a new one. It
+ * must be recent, have no known defect, and have the current members and key. Otherwise returns
+ * null.
  */
 export function newestToContinue(
   { newest, isInDoubt }: Past,
@@ -78,16 +79,16 @@ export function newestToContinue(
   if (newest === null || isInDoubt || defectOf(newest) !== null) return null;
   const { record } = newest;
   if (record.encryptionKeyId !== now.encryptionKeyId || isBehind(now, record)) return null;
-  // One of the future was dated by a clock that was wrong.
+  // A snapshot that is dated in the future was taken with a wrong clock.
   if (Math.abs(nowMs - takenAtMs(newest)) >= withinMs) return null;
   return electorateOf(record.members) === electorateOf(now.members) ? record : null;
 }
 
 /**
- * Returns what a restore of this snapshot leaves behind: the mark of the newest one of its lineage,
- * if that is beyond the revision that is restored, or if an operator chose how far to go: there may
- * be changes after it. It is told when the snapshot is chosen: whatever comes later shows that the
- * cluster lives on.
+ * Records what a restore of this snapshot discards: the mark of the newest snapshot of its lineage.
+ * The mark is set if that snapshot is beyond the restored revision, or if an operator chose the
+ * restore point, because changes may follow it. It is computed when the snapshot is chosen, so
+ * anything stored later shows that the original cluster is still running.
  */
 export function leftBehindBy(
   entry: SnapshotEntry,
@@ -106,8 +107,8 @@ export function leftBehindBy(
 export const revisionJump = 1_000_000_000;
 
 /**
- * Returns how many such jumps a restore of this snapshot takes to get beyond all of these
- * revisions: clients may have seen them, and a snapshot of before an earlier restore is far below.
+ * Returns how many revision jumps a restore needs in order to exceed all `seen` revisions. Clients
+ * may have seen those, and a snapshot from before an earlier restore is far below them.
  */
 export function jumpsBeyond(
   seen: readonly number[],
@@ -119,14 +120,14 @@ export function jumpsBeyond(
   return needed > 1 ? { jumps: needed } : {};
 }
 
-/** Returns the revisions of these snapshots, of those that tell it. */
+/** Returns the revisions of the snapshots that record one. */
 export function revisionsOf(entries: readonly SnapshotEntry[]): readonly number[] {
   return entries.flatMap((entry) => (entry.kind === 'e2d' ? [entry.record.revision] : []));
 }
 
 /**
- * Returns the highest revision that a lineage is known to have reached. A snapshot that cannot be
- * read counts by its name.
+ * Returns the highest revision that a lineage is known to have reached. For an unreadable snapshot,
+ * the revision in its name counts.
  */
 export function revisionReached({ entries, unknown }: Seen, lineage: string): number {
   const newest = histories(entries).get(lineage)?.[0]?.record.revision ?? 0;
@@ -135,7 +136,7 @@ export function revisionReached({ entries, unknown }: Seen, lineage: string): nu
   return largest(revisions, newest);
 }
 
-/** Tells whether a snapshot that cannot be read may be newer, by all that its name tells. */
+/** Tells from its name whether an unreadable snapshot may be newer than another. */
 export function mayBeNewer(
   { id, isOwn }: Pick<UnknownSnapshot, 'id' | 'isOwn'>,
   than: SnapshotEntry,
@@ -147,7 +148,7 @@ export function mayBeNewer(
   return isOwn && (isLater || revision > than.record.revision);
 }
 
-/** Returns the number of the history that a running cluster writes on: see `ordinal`. */
+/** Returns the `ordinal` of the history that a running cluster is writing to. */
 export function ordinalAfter(past: Past, now: LogPosition): number {
   const { newest, isInDoubt } = past;
   const latest = newest?.record.ordinal ?? 0;
@@ -155,7 +156,7 @@ export function ordinalAfter(past: Past, now: LogPosition): number {
   return wasRolledBack(past, now) ? latest + 1 : latest;
 }
 
-/** Tells whether the cluster does not go on from all that is stored of it. */
+/** Tells whether the cluster lacks, or contradicts, something that was backed up from it. */
 export function wasRolledBack({ newest, changes }: Past, now: LogPosition): boolean {
   if (newest === null) return false;
   const { upTo = 0, differ = false } = changes ?? {};

@@ -1,28 +1,28 @@
 import type { Member, MemberId, MemberStatus, MembersObservation } from '../facts.ts';
 import { leaderStatus, memberName, votersOf } from '../quorum.ts';
 
-/** A database is defragmented by itself once more than both of these are free in it. */
+/** A database is defragmented automatically once its free space exceeds both of these limits. */
 const worthShare = 0.45;
 const worthBytes = 100_000_000;
 
-/** The pace until one was measured: a disk has to be slow to do worse. */
+/** The speed to assume until one is measured. Only a slow disk does worse. */
 const assumedBytesPerSecond = 40_000_000;
-/** However little is in use, the file is closed, renamed and opened again. */
+/** Even a nearly empty database file must be closed, renamed and reopened. */
 const leastStallMs = 500;
-/** A database of which less is in use tells nothing of the pace in a large one. */
+/** A database with less live data than this says nothing about the speed of a large one. */
 const tellingBytes = 50_000_000;
 
-/** What a member's database takes up on disk, and what of that is in use. */
+/** The size of a member's database on disk, and how much of it is in use. */
 export interface DatabaseUse {
   readonly sizeBytes: number;
   readonly inUseBytes: number;
 }
 
-/** What the latest defragmentation of a member was like. */
+/** What is known about a member's last defragmentation. */
 export interface LatestDefragmentation {
-  /** Its pace; null where none was measured. */
+  /** Null if the speed was not measured. */
   readonly bytesPerSecond: number | null;
-  /** The size before it, for a day; null after that, and where there was none. */
+  /** The size before the defragmentation. Null after a day, or if there was no defragmentation. */
   readonly formerSizeBytes: number | null;
 }
 
@@ -30,23 +30,23 @@ export interface LatestDefragmentation {
 export interface MemberDatabase extends DatabaseUse {
   readonly memberId: MemberId;
   readonly name: string;
-  /** The time for which the member is expected to serve nobody. */
+  /** How long the member is expected to be unavailable. */
   readonly expectedMs: number;
-  /** Within the day it was defragmented, and has not outgrown the size that it had before. */
+  /** It was defragmented within the last day, and has not outgrown its previous size. */
   readonly isRegrowing?: true;
   /** Why it is not defragmented automatically: its free disk space is too low, or unknown. */
   readonly blocker?: string;
 }
 
-/** A database that was defragmented: the sizes are those of before. */
+/** A database that was defragmented. The inherited sizes are those from before. */
 export interface Defragmented extends MemberDatabase {
   readonly laterBytes: number;
   readonly stallMs: number;
 }
 
 /**
- * Tells whether a database is to be defragmented by itself. One that fills up again within hours
- * needs the space, and would give it back every hour.
+ * Tells whether a database should be defragmented automatically. One that grows back within hours
+ * needs the space, and would otherwise be defragmented every hour.
  */
 export function isWorthAStall(database: MemberDatabase): boolean {
   return isFragmented(database) && database.isRegrowing !== true;
@@ -57,20 +57,20 @@ export function isFragmented({ sizeBytes, inUseBytes }: DatabaseUse): boolean {
   return freeBytes > worthBytes && freeBytes > worthShare * sizeBytes;
 }
 
-/** Tells whether a person who has the time can gain something: more than a tenth is free. */
+/** Tells whether a manual defragmentation is worthwhile: more than a tenth is free. */
 export function hasMuchFree({ sizeBytes, inUseBytes }: DatabaseUse): boolean {
   return sizeBytes - inUseBytes > sizeBytes / 10;
 }
 
-/** Returns a member's use of its database; null for an etcd, or an event log, that lacks it. */
+/** Returns null if etcd, or the event log, does not provide both sizes. */
 export function databaseUse(status: MemberStatus | undefined): DatabaseUse | null {
   const { dbSizeBytes: sizeBytes, dbSizeInUseBytes: inUseBytes } = status ?? {};
   return sizeBytes === undefined || inUseBytes === undefined ? null : { sizeBytes, inUseBytes };
 }
 
 /**
- * Returns the databases of the voters that answer, in the order in which they are defragmented: the
- * leader comes last, for then there is somebody to take over who is done.
+ * Returns the databases of the reachable voters, in the order of defragmentation. The leader comes
+ * last, so that a member that is already done can take over.
  */
 export function databasesOf(
   { members, statuses }: Pick<MembersObservation, 'members' | 'statuses'>,
@@ -92,17 +92,17 @@ export function databasesOf(
     });
 }
 
-/** etcd copies what is in use into a new file, and serves nobody meanwhile. */
+/** etcd copies the live data into a new file, and serves no requests during that time. */
 export function expectedStallMs(
   { inUseBytes }: Pick<DatabaseUse, 'inUseBytes'>,
   bytesPerSecond: number | null,
 ): number {
   const copyingMs = (inUseBytes / (bytesPerSecond ?? assumedBytesPerSecond)) * 1_000;
-  // Nobody knows it any better than that.
+  // The estimate is no more precise than 100 ms.
   return Math.ceil((leastStallMs + copyingMs) / 100) * 100;
 }
 
-/** Returns the pace, in bytes a second, for later expectations; null where it tells nothing. */
+/** Returns the speed in bytes per second, or null if the database is too small to measure it. */
 export function measuredPace({
   inUseBytes,
   stallMs,
@@ -111,7 +111,7 @@ export function measuredPace({
   return Math.round(inUseBytes / (Math.max(stallMs, 1) / 1_000));
 }
 
-/** Tells whether at least half of what was free is no longer taken up. */
+/** Tells whether the defragmentation released at least half of the free space. */
 export function hasGained({ sizeBytes, inUseBytes, laterBytes }: Defragmented): boolean {
   return laterBytes < (sizeBytes + inUseBytes) / 2;
 }

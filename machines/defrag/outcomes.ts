@@ -3,49 +3,49 @@ import type { Refusal } from '../rules.ts';
 import type { RoomReport } from '../status-report.ts';
 import { type Defragmented, hasGained, type MemberDatabase } from './defragmentation.ts';
 
-/** The live data below one prefix of keys. */
+/** The live data under one key prefix. */
 export interface PrefixUse {
   readonly prefix: string;
   readonly bytes: number;
   readonly keys: number;
 }
 
-/** The reason why work on the databases has not begun, or does not go on. */
+/** Why work on the databases did not start, or did not continue. */
 export type Obstacle =
   | { readonly kind: 'refused'; readonly refusal: Refusal }
-  /** Another node changes or restarts a member, or is at this very work. */
+  /** Another node is changing or restarting a member, or is doing the same work. */
   | { readonly kind: 'busy'; readonly holder: string }
   /** `wasUnderWay` is set if etcd failed during the defragmentation itself. */
   | { readonly kind: 'failed'; readonly fault: Fault; readonly wasUnderWay?: true };
 
-/** The outcome of an attempt to make a full database take writes again. */
+/** The outcome of an attempt to make a full database accept writes again. */
 export type SpaceOutcome =
   | {
       readonly kind: 'made';
-      /** The length of the history that is left to watchers; null: all of it. */
+      /** How many revisions of history remain for watchers. Null if all of them do. */
       readonly keptRevisions: number | null;
-      /** The fullest member's database then. Absent in event logs of earlier versions. */
+      /** The usage of the fullest database afterwards. Absent in event logs of earlier versions. */
       readonly room?: RoomReport;
     }
-  /** Live data fills the database: there is no history left to forget. */
+  /** Live data fills the database, and no history is left to compact. */
   | {
       readonly kind: 'full';
       readonly inUseBytes: number;
       readonly quotaBytes: number;
-      /** Where it is, the largest first. Absent where it was not found out. */
+      /** The prefixes that hold the data, largest first. Absent if they could not be determined. */
       readonly prefixes?: readonly PrefixUse[];
     }
   | Obstacle;
 
-/** The outcome of a defragmentation of one member after the other. */
+/** The outcome of defragmenting the members one at a time. */
 export interface DefragmentationOutcome {
-  /** Those that are done, in order. */
+  /** The members that were defragmented, in order. */
   readonly members: readonly Defragmented[];
-  /** What kept it from the others; absent where nothing did. */
+  /** Why the remaining members were skipped. Absent if nothing stopped the work. */
   readonly obstacle?: Obstacle | TooLong;
 }
 
-/** The member would serve nobody for longer than is allowed: a person has to choose the time. */
+/** The member would be unavailable for longer than allowed, so an operator must choose the time. */
 export interface TooLong {
   readonly kind: 'tooLong';
   readonly database: MemberDatabase;

@@ -6,16 +6,16 @@ import type { Answering, LifecycleFacts } from './lifecycle-facts.ts';
 import { isSameMember, type Readable } from './older-copy.ts';
 
 /**
- * The looks, one a second, for which a member has to be away. A shorter time with quorum counts for
- * nothing elsewhere either: a cluster that was only frozen gives way to the one in its place.
+ * How many probes (one per second) a member must miss to count as absent. A shorter time with
+ * quorum is ignored elsewhere too: a cluster that was only frozen steps down for its replacement.
  */
 const awayLooks = 10;
 
-/** One look of a node at its running etcd, and at the others in gossip. */
+/** The result of one probe of this node's running etcd, and of its peers in gossip. */
 export interface ReachLook {
   /** The raft index that our member has applied. */
   readonly index: number;
-  /** The voters that do not run, and the number of looks in a row at which they did not. */
+  /** The voters that are not running, each with the number of consecutive probes it has missed. */
   readonly missing: readonly { readonly voter: KnownVoter; readonly looks: number }[];
   /** See `LogReach.without`. */
   readonly without: readonly KnownVoter[];
@@ -24,13 +24,13 @@ export interface ReachLook {
 interface Seen {
   readonly index: number;
   readonly voters: readonly KnownVoter[];
-  /** The peer URLs of the members that run, this one among them. */
+  /** The peer URLs of the running members, including this one. */
   readonly running: readonly string[];
 }
 
 /**
- * Returns the peer URLs, as they are listed, of the voters that run: our own, and those beside
- * which a mate runs. A member may be listed by a host name, and its node tell of an address.
+ * Returns the listed peer URLs of the running voters: our own, and those with a running peer. A
+ * member may be listed by host name while its node announces an IP address.
  */
 export function runningAmong(
   voters: readonly Member[],
@@ -48,8 +48,9 @@ function isMate(mate: Peer, voter: Member): boolean {
 }
 
 /**
- * Adds to a look those without whom the cluster has written on: they were away for long, and the
- * log still grew. Whoever runs again has caught up; whoever was removed has not.
+ * Updates the list of voters that missed writes: they were absent for a long time while the log
+ * grew. A voter that runs again has caught up and is dropped. A voter that was removed stays
+ * listed.
  */
 export function nextLook({ index, voters, running }: Seen, before: ReachLook): ReachLook {
   const isAway = ({ peerUrls }: KnownVoter) => !peerUrls.some((url) => running.includes(url));
@@ -65,7 +66,7 @@ export function nextLook({ index, voters, running }: Seen, before: ReachLook): R
   return { index, missing, without: [...known, ...left.map(({ voter }) => voter)] };
 }
 
-/** Adds to a member's data the absentees that its machine remembers. */
+/** Adds to a member's data the absent voters that its machine has recorded. */
 export function withAbsentees(data: Readable, reach: LogReach | null): Readable {
   const { without = [] } = reach ?? {};
   return isSameMember(reach, data.member) && without.length > 0
@@ -74,9 +75,10 @@ export function withAbsentees(data: Readable, reach: LogReach | null): Readable 
 }
 
 /**
- * Returns those from whom another cluster was restored, in the place of ours, and who were away
- * while ours wrote on, unless it has all of that. They were cut off when an operator took ours for
- * lost, or came back late: nobody gave up what they lack.
+ * Returns the voters from which a replacement cluster was restored although they had missed writes
+ * of ours. Returns none if that cluster has all those writes. These voters were cut off when an
+ * operator assumed that our cluster was lost, or they returned late. No operator agreed to discard
+ * the writes that they lack.
  */
 export function writtenWithout(
   { data, identity }: Pick<LifecycleFacts, 'data' | 'identity'>,
@@ -84,13 +86,13 @@ export function writtenWithout(
 ): readonly KnownVoter[] {
   const { servedWithout = [], logEnd } = data.kind === 'readable' ? data : {};
   const { lineage, replaces, revision = 0, snapshotId = '' } = record?.parent ?? {};
-  // After a second restore the parent is of another lineage, which counts its revisions anew.
+  // After a second restore the parent is another lineage, whose revisions are not comparable.
   const isOfOurs = identity.lineage !== null && [lineage, replaces].includes(identity.lineage);
   const hasAll = logEnd?.revision !== undefined && logEnd.revision <= revision;
   if (isOfOurs && hasAll) return [];
   const source = isOfOurs ? ownerOfData(snapshotId) : null;
   const listed = data.kind === 'readable' ? data.members : undefined;
-  // It had left ours before, which wrote on without it for as long as the data here tells.
+  // The source had already left our cluster, which kept writing without it.
   if (source !== null && listed !== undefined && !listed.some(({ id }) => id === source)) {
     return [{ id: source, name: '', peerUrls: [] }];
   }

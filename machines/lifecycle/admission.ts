@@ -7,7 +7,7 @@ import { refuseOtherScheme } from '../schemes.ts';
 import type { Decision } from './decision.ts';
 import { type Answering, cite, type LifecycleFacts, lostMemberOf } from './lifecycle-facts.ts';
 
-/** Decides how a node without data of its own gets into a cluster that answers. */
+/** Decides how a node without usable data joins a reachable cluster. */
 export function decideAdmission(facts: LifecycleFacts, answer: Answering): Decision {
   const { peerUrl } = facts.identity;
   const entry = memberAt(answer.members, peerUrl);
@@ -72,11 +72,11 @@ function decideOwnEntry(facts: LifecycleFacts, answer: Answering, entry: Member)
 }
 
 /**
- * Tells whether a listed member was this machine. Addresses pass on, so that only the machine that
- * was the member can say that its data is lost. A node that was given a name is known by it; one
- * without lost its name together with the disk. A member without a name has never started: it is a
- * vacant seat for the machine at this address. The cluster was founded with it, or has admitted
- * this node, whose e2d ended before it wrote that down.
+ * Tells whether a listed member ran on this machine. Addresses get reused, so only the machine that
+ * was the member can say that its data is lost. A named node is recognised by its name. An unnamed
+ * node lost its generated name with the disk. A member with an empty name has never started, and is
+ * a free seat for the machine at this address. Either the cluster was bootstrapped with it, or it
+ * admitted this node and e2d exited before recording that.
  */
 function wasOurs({ id, name }: Member, { data, identity }: LifecycleFacts): boolean {
   const lost = lostMemberOf(data)?.memberId;
@@ -85,7 +85,7 @@ function wasOurs({ id, name }: Member, { data, identity }: LifecycleFacts): bool
   return !isNamed || isVacant || name === identity.name || id === identity.memberId || id === lost;
 }
 
-/** The name of a node that was given none. */
+/** The generated name of a node that has no configured name. */
 export function nameOfUnnamed(nodeId: string): string {
   return `node-${nodeId.slice(0, 8)}`;
 }
@@ -97,12 +97,12 @@ function stateOfData({ data }: LifecycleFacts): string {
 }
 
 /**
- * Tells whether an entry is this node's own learner, and has never started: a learner without a
- * name has never announced itself.
+ * Tells whether an entry is this node's own learner and has never started. A learner gets its name
+ * when it first announces itself.
  */
 function isUnstarted(entry: Member, { identity }: LifecycleFacts): boolean {
   const { id, learner, name, peerUrls } = entry;
-  // etcd does not start where it is listed by another scheme than it is told to listen by.
+  // etcd does not start if its listed URL has another scheme than the one it listens with.
   const isListed = peerUrls.includes(identity.peerUrl);
   return id === identity.memberId && learner && name === '' && isListed;
 }

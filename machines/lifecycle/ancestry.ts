@@ -2,17 +2,17 @@ import { digestOf } from '../digest.ts';
 import type { ClusterRecord, Identity } from '../facts.ts';
 import type { Ancestor, LineageParent } from '../lineage-facts.ts';
 
-/** The number of ancestors in a record: more restores than any machine is away for. */
+/** The number of ancestors in a cluster record. No machine misses that many restores. */
 const remembered = 8;
-/** The number of ancestors in gossip, which has less room. */
+/** The number of ancestors in gossip, where space is tighter. */
 const told = 4;
 
 type Restored = Pick<ClusterRecord, 'parent' | 'ancestors'>;
 
 /**
- * Returns the lineages that a restored one took the place of, the latest first. A copy that was
- * restored by hand, maybe beside its own cluster, takes the place of none, unless an operator gave
- * that one up for it.
+ * Returns the lineages that a restored lineage replaced, latest first. A manually restored copy may
+ * run alongside the original cluster, so it replaces only a lineage that an operator discarded for
+ * it.
  */
 export function ancestorsOf({ parent, ancestors = [] }: Restored): readonly Ancestor[] {
   const { lineage = null, replaces, isByHand } = parent ?? {};
@@ -23,10 +23,7 @@ export function ancestorsOf({ parent, ancestors = [] }: Restored): readonly Ance
   ]);
 }
 
-/**
- * Returns a node's lineage. That of a cluster which has just begun, and has not yet written it
- * down, is the id of the plan by which it began.
- */
+/** Returns a node's lineage. Until a new cluster has recorded it, this is the id of its plan. */
 export function lineageOfNode({
   lineage,
   plan,
@@ -34,14 +31,14 @@ export function lineageOfNode({
   return lineage ?? (plan?.stage === 'launched' ? plan.plan.id : null);
 }
 
-/** S15: tells whether an operator gave up this lineage for the cluster that the record is of. */
+/** S15: tells whether an operator discarded this lineage in favour of the record's cluster. */
 export function wasGivenUpFor(record: Restored | null, lineage: string | null): boolean {
   return ancestorsOf(record ?? {}).some((one) => one.lineage === lineage && one.isGivenUp);
 }
 
 /**
- * S15: tells whether two clusters were built in the place of the same one, each on the word of an
- * operator who did not know of the other.
+ * S15: tells whether two clusters were built to replace the same one, each by an operator who did
+ * not know about the other.
  */
 export function areRivalHeirs(a: Restored, b: Restored): boolean {
   return ancestorsOf(a).some((one) => one.isGivenUp && wasGivenUpFor(b, one.lineage));
@@ -56,13 +53,13 @@ export function ancestorsBefore(
   return merged(known.flatMap((one) => (one === null ? [] : ancestorsOf(one))));
 }
 
-/** A lineage and those before it, as gossip has room for them. */
+/** A lineage and its ancestors, in the compact form that fits into gossip. */
 export interface Descent {
   readonly lineage: string | null;
   readonly parentLineage?: string;
-  /** Those before the parent, each as its `kinMark`. */
+  /** The `kinMark` of each ancestor before the parent. */
   readonly kin?: readonly string[];
-  /** An operator gave up one of those before it for this one. */
+  /** An operator discarded one of the ancestors in favour of this lineage. */
   readonly isHeir?: true;
 }
 
@@ -70,7 +67,7 @@ function kinMark(lineage: string): string {
   return digestOf(lineage).slice(-8);
 }
 
-/** Returns the descent of a lineage, as a node remembers it or as a cluster's record has it. */
+/** Returns the ancestry of a lineage, from a node's identity or from a cluster record. */
 export function descentOf(known: Restored & Pick<Identity, 'lineage' | 'parentLineage'>): Descent {
   const { lineage, parent } = known;
   const parentLineage = parent?.replaces ?? known.parentLineage ?? parent?.lineage;
@@ -85,22 +82,22 @@ export function descentOf(known: Restored & Pick<Identity, 'lineage' | 'parentLi
   };
 }
 
-/** Tells whether one lineage came of the other, whichever is the older. */
+/** Tells whether either lineage descends from the other. */
 export function areKin(a: Descent, b: Descent): boolean {
   return comesOf(a, b) || comesOf(b, a);
 }
 
 /**
- * Tells whether two lineages may stand for one cluster: one came of the other, or both were built
- * in the place of a third. Copies that were restored by hand have no say in one another's affairs.
+ * Tells whether two lineages may both claim to be the same cluster: one descends from the other, or
+ * both were built to replace a third. Manually restored copies do not affect each other.
  */
 export function mayContend(a: Descent, b: Descent): boolean {
   return areKin(a, b) || (a.isHeir === true && b.isHeir === true && haveOneOrigin(a, b));
 }
 
 /**
- * Tells whether two lineages have one origin: one came of the other, or both came of a third. The
- * same lineage in another cluster does not count: somebody has copied the record there.
+ * Tells whether two lineages have a common origin: one descends from the other, or both from a
+ * third. The same lineage in another cluster does not count, because that is a copied record.
  */
 export function haveOneOrigin(a: Descent, b: Descent): boolean {
   const known = marksOf(b);
@@ -112,12 +109,12 @@ function marksOf({ lineage, parentLineage, kin = [] }: Descent): readonly string
   return [...named, ...kin];
 }
 
-/** Tells whether the first lineage came of the second. */
+/** Tells whether the first lineage descends from the second. */
 export function comesOf({ parentLineage, kin = [] }: Descent, { lineage }: Descent): boolean {
   return lineage !== null && (parentLineage === lineage || kin.includes(kinMark(lineage)));
 }
 
-/** Tells whether a lineage is one of these, or came of one. */
+/** Tells whether a lineage is one of these, or descends from one. */
 export function comesOfAny(one: Descent, lineages: readonly string[]): boolean {
   return lineages.some((lineage) => one.lineage === lineage || comesOf(one, { lineage }));
 }

@@ -8,10 +8,10 @@ import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts, lostMemberOf, namesOf } from './lifecycle-facts.ts';
 import { isStranger } from './strangers.ts';
 
-/** A node that looks for its cluster. */
+/** A node that is looking for its cluster. */
 export type Seeker = Descent &
   Pick<Identity, 'clusterId' | 'peerUrl' | 'requiredSize'> & {
-    /** As in `LifecycleFacts`; absent where there is none. */
+    /** See `LifecycleFacts.successor`. Absent if there is none. */
     readonly successor?: ClusterId;
   };
 
@@ -23,10 +23,10 @@ export interface SeenCluster {
 }
 
 /**
- * S22: finds this node's cluster among those that answer. A node that was a member belongs to its
- * cluster, or to one that came of it, or else to one of the same origin. A new node belongs where
- * its address is listed, and else to the only cluster of its size. An empty list: none of them;
- * more than one: nobody can tell.
+ * S22: finds this node's cluster among those that answered. A former member belongs to its own
+ * cluster or to a descendant of it, or else to one of the same origin. A new node belongs to the
+ * cluster that lists its address, or else to the only cluster of its size. An empty result means
+ * that none matches, and several results mean that the choice is ambiguous.
  */
 export function chooseCluster<Seen extends SeenCluster>(
   seen: readonly Seen[],
@@ -37,7 +37,7 @@ export function chooseCluster<Seen extends SeenCluster>(
     const successors = seen.filter((one) => isRebuiltFrom(seeker, one));
     const heir = successors.filter(({ clusterId }) => clusterId === seeker.successor);
     const chosen = firstOf(heir, own, successors).slice(0, 1);
-    // Whoever has lost his data may join one of the same origin, and none by chance.
+    // A node that lost its data may join a cluster of the same origin, but never an unrelated one.
     return firstOf(
       chosen,
       seen.filter(({ record }) => record !== null && haveOneOrigin(seeker, descentOf(record))),
@@ -51,8 +51,9 @@ export function chooseCluster<Seen extends SeenCluster>(
 }
 
 /**
- * S22: tells whether a new node may be of another cluster than the only one that answers: `silent`
- * are those that serve, as their nodes say, and have not answered. One slow answer must not decide.
+ * S22: tells whether a new node may belong to a cluster other than the only one that answered.
+ * `silent` lists the clusters that serve according to gossip but have not answered. One slow answer
+ * must not decide which cluster the node joins.
  */
 export function mayBeOfAnother(
   { members }: SeenCluster,
@@ -62,7 +63,7 @@ export function mayBeOfAnother(
   return clusterId === null && silent.length > 0 && memberAt(members, peerUrl) === undefined;
 }
 
-/** S22: a new node waits until each cluster that it may be of has answered. */
+/** S22: a new node waits until every cluster that it may belong to has answered. */
 export function waitForAllClusters(facts: LifecycleFacts): Decision | null {
   const { answer, peers } = facts;
   const candidate = answer.kind === 'silent' ? answer.candidate : undefined;
@@ -83,8 +84,9 @@ export function waitForAllClusters(facts: LifecycleFacts): Decision | null {
 }
 
 /**
- * S22: a machine that was a member of another cluster joins none while that one is without quorum,
- * and gossip still knows a node of it with data. One of the same origin may have taken its place.
+ * S22: a former member of another cluster joins no cluster while its own lacks quorum and gossip
+ * still shows one of its nodes with data. The exception is a cluster of the same origin, which may
+ * have replaced it.
  */
 export function waitForOwnCluster(
   facts: LifecycleFacts,
@@ -97,12 +99,12 @@ export function waitForOwnCluster(
   const answering = { clusterId, ...descentOf(record ?? { lineage: null }) };
   const mates = peers
     .filter((peer) => peer.clusterId === lost.clusterId)
-    // Whatever it plans, such as to be rebuilt.
+    // The peer's plan, such as a rebuild, is ignored.
     .filter((peer) => isStranger({ ...peer, plan: null }, answering));
   const holders = mates.filter(
     (peer) => peer.data === 'readable' && !peer.wasRemoved && !peer.mayBeCopy,
   );
-  // One that has quorum was asked, too: this node has no place there.
+  // If that cluster has quorum, it was probed too and has no place for this node.
   if (holders.length === 0 || mates.some(runsWithQuorum)) return null;
   const names = namesOf(holders);
   return {

@@ -3,9 +3,9 @@ import type { ClusterRecord, Identity, Peer } from '../facts.ts';
 import type { Belonging } from './strangers.ts';
 
 /**
- * S22: tells whether the record in our cluster is another cluster's: more of our members remember
- * our lineage than the one in the record. Members that remember different lineages never write
- * against each other.
+ * S22: tells whether the record in our cluster belongs to another cluster, which is the case if
+ * more of our members remember our lineage than the record's. This keeps members that remember
+ * different lineages from overwriting each other's record.
  */
 export function isForeignRecord(
   { lineage }: ClusterRecord,
@@ -20,8 +20,8 @@ export function isForeignRecord(
 }
 
 /**
- * S22: tells whether a record of our cluster is of before the latest order that this node knows of:
- * a client has written it back.
+ * S22: tells whether our cluster's record predates the latest request that this node knows of. This
+ * happens when a client writes an old value back.
  */
 export function isOutdated(
   { lineage, edition = 0 }: Pick<ClusterRecord, 'lineage' | 'edition'>,
@@ -31,8 +31,8 @@ export function isOutdated(
 }
 
 /**
- * Returns the identity with the orders of a later record of its own cluster: a member whose etcd
- * does not run hears of them from others alone.
+ * Returns the identity with the desired state from a newer record of its own cluster. A member
+ * whose etcd is not running can learn of changes only from the other members.
  */
 export function withLaterOrders(identity: Identity, record: ClusterRecord | null): Identity {
   if (record === null || record.lineage !== identity.lineage) return identity;
@@ -43,8 +43,9 @@ export function withLaterOrders(identity: Identity, record: ClusterRecord | null
 }
 
 /**
- * S22: returns the record that a voter takes up when it settles: the one in etcd, unless it is
- * another cluster's, or outdated. A record of a lineage that was restored from ours continues ours.
+ * S22: returns the record that a voter adopts when it records its identity. This is the record in
+ * etcd, unless that is outdated or belongs to another cluster. The record of a lineage that was
+ * restored from ours is accepted.
  */
 export function settledRecord(
   { remembered, standing }: Readonly<Record<'remembered' | 'standing', ClusterRecord>>,

@@ -29,8 +29,8 @@ import {
 import { rebuiltElsewhere } from './succession.ts';
 
 /**
- * S4: a node that acknowledged a restore is bound by it, whatever lies in its data dir. Data that
- * the plan is to replace is run until the plan asks something of this node.
+ * S4: a node that acknowledged a restore is bound by it, whatever its data dir holds. If the plan
+ * replaces existing data, etcd keeps running on that data until the plan needs this node to act.
  */
 export function resumeRestore(facts: LifecycleFacts): Decision | null {
   const { plan } = facts.identity;
@@ -49,8 +49,8 @@ export function resumeRestore(facts: LifecycleFacts): Decision | null {
 }
 
 /**
- * An operator gave up a lineage by its name: here, or on the node that proposes the restore, which
- * counts once the cluster itself has confirmed it.
+ * Follows an operator's request to discard a named lineage. The request was made on this node, or
+ * on the node that proposes the restore. The latter counts only once the cluster has confirmed it.
  */
 export function obeyOrder(facts: LifecycleFacts): Decision | null {
   const { order, identity, peers, vouchedPlan } = facts;
@@ -84,19 +84,19 @@ type Remembered = Pick<Identity, 'lineage' | 'clusterId' | 'withstood' | 'parent
 type Heard = Pick<Answering, 'clusterId' | 'record'>;
 
 /**
- * S15: tells whether another cluster that answers continues this node's lineage, by the word of an
- * operator or because all had lost it; or was built in the place of the same one as ours.
+ * S15: tells whether another reachable cluster continues this node's lineage, at an operator's
+ * request or because all its data was lost. Also true if both clusters replace the same lineage.
  */
 export function isRebuiltFrom(own: Remembered, { clusterId, record }: Heard): boolean {
   if (record === null || clusterId === own.clusterId) return false;
   if (comesOfAny(descentOf(record), own.withstood ?? [])) return false;
   if (ancestorsOf(record).some(({ lineage }) => lineage === lineageOfNode(own))) return true;
-  // One that has just been restored has no cluster of its own yet, and may hear of the very one.
+  // A freshly restored node has no cluster yet, so the cluster that answers may be its own.
   const isSettled = own.lineage !== null && !wasGivenUpFor(own, record.lineage);
   return isSettled && areRivalHeirs(own, record);
 }
 
-/** All disks are lost, and the store holds a snapshot (S4). */
+/** Decides what to do when all disks are lost and the backup store holds a snapshot (S4). */
 export function decideRestore(facts: LifecycleFacts, everyone: string): Decision {
   return (
     askAboutStores(facts, everyone) ??
@@ -107,7 +107,7 @@ export function decideRestore(facts: LifecycleFacts, everyone: string): Decision
   );
 }
 
-/** S4: one of the stores may be left over from an older place, and the newest is in another. */
+/** S4: one of the backup stores may be an old location, while another has the newest snapshot. */
 function askAboutStores(facts: LifecycleFacts, everyone: string): Decision | null {
   const others = peersWithOtherStore(facts);
   if (isOrderedToRestore(facts) || others.length === 0) return null;
@@ -125,7 +125,7 @@ function askAboutStores(facts: LifecycleFacts, everyone: string): Decision | nul
   };
 }
 
-/** S4: a folder of the same name on each machine is not one store. */
+/** S4: a local directory with the same path on each machine is not a shared backup store. */
 function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | null {
   const others = foundingPeers(facts).filter(({ storeIsEmpty }) => storeIsEmpty);
   if (isOrderedToRestore(facts) || others.length === 0) return null;
@@ -145,8 +145,8 @@ function askAboutSharing(facts: LifecycleFacts, everyone: string): Decision | nu
 }
 
 /**
- * S4: folders of one name with different snapshots are several stores, and the newest snapshot is
- * in one of them. Nobody restores before all have said what they see.
+ * S4: directories with the same path but different snapshots are separate backup stores, and only
+ * one may have the newest snapshot. No node restores until all have reported what they see.
  */
 function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | null {
   const { storeContent, storeUrl } = facts;
@@ -185,8 +185,8 @@ function askAboutContents(facts: LifecycleFacts, everyone: string): Decision | n
 }
 
 /**
- * S1: a store that is being copied back, or is an older copy, looks complete to a node that has not
- * seen more in it. So every node has a say.
+ * S1: an incomplete or outdated copy of the backup store looks complete to a node that never saw
+ * newer snapshots in it. Therefore any node can block the restore.
  */
 function askAboutNewest(facts: LifecycleFacts, everyone: string): Decision | null {
   if (isOrderedToRestore(facts)) return null;
@@ -221,11 +221,11 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
   const host = facts.peers.find((peer) => invites(peer, facts));
   const told = order?.kind === 'approve' ? 'an operator approved it' : `${host?.name} proposes it`;
   const isTold = order?.kind === 'approve' || host !== undefined;
-  // Who proposes a restore has looked for those that the snapshot names, and may know of no others.
+  // The node that proposes a restore has checked the snapshot's voters, but may not know of others.
   const named = (facts.origin?.voters ?? []).map(({ id }) => id);
   const isInQuestion = ({ id }: Voter) => !isTold || !named.includes(id);
   const elsewhere = isOrderedToRestore(facts) ? [] : votersElsewhere(facts).filter(isInQuestion);
-  // By its address and machine too: another node may have its name by now.
+  // The address and machine are included because another node may have the name by now.
   const missing = elsewhere
     .map(({ name, peerUrls, machine }) =>
       [name || 'a member', `at ${peerUrls[0]}`, ...(machine ? [`on ${machine}`] : [])].join(' '),
@@ -277,8 +277,8 @@ function decideSnapshot(facts: LifecycleFacts, everyone: string): Decision {
 }
 
 /**
- * S2: returns the last voters of the lost cluster that are known here. This machine may remember a
- * later time than that of the snapshot, if both tell of one cluster: its members have the same ids.
+ * S2: returns the last known voters of the lost cluster. This machine's record may be newer than
+ * the snapshot. It is used if both describe the same cluster, which a shared member id shows.
  */
 function lastVoters(
   { raftIndex = Number.POSITIVE_INFINITY, voters }: SnapshotOrigin,
@@ -291,9 +291,9 @@ function lastVoters(
 }
 
 /**
- * S2: finds the voters of the lost cluster that are none of the nodes here. A machine that is
- * only away has its data, and comes back with it. So new machines in its place do not restore by
- * themselves, unless the operator chose beforehand how long to wait.
+ * S2: finds the voters of the lost cluster that are not among the nodes here. A machine that is
+ * only down will return with its data. New machines therefore do not restore automatically in its
+ * place, unless the operator has configured how long to wait.
  */
 function votersElsewhere(facts: LifecycleFacts): SnapshotOrigin['voters'] {
   const { origin, identity } = facts;
@@ -307,9 +307,9 @@ function votersElsewhere(facts: LifecycleFacts): SnapshotOrigin['voters'] {
     founders.filter((node) => {
       if (node === own && id === lostMember) return true;
       const isAtHome = peerUrls.includes(node.peerUrl) && !isEverybodys(node.peerUrl);
-      // A new machine may have been given the address of one that is only switched off. A member
-      // has no name before it has served: then only the address tells. A node that was given none
-      // has lost it with its disk: its machine remembers which member it was.
+      // A new machine may have the address of one that is only switched off. A member that never
+      // served has no name, so only its address identifies it. An unnamed node lost its generated
+      // name with its disk, but its machine remembers which member it was.
       const isKnown = node.name === name || name === '' || node.lostMember === id;
       return node.data === 'lost' ? isAtHome || node.name === name : isAtHome && isKnown;
     });
@@ -323,8 +323,8 @@ function votersElsewhere(facts: LifecycleFacts): SnapshotOrigin['voters'] {
 }
 
 /**
- * A new machine may have the name of one that is only switched off, too; never its cloud's id.
- * While the cloud has yet to tell that, it counts as another machine (S1).
+ * A new machine may also have the name of one that is only switched off, but never its cloud
+ * instance id. Until the cloud has returned that id, it counts as a different machine (S1).
  */
 function mayShareMachine(
   node: { readonly machine?: string | null; readonly machineIsUnknown?: boolean },
@@ -335,30 +335,32 @@ function mayShareMachine(
 }
 
 /**
- * S2: tells whether this node was still a member after the snapshot. Then those who lost the
- * cluster with it are its last members, whoever was when it was taken. Else they may be its first
- * ones, and those who came in their place are only switched off.
+ * S2: tells whether this node was still a member after the snapshot was taken. If so, the nodes
+ * that lost their data with it are the cluster's last members, whoever the snapshot lists.
+ * Otherwise they may be early members whose replacements are only switched off.
  */
 function wasMemberAfter(
   { lineage, raftIndex = Number.POSITIVE_INFINITY }: SnapshotOrigin,
   { data, identity }: Pick<LifecycleFacts, 'data' | 'identity'>,
 ): boolean {
   if (identity.standsBy !== undefined) return false;
-  // A restored cluster counts its index anew.
+  // A restored cluster starts a new raft index, so the indexes cannot be compared.
   if (ancestorsOf(identity).some((one) => one.lineage === lineage)) return true;
   const { index = 0 } = (data.kind === 'none' && data.lost) || {};
   return lineage === identity.lineage && index > raftIndex;
 }
 
-/** The machines of these voters, of which a cloud may say that they are gone, if all are known. */
+/**
+ * Cites the voters' instance ids, if all are known, so that the cloud can confirm they are gone.
+ */
 function machinesOf(voters: SnapshotOrigin['voters']): CitedFacts {
   const machines = voters.flatMap(({ machine }) => machine ?? []);
   return machines.length < voters.length ? {} : { machinesMissed: machines.join(' ') };
 }
 
 /**
- * Tells whether an operator ordered the restore, which settles what the store leaves in doubt. An
- * order to one node counts for all (S1).
+ * Tells whether an operator requested the restore, which overrides doubts about the backup store. A
+ * request to one node counts for all nodes (S1).
  */
 export function isOrderedToRestore(facts: LifecycleFacts): boolean {
   const hosts = facts.peers.filter((peer) => invites(peer, facts));
@@ -366,7 +368,7 @@ export function isOrderedToRestore(facts: LifecycleFacts): boolean {
   return facts.order?.kind === 'approve' || isInvited;
 }
 
-/** Another node coordinates a restore, and names this one as a part of it. */
+/** Tells whether a peer coordinates a restore that includes this node. */
 function invites({ liveness, plan }: Peer, { identity }: LifecycleFacts): boolean {
   const proposal = plan?.proposal;
   return (

@@ -50,7 +50,7 @@ import {
 import { decideBesideSecondDisk } from './second-disk.ts';
 import { heardAnswer } from './strangers.ts';
 
-/** The lifecycle decision table: the first row that matches wins. Total, and pure. */
+/** The lifecycle decision table. The first matching row wins. It is pure and always decides. */
 export function decide(given: LifecycleFacts): Decision {
   const facts = { ...given, answer: heardAnswer(given) };
   return (
@@ -127,7 +127,7 @@ function restartReason({ data }: LifecycleFacts): string {
     : `${lacking}, and no node has more: it restarts from that; only snapshots may hold the rest`;
 }
 
-/** S23: before etcd runs on data, and beside the members that are known to run. */
+/** S23: checks the etcd version against the local data and against the running members. */
 function askForOtherEtcd(facts: LifecycleFacts): Decision | null {
   const { etcdVersion, lastEtcdVersion, peers, identity } = facts;
   const beside = peers
@@ -145,7 +145,7 @@ function askForOtherEtcd(facts: LifecycleFacts): Decision | null {
   return { kind: 'ask', rule: 'S23', reason: misfit.sentence, ...advice, facts: cited };
 }
 
-/** S3: old data makes way only for a seat in the cluster; while it has none, both stay. */
+/** S3: old data is moved aside only once the cluster has a free seat for this node. */
 function rejoinAfterRemoval(facts: LifecycleFacts, answer: Answering): Decision {
   const { identity } = facts;
   const id = identity.memberId;
@@ -185,7 +185,7 @@ function decideBesideCluster(facts: LifecycleFacts, answer: Answering): Decision
   };
 }
 
-/** S22: nobody joins a cluster by chance. */
+/** S22: a node never guesses which cluster to join. */
 function askWhichCluster(facts: LifecycleFacts, clusters: readonly ClusterSketch[]): Decision {
   const told = clusters.map(({ clusterId, requiredSize, names }) => {
     const size = requiredSize === null ? '' : `of ${requiredSize} `;
@@ -220,7 +220,9 @@ function decideAlone(facts: LifecycleFacts): Decision {
   );
 }
 
-/** S7: an acknowledged plan binds, across a restart too, until it is carried out or called off. */
+/**
+ * S7: an acknowledged plan is binding, even across restarts, until it is completed or cancelled.
+ */
 function resumePlan(facts: LifecycleFacts): Decision | null {
   const { plan } = facts.identity;
   if (plan === null || plan.stage === 'launched') return null;
@@ -237,7 +239,7 @@ function mayHaveData({ data }: Peer): boolean {
   return data === 'readable' || data === 'unreadable' || data === 'unknown';
 }
 
-/** S2: nobody begins anew while a known node has, or may still have, data. */
+/** S2: no new cluster is created while a known node has, or may still have, data. */
 function waitForOthersData(facts: LifecycleFacts): Decision | null {
   const holders = facts.peers.filter(
     (peer) => peer.status === 'running' || (mayHaveData(peer) && !hadLeft(peer, facts.origin)),
@@ -264,8 +266,8 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
 }
 
 /**
- * All nodes are here, and too few of them have data. The size is that of the holders' cluster,
- * which a new node's own flags may not match.
+ * Tells whether all nodes are present but too few have data for a quorum. The size comes from the
+ * nodes with data, because a new node's own flags may not match their cluster.
  */
 function isPastQuorum(facts: LifecycleFacts, holders: readonly Peer[]): boolean {
   const size = holders.reduce((most, { requiredSize }) => Math.max(most, requiredSize), 1);
@@ -276,12 +278,11 @@ function isPastQuorum(facts: LifecycleFacts, holders: readonly Peer[]): boolean 
   );
 }
 
-/** Tells whether the store holds a snapshot, or may hold one. */
 function mayHoldSnapshot({ store }: LifecycleFacts): boolean {
   return store !== 'none' && store !== 'empty';
 }
 
-/** S8: an identity without data, here or elsewhere, tells of a cluster that existed. */
+/** S8: an identity without data, on this node or a peer, shows that a cluster existed. */
 function decideLostDisk(facts: LifecycleFacts): Decision | null {
   const forgotten = askForForgottenSize(facts);
   if (forgotten !== null) return forgotten;

@@ -1,7 +1,7 @@
 import type { Advice } from '../remedy.ts';
 import type { RuleId } from '../rules.ts';
 
-/** The six ways a node's life can begin or begin again. */
+/** The six ways in which a node can start or restart. */
 export type LifecyclePath =
   | 'restart-existing'
   | 'register-address'
@@ -10,23 +10,25 @@ export type LifecyclePath =
   | 'remove-dead-then-rejoin'
   | 'restore-from-snapshot';
 
-/** The facts a decision rests on, small enough to print. */
+/** The facts that a decision is based on, small enough to print. */
 export type CitedFacts = Readonly<Record<string, string | number | boolean | null>>;
 
 interface Reasoned {
   readonly rule: RuleId;
-  /** One sentence for a person, with the facts that matter. */
+  /** One sentence for the operator, with the relevant facts. */
   readonly reason: string;
   readonly facts: CitedFacts;
 }
 
-/** A decision on what a node must do, made from the facts that it knows. */
+/** What a node must do next, decided from the facts that it knows. */
 export type Decision = Reasoned &
   (
     | {
         readonly kind: 'act';
         readonly path: LifecyclePath;
-        /** The reason to move the data dir's content aside first (S3); absent when it may stay. */
+        /**
+         * Why the content of the data dir must first be moved aside (S3). Absent if it can stay.
+         */
         readonly moveAside?: 'removed' | 'unreadable' | 'superseded';
         /** To join: the cluster has added this node already, and its etcd has not started yet. */
         readonly isAdmitted?: true;

@@ -26,8 +26,8 @@ export function proposesToReplace(
 }
 
 /**
- * Tells whether an operator called this plan off here: its coordinator may have been frozen, and
- * not know that.
+ * Tells whether an operator cancelled this plan on this node. Its coordinator may have been frozen
+ * and not know that.
  */
 function isCalledOff(
   { plan }: Pick<Peer, 'plan'>,
@@ -36,7 +36,7 @@ function isCalledOff(
   return calledOff !== undefined && plan?.id === calledOff;
 }
 
-/** This node acknowledged that its cluster goes back, as another one coordinates it. */
+/** Tells whether this node has acknowledged a rollback that another node coordinates. */
 export function isBoundToGoBack({ plan, nodeId, lineage }: Identity): boolean {
   return (
     plan?.stage === 'acknowledged' &&
@@ -47,8 +47,8 @@ export function isBoundToGoBack({ plan, nodeId, lineage }: Identity): boolean {
 }
 
 /**
- * S2: tells whether the cluster of a bound node serves without the coordinator of the plan: that
- * one is gone, or has carried the plan out and did not take this node along.
+ * S2: tells whether this node is bound by a rollback plan while its cluster serves without the
+ * coordinator. The coordinator is gone, or has carried out the plan without this node.
  */
 export function isForsaken({ identity, peers }: Pick<Known, 'identity' | 'peers'>): boolean {
   if (!isBoundToGoBack(identity)) return false;
@@ -57,19 +57,18 @@ export function isForsaken({ identity, peers }: Pick<Known, 'identity' | 'peers'
 }
 
 /**
- * Returns the lineage that a running e2d was ordered to leave. What a person restored by hand was
- * restored while nothing ran here, and only a person takes it back.
+ * Returns the lineage that a running e2d was asked to discard. A manual restore does not count: it
+ * ran while e2d was stopped, and only an operator may undo it.
  */
 function leftByOrder({ snapshot }: BootstrapPlan): string | undefined {
   return snapshot?.isByHand ? undefined : snapshot?.replaces;
 }
 
 /**
- * S2: returns the identity of a node whose e2d ended after it had acknowledged or committed an
- * order to leave a lineage, and before any data moved: without the order. Its cluster may have
- * served for hours since, and the snapshot that was to hold its last writes does not have those.
- * Nodes that did carry the order out have a new cluster, which this one joins. An order that still
- * stands is acknowledged again.
+ * S2: drops a request to discard a lineage if e2d exited after acknowledging or committing it, but
+ * before any data moved. The cluster may have served for hours since, and the snapshot that was
+ * meant to hold its last writes lacks those. If other nodes did carry out the request, this node
+ * joins their new cluster. If the request still stands, it is acknowledged again.
  */
 export function withoutOldOrder(identity: Identity, data: OwnData): Identity {
   const { plan } = identity;
@@ -79,7 +78,7 @@ export function withoutOldOrder(identity: Identity, data: OwnData): Identity {
   return { ...withoutVersion(identity), ...data.member, lineage: replaces, plan: null };
 }
 
-/** S23: the data of before is of another version of etcd than what was to take its place. */
+/** S23: the old data has a different etcd version than the copy that was meant to replace it. */
 function withoutVersion(identity: Identity): Identity {
   if (identity.plan?.plan.snapshot?.copy === undefined) return identity;
   const { settings: _, wantedSettings: __, ...rest } = identity;
@@ -87,8 +86,8 @@ function withoutVersion(identity: Identity): Identity {
 }
 
 /**
- * S2: returns the identity of a node whose data has come back since it agreed to restore a lost
- * cluster: without the plan, whose coordinator may never be back. Data outranks a snapshot.
+ * S2: drops the plan to restore a lost cluster if this node's data has come back since it agreed.
+ * The coordinator may never return, and local data takes precedence over a snapshot.
  */
 export function withoutNeedlessRestore(identity: Identity, data: OwnData): Identity {
   const { stage, plan } = identity.plan ?? {};
@@ -98,19 +97,19 @@ export function withoutNeedlessRestore(identity: Identity, data: OwnData): Ident
   return { ...identity, ...data.member, plan: null };
 }
 
-/** The plan that a node launched by an order to leave a lineage, and that lineage. */
+/** A plan that a node launched on a request to discard a lineage, and that lineage. */
 interface Departure {
   readonly plan: BootstrapPlan;
   readonly left: string;
 }
 
-/** Null once the new cluster has served here, or the old one has taken this node back. */
+/** Returns null once the new cluster has served here, or the node has rejoined the old one. */
 function departureOf({ plan, memberId }: Identity): Departure | null {
   const left = plan?.stage === 'launched' && memberId === null ? leftByOrder(plan.plan) : undefined;
   return plan === null || left === undefined ? null : { plan: plan.plan, left };
 }
 
-/** Tells whether this node left its lineage by an order, and has no other cluster yet. */
+/** Tells whether this node left its lineage on request and has no new cluster yet. */
 export function hasDeparted(identity: Identity): boolean {
   return departureOf(identity) !== null;
 }
@@ -120,9 +119,8 @@ function isFollowedBy({ plan }: Departure, peer: Peer): boolean {
 }
 
 /**
- * S2: tells whether too few nodes carried out an order to leave a lineage: the others lost power
- * before their data moved. Their cluster serves on, or what was built in its place; the new one
- * never will.
+ * S2: tells whether too few nodes carried out a rollback, because the others lost power before
+ * their data moved. The old cluster, or its replacement, keeps serving. The new one never will.
  */
 export function wentBackInVain(
   { identity, peers }: Pick<Known, 'identity' | 'peers'>,
@@ -139,8 +137,8 @@ export function wentBackInVain(
 }
 
 /**
- * S18: tells whether this node left its lineage by an order that others dropped, and is needed
- * there: without it neither cluster has a quorum, and with the data of before the old one has.
+ * S18: tells whether this node left its lineage on a request that others dropped, and is needed
+ * there. Neither cluster has quorum without it, and with its old data the old cluster does.
  */
 export function isNeededBack({ identity, peers }: Pick<Known, 'identity' | 'peers'>): boolean {
   const departure = departureOf(identity);
@@ -161,9 +159,10 @@ export function isNeededBack({ identity, peers }: Pick<Known, 'identity' | 'peer
 }
 
 /**
- * S2: tells whether a lost cluster, restored here, was lost once more: so many other nodes of the
- * plan are here, seek a cluster and have no data that the rest is no quorum. They wait for what
- * this one has, and it for them. One that is about to follow the plan does not seek.
+ * S2: tells whether a cluster that was restored here has been lost again. So many other nodes of
+ * the plan are present, without data and looking for a cluster, that the rest cannot form a quorum.
+ * They wait for this node's data, and this node waits for them. A node that is about to follow the
+ * plan does not count as looking.
  */
 export function isLostAgain({ identity, peers }: Pick<Known, 'identity' | 'peers'>): boolean {
   const { stage, plan } = identity.plan ?? {};
@@ -181,13 +180,13 @@ export function isLostAgain({ identity, peers }: Pick<Known, 'identity' | 'peers
   return isLost && !peers.some(runsWithQuorum);
 }
 
-/** A new machine may have been given the address of one that is only switched off. */
+/** A new machine may have the address of one that is only switched off. */
 function isInPlaceOf(peer: Peer, { nodeId, name, peerUrl }: PlannedMember): boolean {
   const isKnown = peer.name === name || peer.data === 'lost' || peer.wasMember === true;
   return peer.nodeId === nodeId || (peer.peerUrl === peerUrl && isKnown);
 }
 
-/** Returns the identity of a node that has the data of before it left its lineage again. */
+/** Returns the identity of a node that has got back its data from before it left its lineage. */
 export function backInLineage(identity: Identity, owner: DataOwner): Identity {
   const departure = departureOf(identity);
   return departure === null
@@ -195,7 +194,9 @@ export function backInLineage(identity: Identity, owner: DataOwner): Identity {
     : { ...withoutVersion(identity), ...owner, lineage: departure.left, plan: null };
 }
 
-/** Returns the peers without proposals to leave our lineage that our cluster did not confirm. */
+/**
+ * Returns the peers, minus any proposal to discard our lineage that our cluster did not confirm.
+ */
 export function believed({ identity, peers, vouchedPlan }: Omit<Known, 'order'>): readonly Peer[] {
   if (identity.plan !== null) return peers;
   return peers.map((peer) => {
@@ -204,7 +205,7 @@ export function believed({ identity, peers, vouchedPlan }: Omit<Known, 'order'>)
   });
 }
 
-/** Returns the next step of a plan to go back, by what this node knows of the others. */
+/** Returns the next step of a rollback plan, given what this node knows about its peers. */
 export function stepBack(known: Known): PlanStep {
   const restore = { choice: null, hasFetched: true, order: known.order };
   const isCalledOff = known.order?.kind === 'callOff';
@@ -213,9 +214,9 @@ export function stepBack(known: Known): PlanStep {
 }
 
 /**
- * Tells whether a plan by which the cluster goes back asks something of this node now: to get a
- * snapshot ready, to carry the plan out, or to let go of it. In between, its etcd is run and tended
- * as ever: a node that only waits for another one may have to wait for ever.
+ * Tells whether a rollback plan needs this node to act now: to prepare a snapshot, to carry out the
+ * plan, or to release it. At other times etcd is run and supervised as usual, because a wait for
+ * another node may never end.
  */
 export function isCalledBack(known: Known): boolean {
   const { identity, vouchedPlan } = known;

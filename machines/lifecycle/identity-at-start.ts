@@ -6,7 +6,7 @@ import { withTlsAfterRestore } from './restored-alone.ts';
 
 /** The node as its configuration describes it. */
 export interface StartedAs {
-  /** Null where none is configured. */
+  /** Null if no name is configured. */
   readonly name: string | null;
   readonly peerUrl: string;
   readonly requiredSize: number;
@@ -25,15 +25,15 @@ export type IdentityAtStart =
   /** See `newcomer`. */
   | {
       readonly kind: 'new';
-      /** Null where the node is to have a new one. */
+      /** Null if the node needs a new id. */
       readonly nodeId: string | null;
       readonly keeps: Partial<Identity>;
     }
   | RefusedStart;
 
 /**
- * Completes the identity of a member whose cluster lost power right after its bootstrap, before the
- * member had written down its ids: they are in its data.
+ * Completes the identity of a member that lost power right after the bootstrap, before it had
+ * recorded its member and cluster ids. They are taken from its data.
  */
 export function withIdsOfData(remembered: Identity, data: OwnData): Identity {
   const { plan, memberId, lineage } = remembered;
@@ -45,16 +45,17 @@ export function withIdsOfData(remembered: Identity, data: OwnData): Identity {
 }
 
 /**
- * Returns the node's identity: the remembered one if it fits the configuration, or a new one. A
- * node that was never a member, and has agreed to no plan, is new at every start: its machine may
- * have been copied since, state dir included, and no two nodes may have the same id (S7).
+ * Returns the stored identity if it matches the configuration, or else a new one.
  *
- * A plan does not bind a node whose etcd never wrote data and that is now started with another
- * configuration: the plan cannot be carried out with it. A node that did launch etcd has data, and
- * the others wait for it (S2).
+ * A node that was never a member and has agreed to no plan gets a new identity at every start. Its
+ * machine may have been cloned with the state dir, and node ids must be unique (S7).
  *
- * The size of a cluster is what its record says, which a member remembers: the flag counts only
- * when a cluster begins. A restored one begins with the size that was reached before.
+ * A plan does not bind a node whose etcd never wrote data and whose configuration has changed,
+ * because the plan can no longer be carried out. A node that did launch etcd has data, and the
+ * others wait for it (S2).
+ *
+ * The cluster size comes from the cluster record, which each member remembers. The flag counts only
+ * for a new cluster. A restored cluster starts with the size that it had before.
  */
 export function identityAtStart(
   started: StartedAs,
@@ -84,23 +85,25 @@ export function identityAtStart(
   );
 }
 
-/** Tells whether the node's size is that of a cluster, running or to be restored, and no flag's. */
+/** Tells whether the node's size comes from a running or restored cluster, and not from a flag. */
 function hasReachedSize({ plan, memberId }: Identity): boolean {
   if (plan === null) return memberId !== null;
   const { snapshot } = plan.plan;
   return snapshot !== undefined && !snapshot.isByHand;
 }
 
-/** Returns why a node that others count on may not be started as another; null where it may. */
+/**
+ * Refuses a changed name, address or size that other nodes rely on. Returns null if it is allowed.
+ */
 function refuseStart(
   remembered: Identity,
   wanted: Identity,
   { data, dataDir }: { readonly data: OwnData; readonly dataDir: string },
 ): RefusedStart | null {
   const { plan, memberId, peerUrl } = remembered;
-  // A step of the TLS migration, which was found to be safe: the member stays who it is. One that
-  // has no data joins anew, wherever it is (S8); others say whether it may move, and where there
-  // are none it may unless its data is a copy (S22).
+  // A step of the TLS migration that was found safe keeps the member's identity. A node without
+  // data rejoins at any address (S8). Otherwise the other members decide whether it may move. If
+  // there are none, it may move unless its data is a copy (S22).
   const mayMove =
     memberId !== null || data.kind === 'none' || isSameAddress(peerUrl, wanted.peerUrl);
   const isPinned = plan !== null || !mayMove;
@@ -116,25 +119,25 @@ function refuseStart(
 }
 
 /**
- * S22: the state dir is lost, and the data is of a member that its cluster lists elsewhere: its
- * machine has moved, or this is a copy. The member says who it is, so that the cluster is asked.
+ * S22: the state dir is lost, and the cluster lists the data's member at another address. Either
+ * the machine has moved or this is a copy. The ids are taken from the data, so that the cluster is
+ * asked.
  */
 function movedWithoutIdentity(data: OwnData, peerUrl: string): Partial<Identity> {
   if (data.kind !== 'readable' || data.member === null || data.listedAt === undefined) return {};
   const { member, listedAt: movedFrom, members = [] } = data;
-  // The only member of a cluster has nobody to ask, and is listed anew once it serves.
+  // A sole member has no one to ask. Its address is updated once it serves.
   const isAlone = members.length === 1;
   const isHere = isAlone || isSameAddress(movedFrom, peerUrl) || isEverybodys(movedFrom);
   return isHere ? {} : { ...member, movedFrom };
 }
 
-/** All that a new node keeps of what it was: the cluster that it waited beside (S2). */
+/** A new identity keeps only the cluster for which the node was a standby (S2). */
 function keptByNewcomer(before: Identity | null): Partial<Identity> {
   const { standsBy } = before ?? {};
   return standsBy === undefined ? {} : { standsBy };
 }
 
-/** Returns the identity of a new node. */
 export function newcomer(
   { name, peerUrl, requiredSize }: StartedAs,
   nodeId: string,
@@ -154,16 +157,16 @@ export function newcomer(
 }
 
 /**
- * Tells whether others wait for this node as the coordinator of their plan. It then keeps its id,
- * since only the coordinator can tell them that the plan is off.
+ * Tells whether other nodes wait for this node as the coordinator of their plan. It then keeps its
+ * id, because only the coordinator can tell them that the plan is cancelled.
  */
 function isAwaited({ nodeId, plan }: Identity): boolean {
   return plan?.plan.coordinator === nodeId && plan.plan.members.length > 1;
 }
 
 /**
- * Returns the identity at this peer URL. `movedFrom` keeps the URL in the member list until the
- * member is listed here.
+ * Returns the identity at this peer URL. `movedFrom` keeps the URL from the member list until the
+ * list is updated.
  */
 function movedTo(peerUrl: string, remembered: Identity): Identity {
   const { movedFrom = remembered.peerUrl, mayBeCopy: _, ...known } = remembered;
@@ -176,8 +179,8 @@ function isSame(a: Identity, b: Identity): boolean {
 }
 
 /**
- * Refuses data that was restored by hand for another node and never started: it can be restored
- * again, for the right node.
+ * Refuses data that was manually restored for another node and never started. It can simply be
+ * restored again for the right node.
  */
 function refuseOtherRestore({ plan, ...known }: Identity, wanted: Identity): RefusedStart | null {
   const snapshot = plan?.plan.snapshot;
@@ -192,7 +195,7 @@ function refuseOtherRestore({ plan, ...known }: Identity, wanted: Identity): Ref
   };
 }
 
-/** S4: a node that has agreed to a plan is the one of that plan until its cluster runs. */
+/** S4: a node that has agreed to a plan must keep its planned URL until its cluster runs. */
 function refuseSchemeTooEarly(known: string, wanted: string): RefusedStart | null {
   if (known === wanted || !isSameAddress(known, wanted)) return null;
   return {

@@ -3,15 +3,15 @@ import type { Identity, Member } from '../facts.ts';
 import { votersOf } from '../quorum.ts';
 import { newcomer, type StartedAs } from './identity-at-start.ts';
 
-/** The etcd of another manager as it answers, and the members that it knows of. */
+/** An etcd that another manager runs, and the members that it reports. */
 export interface SeenMember {
   readonly owner: DataOwner;
   readonly members: readonly Member[];
 }
 
 /**
- * Returns who a shadow is: the member that another manager runs on this machine now, or else the
- * one that it was last. What it remembers of another cluster counts no more.
+ * Returns the identity of a shadow (`--observe`): the member that another manager runs on this
+ * machine now, or else the last one. Anything remembered about a different cluster is dropped.
  */
 export function identityBeside(
   started: StartedAs,
@@ -29,7 +29,7 @@ export function identityBeside(
     peerUrl,
     memberId,
     clusterId,
-    // Without a name of its own a node is known by that of its member.
+    // A node without a configured name uses the name of its member.
     name: started.name ?? (listed || known.name),
     requiredSize: Math.max(started.requiredSize, votersOf(seen.members).length),
     plan: null,

@@ -15,50 +15,50 @@ import { isSameScheme } from '../schemes.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { CitedFacts } from './decision.ts';
 
-/** Everything the lifecycle decision may look at. */
+/** All inputs of the lifecycle decision. */
 export interface LifecycleFacts {
   readonly data: OwnData;
-  /** A sentence that names the program at an address our etcd is to listen at; null: none. */
+  /** A message about another program that listens on one of etcd's addresses, or null. */
   readonly occupied: string | null;
-  /** See `HostSurvey`; null while the machine has the addresses of this node. */
+  /** See `HostSurvey`. Null while the machine still has this node's addresses. */
   readonly lostAddress: string | null;
   readonly identity: Identity;
-  /** The id of this machine in its cloud; null where it is not known. */
+  /** This machine's cloud instance id, or null if it is unknown. */
   readonly machine: string | null;
-  /** Its cloud is asked for that id, and has yet to tell it. */
+  /** The cloud has been asked for that id and has not answered yet. */
   readonly machineIsUnknown: boolean;
   /** The process id of an etcd that already runs on our data dir and is ours (S16). */
   readonly adoptedPid: number | null;
-  /** True once our own etcd ended saying that its member was removed from the cluster. */
+  /** True once our etcd has exited because its member was removed from the cluster. */
   readonly removedByCluster: boolean;
   readonly answer: ClusterAnswer;
   readonly peers: readonly Peer[];
   readonly unheard: Unheard;
-  /** Sentences on the sources of `--peer-discovery` that do not tell where the others are. */
+  /** A message for each `--peer-discovery` source that has not returned the other nodes. */
   readonly undiscovered: readonly string[];
   /** The version of the etcd that would be started. */
   readonly etcdVersion: string;
-  /** The version of the etcd that last ran on the data here; null where it is not known. */
+  /** The etcd version that last ran on this data, or null if it is unknown. */
   readonly lastEtcdVersion: string | null;
   readonly store: StoreFact;
-  /** The result of the store's last reading, as a sentence. */
+  /** A message that describes the last listing of the backup store. */
   readonly storeSentence: string | null;
-  /** The digest of what the store lists; null where it is not known. */
+  /** A digest of the backup store's listing, or null if it is unknown. */
   readonly storeContent: string | null;
-  /** The nodes' stores differ for longer than it takes all nodes to read one that is written to. */
+  /** The nodes' listings have differed for too long to be explained by a write in progress. */
   readonly storesDiffer: boolean;
-  /** The store's URL, without secrets; null for none, and in event logs of earlier versions. */
+  /** The backup store's URL, without secrets. Null if there is none, and in older event logs. */
   readonly storeUrl: string | null;
-  /** The cluster whose snapshot would be restored; null where it is not known. */
+  /** The cluster whose snapshot would be restored, or null if it is unknown. */
   readonly origin: SnapshotOrigin | null;
   readonly restorePolicy: 'auto' | 'manual';
-  /** The missing members that were waited for as long as the operator chose (S2); null: none. */
+  /** The missing members for which the configured wait has expired (S2), or null. */
   readonly membersPresumedLost: string | null;
-  /** The operator's order to this node; null when there is none. */
+  /** The operator's request to this node, or null. */
   readonly order: RestoreOrder | null;
-  /** The plan to go back that the running cluster itself confirmed (S2). */
+  /** The id of the rollback plan that the running cluster has confirmed (S2). */
   readonly vouchedPlan: string | null;
-  /** The cluster that was found to have taken the place of this node's own (S15). */
+  /** The cluster that was found to have replaced this node's cluster (S15). */
   readonly successor: ClusterId | null;
   /** Absent if this node has no shutdown record to claim (S29). */
   readonly shutdownCheck?: ShutdownCheck | undefined;
@@ -66,12 +66,12 @@ export interface LifecycleFacts {
 
 export type Answering = Extract<ClusterAnswer, { kind: 'answers' }>;
 
-/** Returns the member whose data was here, where there is none now and the machine remembers it. */
+/** Returns the member whose data was here, if the data is gone and the machine remembers it. */
 export function lostMemberOf(data: OwnData): LostMember | undefined {
   return data.kind === 'none' ? data.lost : undefined;
 }
 
-/** Returns a node's claim about its data: an identity without data means a lost disk (S8). */
+/** Returns what a node reports about its data. An identity without data means a lost disk (S8). */
 export function dataClaim(data: OwnData, identity: Identity): DataClaim {
   return data.kind === 'none' && belongsToCluster(identity) ? 'lost' : data.kind;
 }
@@ -81,8 +81,8 @@ function belongsToCluster(identity: Identity): boolean {
 }
 
 /**
- * S2: tells whether a node's member had left the lost cluster before its newest snapshot was taken,
- * which then has all that this node has. It brings no quorum back.
+ * S2: tells whether a peer's member left the lost cluster before its newest snapshot was taken. The
+ * snapshot then has all of that peer's data, and the peer cannot bring quorum back.
  */
 export function hadLeft(peer: Peer, origin: SnapshotOrigin | null | undefined): boolean {
   const { lineage, raftIndex = 0, voters = [] } = origin ?? {};
@@ -93,7 +93,7 @@ export function hadLeft(peer: Peer, origin: SnapshotOrigin | null | undefined): 
 
 type Sight = Pick<LifecycleFacts, 'peers' | 'identity'>;
 
-/** The nodes, ourselves apart, that could take part in forming or restoring a cluster. */
+/** Returns the peers that could take part in creating or restoring a cluster. */
 export function foundingPeers(facts: Sight): readonly Peer[] {
   const { peerUrl } = facts.identity;
   return willingPeers(facts).filter((peer) => isSameScheme(peer.peerUrl, peerUrl));
@@ -105,7 +105,7 @@ export function foundersOfOtherScheme(facts: Sight): readonly Peer[] {
   return willingPeers(facts).filter((peer) => !founding.includes(peer));
 }
 
-/** Nodes that seek a cluster as well, and look for its snapshots at another place. */
+/** Returns the peers that are also looking for a cluster, but use a different backup store. */
 export function peersWithOtherStore({
   peers,
   storeUrl,
@@ -118,9 +118,9 @@ export function peersWithOtherStore({
 }
 
 /**
- * S1: a node that saw more in the store forbids an older snapshot, unless an operator chose it. So
- * does one that has yet to follow a restore, and finds other snapshots than its coordinator did:
- * that one is bound, and does not look again before it lets go.
+ * S1: a peer that has seen newer snapshots blocks an older one, unless an operator chose it. So
+ * does a peer that has not followed the restore yet and lists other snapshots than the coordinator
+ * did. The coordinator is bound by its plan, and does not list again until it releases the plan.
  */
 export function doubtsChoice(
   { nodeId, liveness, plan, ...seen }: Peer,
@@ -148,7 +148,7 @@ export function presentNodes(facts: LifecycleFacts): number {
   return 1 + foundingPeers(facts).length;
 }
 
-/** The facts that every decision cites, and those that matter to this one. */
+/** Returns the facts that every decision cites, plus those specific to this one. */
 export function cite(facts: LifecycleFacts, more: CitedFacts = {}): CitedFacts {
   return {
     ownData: facts.data.kind,

@@ -5,9 +5,10 @@ import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 import { memberOfData } from './own-disk.ts';
 
 /**
- * Decides on data of a member that its cluster lists elsewhere: either its machine has another
- * address now, or this is a copy of a member that lives. Two etcds of one member would vote twice,
- * so the cluster is asked before anything starts (S22). Null: etcd may start.
+ * Decides what to do with data whose member the cluster lists at another address. Either the
+ * machine's address has changed, or this is a copy of a running member. Two etcd processes for one
+ * member would vote twice, so the cluster is asked before anything starts (S22). Returns null if
+ * etcd may start.
  */
 export function decideNewAddress(facts: LifecycleFacts): Decision | null {
   const { answer, identity, data } = facts;
@@ -33,14 +34,14 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
   const members = answer.kind === 'answers' ? answer.members : [];
   const own = members.find(({ id }) => id === memberId);
   if (own !== undefined && isListedAt(own, peerUrl)) {
-    // Its word to a node that died before it could write it down.
+    // The cluster already accepted the move, but e2d died before it could record that.
     return {
       ...register,
       reason: `the cluster lists member ${memberId} here: that is written down`,
     };
   }
   if (mayBeCopy) {
-    // The only member has nobody to join: its data must not be moved away.
+    // A sole member has no cluster to rejoin, so its data must not be moved away.
     const rejoin = takeAction(
       'move-data-aside',
       'If neither applies, move the directory "member" out of the data directory, and this node joins as a new member.',
@@ -67,9 +68,9 @@ export function decideNewAddress(facts: LifecycleFacts): Decision | null {
 }
 
 /**
- * Tells whether most nodes are here and none has quorum: others have moved too, or are just
- * starting, and nobody can be asked. Once etcd runs, each member finds those who stayed where they
- * were; where nobody did, `e2d recover` needs them to run.
+ * Tells whether a majority of nodes is present but none has quorum. Others have moved too, or are
+ * still starting, so there is no cluster to ask. Once etcd runs, each member finds those that did
+ * not move. If all have moved, `e2d recover` needs them to be running.
  */
 function isMajorityWithoutQuorum({ peers, identity }: LifecycleFacts): boolean {
   const mates = peers.filter(

@@ -10,12 +10,12 @@ export type Readable = Extract<OwnData, { readonly kind: 'readable' }>;
 
 const recoverIfLost = runCommand(['recover'], { when: 'If it is permanently lost' });
 
-/** Tells whether both are of one member of one cluster. */
+/** Tells whether both name the same member of the same cluster. */
 export function isSameMember(a: DataOwner | null, b: DataOwner | null): boolean {
   return a !== null && a.memberId === b?.memberId && a.clusterId === b.clusterId;
 }
 
-/** Marks data as an older copy if this very member's log is remembered to have come further. */
+/** Marks data as an older copy if the same member's log is recorded to have been longer. */
 export function withReach(data: Readable, reach: LogReach | null): Readable {
   const { member, logEnd } = data;
   if (reach === null || member === null || logEnd === undefined) return data;
@@ -24,7 +24,7 @@ export function withReach(data: Readable, reach: LogReach | null): Readable {
   return { ...data, reached: reach.index, ...(voters && { votersThen: voters.length }) };
 }
 
-/** Marks data as another member's than the one that this machine was last. */
+/** Marks data that belongs to a different member than the one that last ran on this machine. */
 export function withLastMember(data: Readable, last: Readable['ranLast'] | null): Readable {
   const { member } = data;
   if (!last || member === null) return data;
@@ -36,14 +36,15 @@ export function logOf({ logEnd, reached, ranLast }: Readable): PeerLog | undefin
 }
 
 /**
- * S2: since this data was written, its machine has been another member. Two such disks that come
- * back could elect one another, and do without all that the later members took. Whether that is
- * meant, only a person knows.
+ * S2: this machine has been a different member since this data was written. If two such old disks
+ * return, they could form a quorum and lose everything that the later members wrote. Only an
+ * operator knows whether that is intended.
  */
 export function decideWithFormerData(facts: LifecycleFacts): Decision | null {
   const { data, identity, answer } = facts;
   if (data.kind !== 'readable' || data.ranLast === undefined) return null;
-  // What was just restored here, and not yet run, is new. Of an older one its own cluster can tell.
+  // Freshly restored data is new, not old. For older data, its own cluster can decide if it
+  // answers.
   if (identity.plan?.stage === 'launched') return null;
   if (answer.kind === 'answers' && answer.clusterId === data.member?.clusterId) return null;
   const { memberId, clusterId, name } = data.ranLast;
@@ -70,8 +71,8 @@ export function decideWithFormerData(facts: LifecycleFacts): Decision | null {
 }
 
 /**
- * S2: this member has forgotten entries that it had acknowledged. With its vote, members that never
- * had those entries could do without them. So it has no vote until nothing newer is to be had
+ * S2: this member has lost entries that it had acknowledged. With its vote, members that never had
+ * those entries could form a quorum and lose them. So it may not vote until no newer data exists
  * anywhere.
  */
 export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
@@ -97,7 +98,7 @@ function waitForRest(facts: LifecycleFacts, sentence: string, cited: CitedFacts)
   const told = { rule: 'S2', facts: cite(facts, cited) } as const;
   const { logs, lost, newcomers } = knownLogs(facts);
   const missing = membersOf(facts) - logs.length - lost;
-  // As many nodes are here as the cluster has: nobody else may come by himself.
+  // As many nodes are present as the cluster has members, so no other is expected to come.
   if (missing > 0 && newcomers.length >= missing) {
     const names = namesOf(newcomers);
     return {
@@ -126,10 +127,10 @@ function waitForRest(facts: LifecycleFacts, sentence: string, cited: CitedFacts)
 }
 
 /**
- * Tells whether a node with an older copy may start its etcd. Members that have forgotten entries
- * could elect one another, and do without a disk that still has those entries. So all logs must be
- * known, and so few members may vote that they are no majority without the most complete log. The
- * others are replaced once the cluster serves.
+ * Tells whether a node with an older copy may start etcd. Members that have lost entries could form
+ * a quorum without the disk that still has them. So all logs must be known, and the members that
+ * may vote must be too few for a majority without the most complete log. The other members are
+ * replaced once the cluster serves.
  */
 function mayVoteAgain(facts: LifecycleFacts): boolean {
   const { nodeId } = facts.identity;
@@ -142,9 +143,9 @@ function mayVoteAgain(facts: LifecycleFacts): boolean {
 }
 
 /**
- * Tells whether the last entries that this member had are in no log that is left, but were in that
- * of a lost disk: others had acknowledged them, and only the store may still have them. A cluster
- * that was put back as a whole has lost no disk, and goes on with what it has.
+ * Tells whether this member's last entries are in no remaining log, but were on a lost disk. Other
+ * members had acknowledged them, and only the backup store may still have them. A cluster whose
+ * disks were all reverted has lost no disk, and continues with what it has.
  */
 function restIsLost(facts: LifecycleFacts): boolean {
   const { data } = facts;
@@ -154,21 +155,23 @@ function restIsLost(facts: LifecycleFacts): boolean {
   return lost > 0 && areAllKnown && logs.every(({ index }) => index < reached);
 }
 
-/** The cluster may have grown since the copy was made, and the state dir have come back with it. */
+/**
+ * The cluster may have grown since the copy was made, and the state dir may be as old as the copy.
+ */
 function membersOf({ data, identity }: LifecycleFacts): number {
   const { votersThen = 0 } = data.kind === 'readable' ? data : {};
   return Math.max(identity.requiredSize, votersThen);
 }
 
-/** Returns a sentence on the older copy that a node goes on from; null if nothing is lacking. */
+/** Describes the older copy that a node continues from. Returns null if no entries are missing. */
 export function lackingIn(data: OwnData): string | null {
   if (data.kind !== 'readable' || data.reached === undefined) return null;
   return `its data is an older copy, whose log ended at entry ${data.logEnd?.index ?? 'unknown'} of ${data.reached}`;
 }
 
 /**
- * The logs of our members, the most complete first, how many members have lost theirs, also with
- * all memory but the machine's own, and the nodes that never were members.
+ * Returns our members' logs (most complete first), the number of members that lost theirs, and the
+ * nodes that were never members. A lost member also counts if only its machine remembers it.
  */
 function knownLogs({ data, identity, peers }: LifecycleFacts) {
   const own = data.kind === 'readable' ? logOf(data) : undefined;
@@ -188,7 +191,7 @@ function knownLogs({ data, identity, peers }: LifecycleFacts) {
   return { logs, lost, newcomers: empty.filter((peer) => !peer.wasMember) };
 }
 
-/** For `sort`: the most complete log first, as raft compares logs. */
+/** Sorts the most complete log first, using raft's comparison. */
 export function moreFirst(a: LogEnd, b: LogEnd): number {
   return b.term - a.term || b.index - a.index;
 }

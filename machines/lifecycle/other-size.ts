@@ -5,9 +5,9 @@ import type { Decision } from './decision.ts';
 import { type Answering, cite, type LifecycleFacts, lostMemberOf } from './lifecycle-facts.ts';
 
 /**
- * S22: nobody joins a cluster by chance. A new node that was configured for a size that the cluster
- * never had is likely to be meant for another one: a person is asked. Whoever has been a member, or
- * is listed here, belongs to it whatever its flags say.
+ * S22: a node never guesses which cluster to join. A new node that is configured for a size that
+ * this cluster never had is probably meant for another cluster, so an operator is asked. A former
+ * member, or a node that the cluster lists, belongs to it regardless of its flags.
  */
 export function askForOtherSize(facts: LifecycleFacts, answer: Answering): Decision | null {
   const { identity, data, peers } = facts;

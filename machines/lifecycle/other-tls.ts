@@ -10,7 +10,7 @@ import {
   presentNodes,
 } from './lifecycle-facts.ts';
 
-/** S7: nodes form no cluster while some use TLS and others do not, and each of them says why. */
+/** S7: nodes form no cluster while only some of them use TLS. Each node reports the reason. */
 export function askForOneScheme(facts: LifecycleFacts): Decision | null {
   const { requiredSize, peerUrl } = facts.identity;
   const others = foundersOfOtherScheme(facts);
@@ -27,7 +27,7 @@ export function askForOneScheme(facts: LifecycleFacts): Decision | null {
   };
 }
 
-/** S2: asks for a user where a cluster would answer if this node's e2d were one of etcd's. */
+/** S2: asks for an etcd user if a cluster rejects this node's e2d because it has none. */
 export function askForUser(facts: LifecycleFacts): Decision | null {
   const { answer, peers } = facts;
   const urls = answer.kind === 'silent' ? (answer.refused ?? []) : [];
@@ -56,7 +56,7 @@ export function askForUser(facts: LifecycleFacts): Decision | null {
   };
 }
 
-/** S2: asks for certificates where a cluster would answer if this node had its authority's. */
+/** S2: asks for certificates if a cluster would answer a node with certificates from its CA. */
 export function askForTrust(facts: LifecycleFacts): Decision | null {
   const { peers, identity } = facts;
   const barred = distrustedAmong(peers, facts);

@@ -3,7 +3,9 @@ import { advise, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 
-/** S1: whoever cannot see his own data decides nothing, however little the others know of it. */
+/**
+ * S1: a node that cannot inspect its own data decides nothing, even if no peer knows of the data.
+ */
 export function waitForOwnData(facts: LifecycleFacts): Decision | null {
   const { data } = facts;
   if (data.kind !== 'unknown') return null;
@@ -15,8 +17,8 @@ export function waitForOwnData(facts: LifecycleFacts): Decision | null {
 }
 
 /**
- * S22: while another program occupies its address, etcd is not started: that program would answer
- * in its place.
+ * S22: etcd is not started while another program listens on its address, because that program would
+ * answer in its place.
  */
 export function waitForAddress(facts: LifecycleFacts): Decision | null {
   const { occupied, adoptedPid } = facts;
@@ -37,8 +39,8 @@ export function waitForAddress(facts: LifecycleFacts): Decision | null {
 }
 
 /**
- * S22: the configuration names an address that the machine had when e2d was started. Whoever starts
- * e2d again has it find the present one, and the member is then listed there.
+ * S22: the configured address is one that the machine had when e2d started, and has since lost. A
+ * restart of e2d detects the current address, and the member list is then updated.
  */
 export function refuseLostAddress(facts: LifecycleFacts): Decision | null {
   const { lostAddress, adoptedPid } = facts;
@@ -51,7 +53,7 @@ export function refuseLostAddress(facts: LifecycleFacts): Decision | null {
   };
 }
 
-/** Returns the member that etcd will be on the data here, by the data or else the identity. */
+/** Returns the member id that etcd will have on this data, from the data or else the identity. */
 export function memberOfData({
   data,
   identity,
@@ -59,7 +61,7 @@ export function memberOfData({
   return (data.kind === 'readable' ? data.member?.memberId : undefined) ?? identity.memberId;
 }
 
-/** S22: a disk that was swapped, or came back from another time, would make this node another. */
+/** S22: a swapped or outdated disk would make this node run as a different member. */
 export function askForeignData(facts: LifecycleFacts): Decision | null {
   const { data, identity, answer } = facts;
   const owner = data.kind === 'readable' ? data.member : null;

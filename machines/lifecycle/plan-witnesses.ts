@@ -1,12 +1,12 @@
 import type { BootstrapPlan, Peer } from '../facts.ts';
 import { runsWithQuorum } from '../quorum.ts';
 
-/** What other nodes say of a plan, to one that has acknowledged it. */
+/** What a node that has acknowledged a plan can conclude about it from its peers. */
 
 /**
- * S2: tells whether a member of a plan to go back serves the old cluster, and is not bound any
- * more: what that one took since is in no snapshot. It may also be that its acknowledgement, which
- * the coordinator has seen, has yet to arrive here.
+ * S2: tells whether a participant of a rollback plan has released it and serves the old cluster.
+ * Its writes since then are in no snapshot. It is also possible that the coordinator has seen its
+ * acknowledgement and this node has not yet.
  */
 export function hasLetGo(peer: Peer, { coordinator, members, snapshot }: BootstrapPlan): boolean {
   const isParticipant =
@@ -15,16 +15,17 @@ export function hasLetGo(peer: Peer, { coordinator, members, snapshot }: Bootstr
   return isParticipant && isOfOld && peer.plan === null && runsWithQuorum(peer);
 }
 
-/** S2: whoever finds a cluster with quorum neither founds nor restores one beside it. */
+/** S2: a node that sees a cluster with quorum must not create or restore a second one. */
 export function isOtherCluster(peer: Peer, { id, snapshot }: BootstrapPlan): boolean {
   const isNews = peer.lineage !== null && peer.lineage !== id;
   return snapshot?.replaces === undefined && isNews && runsWithQuorum(peer);
 }
 
 /**
- * S7: tells whether the machine of a plan's coordinator is here as a new node: it had called the
- * plan off, and nobody keeps the id of a node that was never a member. It has no data, and
- * does not carry the plan out; whoever has done so says it, or is missed by the next plan.
+ * S7: tells whether the coordinator's machine is back as a new node. It then has cancelled the
+ * plan, because a node that was never a member does not keep its id. It has no data and will not
+ * carry out the plan. A node that did carry it out announces that, or the next plan will find it
+ * missing.
  */
 export function beganAnew(peers: readonly Peer[], plan: BootstrapPlan): boolean {
   const { id, coordinator, members, snapshot } = plan;
@@ -40,8 +41,8 @@ export function beganAnew(peers: readonly Peer[], plan: BootstrapPlan): boolean 
 }
 
 /**
- * S2: tells whether a peer may say that a plan is committed. Where data is to make way, only the
- * members of the plan may: it is their data.
+ * S2: tells whether to believe a peer that says a plan is committed. If the plan discards data,
+ * only its members are believed, because the data is theirs.
  */
 export function maySayCommitted({ nodeId }: Peer, { snapshot, members }: BootstrapPlan): boolean {
   return snapshot?.replaces === undefined || members.some((member) => member.nodeId === nodeId);

@@ -13,21 +13,24 @@ import { beganAnew, hasLetGo, isOtherCluster, maySayCommitted } from './plan-wit
 import { rebuiltElsewhere } from './succession.ts';
 
 /**
- * The next step on the way to a unanimous plan (S7), as a two-phase commit over gossip. A plan
- * begins a new cluster, or restores one from the snapshot that it names (S4).
+ * The next step towards a unanimous plan (S7), using a two-phase commit over gossip. A plan creates
+ * a new cluster, or restores one from the snapshot that it names (S4).
  *
- * The coordinator is the founding node with the smallest node id, or the one that an operator gave
- * an order to: proposals without an order give way to it. It proposes exactly the required nodes.
- * Each of them pins its acknowledgement on disk before it tells of it, and is bound by it until the
- * coordinator itself says otherwise. When all have acknowledged, the coordinator pins and tells the
- * commit, and only then does anyone start etcd. So two plans that share a node cannot both come
- * true; and any two plans share one while there are fewer than twice the required nodes.
+ * The coordinator is the eligible node with the smallest node id, or the node that received an
+ * operator's request. A proposal with a request takes precedence over those without one. The
+ * coordinator proposes exactly the required number of nodes. Each of them persists its
+ * acknowledgement before announcing it, and is bound until the coordinator says otherwise. When all
+ * have acknowledged, the coordinator persists and announces the commit. Only then does any node
+ * start etcd.
+ *
+ * Two plans that share a node therefore cannot both succeed. Any two plans share a node as long as
+ * there are fewer than twice the required number of nodes.
  */
 export type PlanStep =
   | { readonly kind: 'wait'; readonly reason: string }
-  /** The coordinator of a restore has to choose its snapshot, and to see that it is sound. */
+  /** The coordinator of a restore must choose its snapshot and verify it. */
   | { readonly kind: 'choose' }
-  /** Another node has to choose: this one fetches the likely choice, so that it lies ready. */
+  /** Another node chooses. This node downloads the likely choice in advance. */
   | { readonly kind: 'fetch' }
   | { readonly kind: 'acknowledge'; readonly plan: BootstrapPlan }
   | { readonly kind: 'commit'; readonly plan: BootstrapPlan }
@@ -35,18 +38,18 @@ export type PlanStep =
   | { readonly kind: 'release'; readonly reason: string };
 
 export type PlanFacts = Pick<LifecycleFacts, 'identity' | 'peers'> & {
-  /** Never used before, by any node: makes the plan's id, which is the cluster token, unique. */
+  /** Never used before by any node. It makes the plan's id, which is the cluster token, unique. */
   readonly nonce: string;
   /** Null when the plan is for a new, empty cluster. */
   readonly restore: RestoreProgress | null;
-  /** An operator says that the coordinator of the acknowledged plan is gone for good. */
+  /** An operator has declared the coordinator of the acknowledged plan permanently gone. */
   readonly isCalledOff?: boolean;
-  /** As in `LifecycleFacts`: the store as this node last read it. */
+  /** See `LifecycleFacts.storeContent`: the backup store as this node last listed it. */
   readonly storeContent?: string | null;
   readonly origin?: LifecycleFacts['origin'];
 };
 
-/** This node's progress in the choice of a snapshot, and its order for the restore, if any. */
+/** This node's progress in choosing a snapshot, and its restore request, if any. */
 export interface RestoreProgress {
   readonly choice: PinnedSnapshot | null;
   /** True once this node has tried to fetch the snapshot that another one is about to choose. */
@@ -63,9 +66,9 @@ export function planStep(facts: PlanFacts): PlanStep {
 }
 
 /**
- * S7: returns what is wrong with a plan, or null. Whatever nodes say of themselves, a plan must
- * have exactly the required members, all of them different. Only a cluster that is rebuilt, or was
- * restored by hand, begins with one.
+ * S7: returns what is wrong with a plan, or null. Regardless of what the nodes announce, a plan
+ * must have exactly the required number of distinct members. Only a rebuilt or manually restored
+ * cluster may start with a single member.
  */
 function flawOf({ members, snapshot }: BootstrapPlan, { requiredSize }: Identity): string | null {
   const mayBeginAlone = snapshot?.replaces !== undefined || snapshot?.isByHand === true;
@@ -117,11 +120,11 @@ function stepUnbound(facts: PlanFacts): PlanStep {
   };
 }
 
-/** This node and those that could take part with it, smallest node id first. */
+/** Returns this node and the peers that could join its plan, smallest node id first. */
 function foundersOf(facts: PlanFacts): readonly PlannedMember[] {
   if (facts.restore?.order?.kind === 'rebuild') return [ownMember(facts)];
   const { peers } = facts;
-  // What was proposed without an order is called off once one with it is there, by its coordinator.
+  // A coordinator cancels its unrequested plan once it sees a plan that an operator requested.
   const isReady = ({ plan }: Peer) => {
     const proposer = peers.find((one) => one.plan?.id === plan?.id && one.plan?.proposal);
     return plan?.stage === 'acknowledged' && proposer?.liveness === 'alive' && !isOrdered(proposer);
@@ -132,17 +135,19 @@ function foundersOf(facts: PlanFacts): readonly PlannedMember[] {
   return [ownMember(facts), ...free.map(plannedMember)].sort(byNodeId);
 }
 
-/** An operator told this node to restore a lost cluster. */
+/** Tells whether an operator asked this node to restore a lost cluster. */
 function isApproved({ restore }: PlanFacts): boolean {
   return restore?.order?.kind === 'approve';
 }
 
-/** Tells whether a peer coordinates a restore that an operator ordered. */
+/** Tells whether a peer coordinates a restore that an operator requested. */
 function isOrdered({ plan }: Peer): boolean {
   return plan?.proposal?.snapshot?.isOrdered === true;
 }
 
-/** The nodes that may be in a plan with this one: without data, or of the cluster to go back. */
+/**
+ * Returns the peers that may share our plan: those without data or, in a rollback, our cluster's.
+ */
 function companionsOf(facts: PlanFacts, replaces = replacedBy(facts)): readonly Peer[] {
   return replaces === undefined
     ? foundingPeers(facts)
@@ -158,8 +163,8 @@ function replacedBy({ restore }: PlanFacts): string | undefined {
 }
 
 /**
- * Proposals that include this node and come from the coordinator they name: by an operator's order
- * first, then by the smallest node id.
+ * Returns the coordinators whose proposals include this node. Those with an operator's request come
+ * first, then the smallest node id.
  */
 function proposalsNaming({ peers, identity }: PlanFacts): readonly Peer[] {
   return peers
@@ -187,7 +192,7 @@ function stepTowards(facts: PlanFacts, coordinator: Peer): PlanStep {
 }
 
 /**
- * The plan a proposal means by this node's own view; null when a node of it is not seen founding.
+ * Expands a proposal into a plan from this node's view. Null if one of its nodes is not eligible.
  */
 function resolveProposal(
   facts: PlanFacts,
@@ -196,7 +201,7 @@ function resolveProposal(
 ): BootstrapPlan | null {
   const replaces = snapshot?.replaces;
   if (replaces !== undefined && replaces !== facts.identity.lineage) return null;
-  // Nobody makes plans for others alone.
+  // A coordinator must be part of its own plan.
   if (!nodeIds.includes(coordinator)) return null;
   const seen = [ownMember(facts), ...companionsOf(facts, replaces).map(plannedMember)];
   const members = nodeIds.map((nodeId) => seen.find((node) => node.nodeId === nodeId));
@@ -245,7 +250,7 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
     : { kind: 'commit', plan };
 }
 
-/** S2: a node with data forbids a plan that would leave it behind, unless an operator chose so. */
+/** S2: a node with data blocks a plan that would discard it, unless an operator chose that. */
 function forbidsPlan(peer: Peer, { snapshot }: BootstrapPlan): boolean {
   if (snapshot?.replaces !== undefined) return false;
   if (peer.status === 'running') return true;
@@ -254,7 +259,7 @@ function forbidsPlan(peer: Peer, { snapshot }: BootstrapPlan): boolean {
     : peer.data !== 'none' && peer.data !== 'lost';
 }
 
-/** Living coordinators of other plans, the one that comes first at the head. */
+/** Returns the live coordinators of other plans, in order of precedence. */
 function otherCoordinators(plan: BootstrapPlan, peers: readonly Peer[]): readonly Peer[] {
   return peers
     .filter((peer) => peer.liveness === 'alive' && peer.plan?.proposal !== undefined)
@@ -263,8 +268,8 @@ function otherCoordinators(plan: BootstrapPlan, peers: readonly Peer[]): readonl
 }
 
 /**
- * S15: tells whether a coordinator launched a plan of several nodes that never came true, as a
- * cluster that is rebuilt on an operator's word shows. It has nothing left to call off.
+ * S15: tells whether a coordinator launched a multi-node plan that never succeeded, as the
+ * operator's rebuild shows. That coordinator has nothing left to cancel.
  */
 function isStranded({ plan: vote }: Peer, { snapshot }: BootstrapPlan): boolean {
   const isOfSeveral = (vote?.proposal?.nodeIds.length ?? 0) > 1;
@@ -285,7 +290,7 @@ function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
     kind: 'release',
     reason: 'the plan was called off: its coordinator is gone',
   } as const;
-  // S2: whoever has let go of a plan to go back serves on, and a late word of its commit is void.
+  // S2: a node that has released a rollback plan keeps serving, and ignores a late commit.
   if (facts.isCalledOff && plan.snapshot?.replaces !== undefined) return calledOff;
   const committed = facts.peers.some(
     (peer) =>
@@ -324,8 +329,8 @@ function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
 }
 
 /**
- * The id covers nonce, members, coordinator and snapshot in full, so equal ids mean equal plans. It
- * is the cluster token.
+ * The id covers the nonce, members, coordinator and snapshot, so equal ids mean equal plans. It is
+ * also the cluster token.
  */
 export function makePlan(
   nonce: string,
@@ -337,7 +342,7 @@ export function makePlan(
   if (snapshot !== undefined) {
     const { id, sha256, revision, replaces, jumps, copy } = snapshot;
     lines.push(`${coordinator} ${id} ${sha256} ${revision} ${replaces ?? ''}`);
-    // Plans of before it was told have the ids that they had.
+    // These lines are conditional, so that plans from before these fields existed keep their ids.
     if (jumps === 0) lines.push('revisions are not raised');
     if (copy !== undefined) lines.push(`etcd ${copy.etcdVersion} after ${copy.ofRevision}`);
   }
@@ -349,7 +354,7 @@ export function makePlan(
   };
 }
 
-/** Returns what the coordinator publishes of its plan: the others know the rest from gossip. */
+/** Returns the part of a plan that the coordinator announces. Peers know the rest from gossip. */
 export function proposalOf({ id, members, snapshot }: BootstrapPlan): PlanProposal {
   return {
     nonce: id.slice(0, id.lastIndexOf('-')),

@@ -16,7 +16,7 @@ import {
 } from './lifecycle-facts.ts';
 import { certificateRemedy } from './other-tls.ts';
 
-/** S15: a cluster answers that was restored from this node's, or built anew from another node. */
+/** S15: handles a reachable cluster that was restored from ours, or rebuilt from another node. */
 export function rejoinRebuilt(facts: LifecycleFacts, answer: Answering): Decision {
   const { data, identity } = facts;
   if (data.kind !== 'none' && !tookThePlace(facts, answer)) return askWhichOfTwo(facts, answer);
@@ -31,14 +31,15 @@ export function rejoinRebuilt(facts: LifecycleFacts, answer: Answering): Decisio
 }
 
 /**
- * S15: a node that has lost its disk belongs to those of its cluster that withstand the other one,
- * with or without quorum at this moment. By joining the other it would choose in a person's place.
+ * S15: a node that lost its disk stays with the members of its cluster that refuse to step down for
+ * the rival, whether or not they have quorum now. Joining the rival would make a choice that
+ * belongs to an operator.
  */
 export function waitForMates(facts: LifecycleFacts, { clusterId }: Answering): Decision | null {
   const { data, identity, peers } = facts;
   const own = lostMemberOf(data)?.clusterId ?? identity.clusterId;
   if (own === null || own === clusterId) return null;
-  // Those that have given up their data, too, still say that they withstood: see the runbook.
+  // Peers that have also discarded their data still announce `withstands`. See the runbook.
   const mates = peers
     .filter(({ clusterId, liveness }) => clusterId === own && liveness === 'alive')
     .filter(({ data, withstands }) => withstands === true && data !== 'lost' && data !== 'none');
@@ -51,7 +52,7 @@ export function waitForMates(facts: LifecycleFacts, { clusterId }: Answering): D
   };
 }
 
-/** S2: the cluster that this node alone has left serves on, and takes it back. */
+/** S2: only this node left the cluster. The cluster keeps serving, and this node rejoins it. */
 export function rejoinAfterAll(facts: LifecycleFacts, answer: Answering): Decision {
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;
@@ -64,9 +65,9 @@ export function rejoinAfterAll(facts: LifecycleFacts, answer: Answering): Decisi
 }
 
 /**
- * Tells whether the other cluster took the place of ours: an operator gave ours up for it, it has a
- * seat at this node's address, this machine was a member of it, or it runs on so many machines of
- * ours that ours can never have quorum again. One on other machines may also be a copy.
+ * Tells whether the other cluster has replaced ours. That is so if an operator discarded ours for
+ * it, if it lists this node's address, if this machine was its member, or if it runs on so many of
+ * our machines that ours can never regain quorum. A cluster on other machines may be just a copy.
  */
 export function tookThePlace(
   { identity, data }: Pick<LifecycleFacts, 'identity' | 'data'>,
@@ -81,8 +82,8 @@ export function tookThePlace(
 }
 
 /**
- * S15: returns the cluster for which an operator gave up ours, where that one says so itself. It
- * need not have quorum now: its members remember what it agreed on.
+ * S15: returns the cluster that reports that an operator discarded ours for it. It does not need
+ * quorum now, because its members remember what it agreed on.
  */
 export function successorIn(
   { identity, data }: Pick<LifecycleFacts, 'identity' | 'data'>,
@@ -97,8 +98,8 @@ export function successorIn(
 }
 
 /**
- * S15: returns the cluster that answers if it was restored from ours, or built in the place of the
- * same one, and so is in use now. Copies that were restored by hand do not count.
+ * S15: returns the reachable cluster if it was restored from ours, or built to replace the same
+ * lineage, and is therefore the one in use. Manually restored copies do not count.
  */
 export function rivalIn(
   { identity }: Pick<LifecycleFacts, 'identity'>,
@@ -109,8 +110,8 @@ export function rivalIn(
 }
 
 /**
- * S15: what was given up does not serve again while the cluster in its place is without quorum:
- * both would take writes once that is back. Where one of ours has quorum, it was not given up.
+ * S15: discarded data must not serve again while its replacement lacks quorum, because both would
+ * accept writes once that quorum returns. If one of our nodes has quorum, ours was not discarded.
  */
 export function waitForSuccessor(facts: LifecycleFacts): Decision | null {
   const { answer, identity, peers } = facts;
@@ -140,7 +141,7 @@ function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {
   return ours.length > 0 && taken.length >= quorumOf(ours.length);
 }
 
-/** Two clusters of one origin must not both take writes, and only a person knows which is meant. */
+/** Two clusters of the same origin must not both accept writes, and only an operator can choose. */
 function askWhichOfTwo(facts: LifecycleFacts, answer: Answering): Decision {
   const { clusterId, members } = answer;
   const names = members.map(memberName).join(', ');

@@ -2,11 +2,11 @@ import { advise, resetNodes, restartWith, runCommand, takeAction } from '../reme
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts, lostMemberOf, presentNodes } from './lifecycle-facts.ts';
 
-/** What a person is asked before machines that remember a cluster begin another one. */
+/** Questions for the operator before machines that remember a cluster create another one. */
 
 /**
- * S8: a machine that has lost its data and is started without its old flags would begin a cluster
- * of its own: a person is asked first.
+ * S8: a machine that lost its data and is started without its old flags would create a cluster of
+ * its own, so an operator is asked first.
  */
 export function askForForgottenSize(facts: LifecycleFacts): Decision | null {
   const { data, identity } = facts;
@@ -26,19 +26,19 @@ export function askForForgottenSize(facts: LifecycleFacts): Decision | null {
 }
 
 /**
- * S4: a restored cluster begins with the size that the lost one had reached. New machines know only
- * their flags, which may be from before it grew or shrank.
+ * S4: a restored cluster starts with the last size of the lost one. New machines know only their
+ * flags, which may predate a resize.
  */
 export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   const { identity, origin, data } = facts;
   const { requiredSize: own, clusterId } = identity;
   const reached = origin?.requiredSize ?? 1;
   const present = presentNodes(facts);
-  // Whatever their flags say: by them, none might ever see enough others.
+  // Peers count regardless of their flags. Otherwise no node might ever see enough others.
   const empty = facts.peers.filter(
     ({ liveness, data }) => liveness === 'alive' && (data === 'none' || data === 'lost'),
   );
-  // One that was restored to grow has the size of its flags, and one of one knows no others.
+  // A cluster restored in order to grow uses the size in its flags. A single node knows no peers.
   const isOther = data.kind === 'none' && clusterId === null && own > 1 && reached > 1;
   if (!isOther || own === reached || 1 + empty.length < Math.min(own, reached)) return null;
   const start = restartWith(['-n', String(reached)], 'all nodes');
@@ -52,7 +52,7 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   };
 }
 
-/** S1: a machine that has lost its data knows of snapshots, and was not told where they are. */
+/** S1: a machine that lost its data remembers a backup store, but none is configured. */
 export function askForForgottenStore(facts: LifecycleFacts, everyone: string): Decision | null {
   const backup = facts.data.kind === 'none' ? facts.data.backup : undefined;
   if (facts.store !== 'none' || backup === undefined) return null;
@@ -70,8 +70,8 @@ export function askForForgottenStore(facts: LifecycleFacts, everyone: string): D
 }
 
 /**
- * S8: fewer machines have lost their data than the cluster had members. The others may only be
- * switched off, and new ones have come in their place.
+ * S8: fewer machines have lost their data than the cluster had members. The other members may only
+ * be switched off, with new machines in their place.
  */
 export function askForOtherMembers(facts: LifecycleFacts, everyone: string): Decision | null {
   const { data, peers, identity } = facts;
@@ -93,8 +93,8 @@ export function askForOtherMembers(facts: LifecycleFacts, everyone: string): Dec
 }
 
 /**
- * S1: the nodes may find one another by other ways, and not the cluster that runs. So none is begun
- * or restored before each source of `--peer-discovery` has told where the others are.
+ * S1: the nodes may have found each other by other means, but not the running cluster. So nothing
+ * is created or restored until every `--peer-discovery` source has returned its nodes.
  */
 export function waitForDiscovery(facts: LifecycleFacts, everyone: string): Decision | null {
   const { undiscovered } = facts;
@@ -115,8 +115,9 @@ export function waitForDiscovery(facts: LifecycleFacts, everyone: string): Decis
 }
 
 /**
- * S7: gossip may be all that is closed between these nodes and a cluster that runs. So etcd itself
- * is asked for wherever gossip hears nobody, before anybody begins a cluster or restores one.
+ * S7: gossip may be the only thing that is blocked between these nodes and a running cluster. So
+ * before a cluster is created or restored, etcd is probed at every address where gossip sees no
+ * peer.
  */
 export function askAboutUnheard(facts: LifecycleFacts, everyone: string): Decision | null {
   const { unheard, identity } = facts;
@@ -143,7 +144,7 @@ export function askAboutUnheard(facts: LifecycleFacts, everyone: string): Decisi
   };
 }
 
-/** S2: the machines of the cluster that this node waited beside may only be switched off. */
+/** S2: the machines of the cluster for which this node was a standby may only be switched off. */
 export function askAboutKnownCluster(facts: LifecycleFacts, everyone: string): Decision | null {
   const { standsBy } = facts.identity;
   if (standsBy === undefined) return null;

@@ -1,17 +1,17 @@
 import type { BootstrapPlan, ClusterId, Identity, Peer } from '../facts.ts';
 import { runsWithQuorum } from '../quorum.ts';
 
-/** A node that was restored by hand, and is about to start. */
+/** A manually restored node that is about to start. */
 export interface RestoredByHand {
   readonly identity: Identity;
   readonly plan: BootstrapPlan;
-  /** The cluster of the data that was restored; null where it does not tell. */
+  /** The cluster id in the restored data, or null if the data has none. */
   readonly clusterId: ClusterId | null;
 }
 
 /**
- * Returns the plan of a restore that may make a second cluster; else null. A cluster that goes back
- * has all its nodes in the plan; one that is rebuilt has rule S15.
+ * Returns the plan of a restore that could create a second cluster, or else null. A rollback has
+ * all nodes of the cluster in its plan, and a rebuild is covered by S15.
  */
 export function planRestoredByHand(identity: Identity | null): BootstrapPlan | null {
   const { stage, plan } = identity?.plan ?? {};
@@ -20,14 +20,14 @@ export function planRestoredByHand(identity: Identity | null): BootstrapPlan | n
   return stage === 'launched' && isOwnWord && !isRebuild ? (plan ?? null) : null;
 }
 
-/** S2: tells whether the cluster of a restored node would be a second one beside that of a peer. */
+/** S2: tells whether a restored node would start a second cluster alongside a peer's cluster. */
 export function isRivalOf({ identity, plan, clusterId }: RestoredByHand, peer: Peer): boolean {
-  // Whoever is of the cluster that began with this very data has joined it.
+  // A peer in the cluster that started from this same data has simply joined it.
   if (peer.clusterId !== null && peer.clusterId === clusterId) return false;
   return servesReplaced(peer, plan) || isTwin(peer, identity, plan);
 }
 
-/** Tells whether a peer serves the lineage that the restored cluster is to take the place of. */
+/** Tells whether a peer serves the lineage that the restored cluster is meant to replace. */
 export function servesReplaced(peer: Peer, { members, snapshot }: BootstrapPlan): boolean {
   return (
     snapshot?.replaces !== undefined &&
@@ -46,7 +46,7 @@ function isTwin(peer: Peer, own: Identity, { id, members, snapshot }: BootstrapP
   const { stage, proposal, id: planned } = peer.plan ?? {};
   const isAboutTo =
     stage === 'launched' && planned !== id && proposal?.snapshot?.sha256 === snapshot?.sha256;
-  // A file does not tell its lineage: then whoever serves here may have been restored from it.
+  // A plain file has no lineage, so any serving peer may have been restored from it.
   const { parentLineage: parent } = own;
   const mayBeSame =
     parent === undefined ? snapshot?.isByHand === true : peer.parentLineage === parent;

@@ -8,21 +8,23 @@ import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
 import { logOf, moreFirst } from './older-copy.ts';
 import { memberOfData } from './own-disk.ts';
 
-/** A node's data, as its gossip tells of it. */
+/** A node's data, as it is announced in gossip. */
 interface Disk extends Pick<Peer, 'clusterId' | 'peerUrl' | 'memberMarks'> {
   readonly status?: Peer['status'];
   readonly log?: PeerLog | undefined;
-  /** See `Identity`; not known of others. */
+  /** See `Identity.movedFrom`. It is unknown for peers. */
   readonly movedFrom?: string | undefined;
 }
 
-/** One member's data on two machines: a peer has the newer data, or the older copy. */
+/**
+ * One member's data exists on two machines. The peer has either the newer data or the older copy.
+ */
 export interface SecondDisk {
   readonly peer: Peer;
   readonly isNewer: boolean;
 }
 
-/** Returns the marks of these members, that of this node's first; none if it is not among them. */
+/** Returns the marks of these members, this node's first. Empty if this node is not among them. */
 export function memberMarksOf(
   { data, identity }: Pick<LifecycleFacts, 'data' | 'identity'>,
   members: readonly Pick<KnownVoter, 'id' | 'peerUrls'>[] = listedIn(data),
@@ -41,7 +43,7 @@ function listedIn(data: LifecycleFacts['data']): readonly KnownVoter[] {
   return data.kind === 'readable' ? (data.members ?? []) : [];
 }
 
-/** Returns this node's own disk. Its etcd may know more of the members than the data does. */
+/** Describes this node's disk. Its etcd may have a newer member list than the data on disk. */
 export function diskOf(
   { data, identity }: Pick<LifecycleFacts, 'data' | 'identity'>,
   { log, members }: { readonly log: PeerLog | undefined; readonly members?: readonly Member[] },
@@ -54,9 +56,9 @@ export function diskOf(
 }
 
 /**
- * S22: finds the other machine with this member's data, or with an older copy of another member's.
- * After a disk was copied to a new machine, the member lives there, and the old machine may come
- * back. With its vote, others could do without what was written since.
+ * S22: finds another machine that has this member's data, or an older copy of another member's
+ * data. After a disk is copied to a new machine, the member runs there, but the old machine may
+ * come back. With its vote, other members could form a quorum that lacks the writes since the copy.
  */
 export function secondDisk(own: Disk, peers: readonly Peer[]): SecondDisk | null {
   const mates = peers.filter(
@@ -73,8 +75,8 @@ export function secondDisk(own: Disk, peers: readonly Peer[]): SecondDisk | null
 }
 
 /**
- * Tells whether the first disk is of a member that lives elsewhere, by the newer data of the
- * second. A member that has moved by itself is listed where its own data has it, or where it is.
+ * Tells whether the newer disk shows that the older disk's member now runs elsewhere. A member that
+ * has only changed address is listed at the address in its own data, or at its current one.
  */
 function isLeftBehind(older: Disk, newer: Disk): boolean {
   const [own] = older.memberMarks ?? [];
@@ -85,8 +87,8 @@ function isLeftBehind(older: Disk, newer: Disk): boolean {
 }
 
 /**
- * Whoever has quorum tells of no log, and has all that was acknowledged. A member that knows that
- * it has moved asks that cluster where it lives.
+ * A node with quorum announces no log, and has every acknowledged write. A member that knows it has
+ * moved asks that cluster for its listed address instead.
  */
 function isNewer(newer: Disk, older: Disk): boolean {
   if (older.log === undefined) return false;

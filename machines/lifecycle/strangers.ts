@@ -3,15 +3,15 @@ import { type Descent, descentOf, haveOneOrigin, mayContend } from './ancestry.t
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { LifecycleFacts } from './lifecycle-facts.ts';
 
-/** The cluster that a node is of, and where that came from. Null: of none, or not known. */
+/** A node's cluster and that cluster's ancestry. Null means none, or unknown. */
 export interface Belonging extends Descent {
   readonly clusterId: ClusterId | null;
 }
 
 /**
- * S22: tells whether a peer is known to be of an unrelated cluster: it is not ours, and neither of
- * the two came of the other. Clusters that share their gossip have no say in one another's affairs.
- * A peer that may be one of us is no stranger (S1).
+ * S22: tells whether a peer is known to belong to an unrelated cluster: it is not ours, and neither
+ * descends from the other. Clusters that share a gossip network must not affect each other. A peer
+ * that may be one of ours is not a stranger (S1).
  */
 export function isStranger(peer: Peer, own: Belonging): boolean {
   if (own.clusterId === null || peer.clusterId === null || peer.plan !== null) return false;
@@ -19,10 +19,7 @@ export function isStranger(peer: Peer, own: Belonging): boolean {
   return peer.lineage !== own.lineage && !mayContend(peer, own);
 }
 
-/**
- * Returns the cluster that a node belongs to: by its own memory or, without one, the cluster that
- * answers it.
- */
+/** Returns the cluster that a node remembers or, if it remembers none, the one that answers it. */
 export function belongingOf({
   identity,
   answer,
@@ -38,11 +35,13 @@ export function belongingOf({
 }
 
 /**
- * S22: returns an answer if it counts for this node, and else silence. An unrelated cluster does
- * not count. A cluster that was restored from ours (S15) does not count while ours has quorum: then
- * it is a copy, unless it was found to have taken the place of ours. Any other cluster of the same
- * origin, such as a copy that was restored by hand, counts only for a node without data, and only
- * while no living node of our lineage has data. Nor does one without quorum, while ours has it.
+ * S22: returns the answer if it applies to this node, or else `silent`.
+ * - An unrelated cluster never applies.
+ * - A cluster that was restored from ours (S15) does not apply while ours has quorum. It is then a
+ * copy, unless it was found to have replaced ours.
+ * - Any other cluster of the same origin, such as a manually restored copy, applies only to a node
+ * without data, and only while no live node of our lineage has data.
+ * - A cluster without quorum does not apply while ours has quorum.
  */
 export function heardAnswer({
   answer,

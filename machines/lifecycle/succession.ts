@@ -12,10 +12,9 @@ export interface Succession {
 }
 
 /**
- * Finds the nodes that run another cluster of our origin, with a quorum of its own. Either that
- * cluster was restored from ours, by somebody who took ours for lost, or ours was restored from it.
- * One that an operator had built in the place of ours counts without quorum, too: that may be back
- * at any time.
+ * Finds the peers in another cluster of our origin that has its own quorum. Either it was restored
+ * from ours by an operator who assumed that ours was lost, or ours was restored from it. A cluster
+ * that an operator built to replace ours counts even without quorum, which may return at any time.
  */
 export function rivalsOf({ identity, peers }: Succession): readonly Peer[] {
   const { clusterId } = identity;
@@ -30,15 +29,15 @@ export function rivalsOf({ identity, peers }: Succession): readonly Peer[] {
   );
 }
 
-/** A plan is over only once its cluster has served. */
+/** A plan is cleared only once its cluster has served. */
 function isHeirAtRest(peer: Peer, own: Descent): boolean {
   const { data, plan, isHeir } = peer;
   return data === 'readable' && plan === null && isHeir === true && comesOf(peer, own);
 }
 
 /**
- * S15: finds a node of a cluster that was already rebuilt from ours: of two orders at the same
- * time, the second one is void.
+ * S15: finds a node of a cluster that was already rebuilt from ours. Of two concurrent requests,
+ * the second is ignored.
  */
 export function rebuiltElsewhere({ identity, peers }: Succession): Peer | undefined {
   return rivalsOf({ identity, peers })
