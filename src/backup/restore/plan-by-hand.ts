@@ -3,21 +3,21 @@ import { jumpsBeyond, revisionsOf } from '../../../machines/backup/past.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { BootstrapPlan, PinnedSnapshot, PlannedMember } from '../../../machines/facts.ts';
 
-/** A future member, as an operator names it. */
+/** A future member, as given by the operator. */
 export type NamedMember = Pick<PlannedMember, 'name' | 'peerUrl'>;
 
 export interface HandPlanRequest {
-  /** A text that was never used before; the same on each node that restores. */
+  /** A token that has never been used before. It must be the same on every restored node. */
   readonly token: string;
   readonly members: readonly NamedMember[];
   readonly snapshot: PinnedSnapshot;
 }
 
 /**
- * Returns the plan of a restore that operators carry out node by node, without gossip. The same
- * request gives the same plan on every node, with the same node ids. Its id, which is etcd's
- * cluster token, covers the snapshot, the members and how far revisions are raised: nodes that
- * differ in one of them make different clusters, and refuse one another.
+ * Returns the plan for a manual restore, which operators run node by node without gossip. The same
+ * request gives the same plan and node IDs on every node. The plan ID is etcd's cluster token, and
+ * covers the snapshot, the members and the revision bump. Nodes that differ in any of these form
+ * different clusters, and reject each other.
  */
 export function handPlan({ token, members, snapshot }: HandPlanRequest): BootstrapPlan {
   const planned = [...members]
@@ -29,18 +29,18 @@ export function handPlan({ token, members, snapshot }: HandPlanRequest): Bootstr
   return { id, coordinator: planned[0]?.nodeId ?? '', members: planned, snapshot };
 }
 
-/** What is known, at a restore by hand, of the revisions that clients may have seen. */
+/** What a manual restore knows about the revisions that clients may have seen. */
 export interface SeenByHand {
-  /** The latest revision in the data of this node; null where there is none, or it is not known. */
+  /** The latest revision in this node's data, or null if there is no data or it is unknown. */
   readonly ownRevision: number | null;
-  /** The content of the store; none for a snapshot in a file. */
+  /** The snapshots in the backup store. Empty when restoring from a file. */
   readonly entries: readonly SnapshotEntry[];
 }
 
 /**
- * S5: pins how far revisions are raised. Several members are restored one after the other and must
- * begin at one revision: whatever data each of them has does not count then, nor do the snapshots
- * that the first ones have taken since.
+ * S5: fixes the revision bump. When several members are restored one after another, all must start
+ * at the same revision. The bump then ignores each member's local data, and any snapshots that the
+ * first members have taken since.
  */
 export function raisedByHand(
   { token, members, snapshot }: HandPlanRequest,

@@ -23,7 +23,7 @@ import { blamingOnlySteadyFaults } from './steady-fault.ts';
 
 export interface ProofParts {
   readonly snapshots: OpenSnapshots;
-  /** An empty folder, mostly on the disk that etcd writes to. */
+  /** An empty directory, usually on etcd's disk. */
   readonly workDir: string;
   readonly clock: Clock;
   readonly binaries: EtcdBinaries;
@@ -31,7 +31,7 @@ export interface ProofParts {
   readonly onProgress?: (storedBytes: number) => void;
 }
 
-/** etcd allots each segment of its log beforehand, and the next one while it fills the last. */
+/** etcd preallocates the current WAL segment and the next one. */
 const logBytes = 2 * 64 * 2 ** 20;
 const mostSecondsLater = 30;
 
@@ -44,13 +44,13 @@ export async function proveEntry(entry: SnapshotEntry, parts: ProofParts): Promi
   if (isOfNewerEtcd(entry, parts.binaries.version)) refuseNewer(entry, parts.binaries);
   await requireRoomToProve(entry, parts.workDir);
   const proof = await outcomeOf(entry, parts);
-  // The latest proof counts, and one that compared nothing must not clear a snapshot that failed.
+  // The latest result wins, so an inconclusive test must not clear an earlier failure.
   const isMoot = proof.outcome === 'inconclusive' && defectOf(entry) !== null;
   if (entry.kind === 'e2d' && !isMoot) await storeProof(entry.id, proof, parts);
   return proof;
 }
 
-/** The name of a result holds only the second, and another test may have taken that name. */
+/** A result's name has a resolution of one second, so another test may have taken it. */
 async function storeProof(id: string, proof: ProofRecord, parts: ProofParts): Promise<void> {
   const { snapshots, clock, signal } = parts;
   const body = Buffer.from(`${JSON.stringify(storedProof(proof), null, 2)}\n`);
@@ -68,13 +68,13 @@ async function storeProof(id: string, proof: ProofRecord, parts: ProofParts): Pr
 }
 
 /**
- * S19: a proof must not take the disk from the cluster's own etcd. That one is left the room to
- * write its database anew, as a defragmentation does, and to go on with its log.
+ * S19: a restore test must not fill the live etcd's disk. It reserves enough space for that etcd to
+ * rewrite its database, as defragmentation does, and to keep writing its WAL.
  */
 function requireRoomToProve(entry: SnapshotEntry, folder: string): Promise<void> {
   return requireRoom({
     directory: folder,
-    // The content, the databases that are made of it, and the log of the scratch etcd.
+    // The snapshot content, the databases built from it, and the scratch etcd's WAL.
     bytes: roomForChanges(contentBytesOf(entry)),
     reserveBytes: reserveFor(entry),
     operation: 'a restore test',
@@ -85,7 +85,7 @@ function reserveFor(entry: SnapshotEntry): number {
   return contentBytesOf(entry) + logBytes;
 }
 
-/** Tests the snapshot with its changes. If that breaks down, tests the snapshot alone. */
+/** Tests the snapshot with its changes. If that test cannot finish, tests the snapshot alone. */
 async function outcomeOf(entry: SnapshotEntry, parts: ProofParts): Promise<ProofRecord> {
   const stamp = {
     version: 1 as const,
@@ -101,7 +101,7 @@ async function outcomeOf(entry: SnapshotEntry, parts: ProofParts): Promise<Proof
 
 interface Attempt {
   readonly found: Omit<ProofRecord, 'version' | 'provenAt' | 'etcdVersion'>;
-  /** False if the test broke down for a reason that may lie in the changes or in e2d. */
+  /** False if the test could not finish, possibly because of the changes or a bug in e2d. */
   readonly isFinal: boolean;
 }
 
@@ -157,7 +157,7 @@ interface ToProve {
   readonly hasTrailer: boolean;
   /** The latest hash of the live keys that was recorded. */
   readonly hashKv: LiveHash | null;
-  /** The reason why the changes after the snapshot are not there; null when they are. */
+  /** Why the changes after the snapshot could not be included, or null if they were. */
   readonly problem: string | null;
 }
 
@@ -178,7 +178,7 @@ async function fetchToProve(entry: SnapshotEntry, request: ProofFetch): Promise<
     const { hasTrailer, liveHash } = await fetchPlan(plan, testing);
     return { hasTrailer, hashKv: liveHash ?? recordedHashOf(entry), problem };
   } catch (thrown) {
-    // Broken changes say nothing against the snapshot itself.
+    // A broken change log does not mean that the snapshot is bad.
     if (!(thrown instanceof BrokenChain)) throw thrown;
     await rm(request.to, { force: true });
     return { ...(await fetchAlone(entry, request)), problem: thrown.message };

@@ -8,7 +8,7 @@ import { type RestoreReceipt, readReceipt, receiptPath, writeReceipt } from './r
 export interface ReceiptManagerParts {
   readonly stateDir: string;
   readonly clock: Pick<Clock, 'wallTime'>;
-  /** Called when a receipt cannot be written: the restore does not fail for that. */
+  /** Called if a receipt cannot be written. This does not fail the restore. */
   readonly onProblem: (sentence: string) => void;
 }
 
@@ -17,17 +17,17 @@ export interface Installed {
   readonly node: string;
   readonly nodeId: string;
   /**
-   * The cluster id in the data that is moved aside; null when there is none, or it does not say.
+   * The cluster ID of the data that is moved aside, or null if there is no data or it is unknown.
    */
   readonly clusterId: string | null;
-  /** The snapshot that this node took last before a change. */
+  /** The latest snapshot that this node took before a disruptive change. */
   readonly secured: TakenSnapshot | null;
   readonly movedTo: string | null;
 }
 
 /**
- * Writes the receipts of restores. The node does so itself, since the command that ordered a
- * restore may have ended long before.
+ * Writes restore receipts. The node writes them itself, because the command that requested the
+ * restore may have exited long before.
  */
 export class ReceiptManager {
   readonly #parts: ReceiptManagerParts;
@@ -38,7 +38,7 @@ export class ReceiptManager {
     this.#parts = parts;
   }
 
-  /** Notes the revisions that the order just taken is known to leave behind. */
+  /** Records the revisions that the restore request just accepted is known to discard. */
   expect(leftBehind: RestoreReceipt['leftBehind']): void {
     this.#leftBehind = leftBehind;
   }
@@ -48,12 +48,12 @@ export class ReceiptManager {
     this.#warnings = warnings;
   }
 
-  /** Writes the receipt, as soon as restored data is in its place. */
+  /** Writes the receipt as soon as the restored data is installed. */
   async begin({ plan, node, nodeId, clusterId, secured, movedTo }: Installed): Promise<void> {
     const { snapshot, coordinator, id: lineage } = plan;
     if (snapshot === undefined) return;
     const movedAside = movedTo === null ? [] : [movedTo];
-    // The command wrote a receipt before anything moved, and was cut short.
+    // The command wrote a receipt before moving any data, and was then interrupted.
     const begun = snapshot.isByHand ? await readReceipt(this.#parts.stateDir, lineage) : null;
     if (begun !== null) {
       const installed = { installedAt: this.#now(), movedTo };
@@ -81,7 +81,9 @@ export class ReceiptManager {
     this.#warnings = [];
   }
 
-  /** Completes the receipt, once the new cluster runs and says itself what it was restored from. */
+  /**
+   * Completes the receipt once the new cluster is running and reports what it was restored from.
+   */
   async conclude(
     { lineage, parent }: ClusterRecord,
     { clusterId, revision }: Pick<MemberStatus, 'clusterId' | 'revision'>,
@@ -99,10 +101,7 @@ export class ReceiptManager {
     });
   }
 
-  /**
-   * Reads the receipt of the restore that a lineage began with, and its path; null when there is
-   * none.
-   */
+  /** Returns the receipt of the restore that started a lineage, and its path, or null. */
   async read(lineage: string | null) {
     const receipt = lineage === null ? null : await readReceipt(this.#parts.stateDir, lineage);
     return receipt && { receipt, path: receiptPath(this.#parts.stateDir, receipt.after.lineage) };

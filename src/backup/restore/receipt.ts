@@ -9,7 +9,7 @@ const count = z.number().nullable();
 
 const receiptSchema = z.object({
   version: z.literal(1),
-  /** An operator's order, or `byHand`: by "e2d snapshot restore", while nothing ran. */
+  /** The kind of restore request. `byHand` is an offline "e2d snapshot restore". */
   kind: z.enum(['approve', 'goBack', 'rebuild', 'byHand']),
   /** UTC, ISO 8601. */
   writtenAt: z.string(),
@@ -19,28 +19,25 @@ const receiptSchema = z.object({
   before: z.object({ lineage: text, clusterId: text }),
   /** The restored cluster. Its id and revision are known once it runs. */
   after: z.object({ lineage: z.string(), clusterId: text, revision: count }),
-  /** Revisions of the former lineage that are known not to be in the new one. */
+  /** The revisions of the previous lineage that are known to be missing from the new one. */
   leftBehind: z.object({ from: z.number(), to: z.number() }).nullable(),
-  /** What was restored is a copy of all keys, for another version of etcd. */
+  /** Set if the restored data is a copy of all keys, made for another etcd version. */
   copy: z.object({ etcdVersion: z.string(), ofRevision: z.number() }).exactOptional(),
   /**
-   * The id of the snapshot that holds what was left behind; null when none was taken, or another
-   * node took it.
+   * The ID of the snapshot that holds the discarded revisions. Null if none was taken, or if
+   * another node took it.
    */
   freshSnapshot: text,
-  /** Folders of this node with the data from before. */
+  /** The directories on this node that hold the previous data. */
   movedAside: z.array(z.string()),
   /** What could not be restored exactly, such as the TTL of a lease. */
   warnings: z.array(z.string()).exactOptional(),
 });
 
-/**
- * The receipt of a restore: what it kept and what it left behind. Each node has one in its state
- * dir.
- */
+/** Records what a restore kept and what it discarded. Each node has one in its state dir. */
 export type RestoreReceipt = Readonly<z.infer<typeof receiptSchema>>;
 
-/** A receipt of a restore by hand as e2d wrote it at first: all that it says is said here again. */
+/** The original format of a manual restore's receipt. Parsing it keeps all of its fields. */
 const firstSchema = z.looseObject({
   version: z.literal(1),
   plan: z.looseObject({ id: z.string() }),
@@ -53,7 +50,7 @@ const firstSchema = z.looseObject({
 });
 
 const anyReceiptSchema = z.union([
-  // One of a restore by hand has more in it, which stays.
+  // A manual restore's receipt has additional fields, which are kept.
   receiptSchema.loose(),
   firstSchema.transform((first): RestoreReceipt => {
     const { plan, snapshot, name, begunAt, installedAt, movedTo, replacedIdentity } = first;
@@ -75,12 +72,12 @@ const anyReceiptSchema = z.union([
   }),
 ]);
 
-/** The receipt of a restore by hand, with all that it was made of. */
+/** The receipt of a manual restore, which also records all of its inputs. */
 export interface HandRestoreReceipt extends RestoreReceipt {
   /** The same as `node`. Programs written for the first release read this field. */
   readonly name: string;
   readonly plan: BootstrapPlan;
-  /** The source of the snapshot: a store, or a file. */
+  /** Where the snapshot came from: a backup store or a file. */
   readonly from: string;
   readonly snapshot: SnapshotFacts;
   readonly dataDir: string;
@@ -89,7 +86,7 @@ export interface HandRestoreReceipt extends RestoreReceipt {
   readonly e2dVersion: string;
   /** UTC. */
   readonly begunAt: string;
-  /** UTC. Null when the data was not installed: "e2d run" does that at its next start. */
+  /** UTC. Null if the data is not installed yet. "e2d run" installs it at its next start. */
   readonly installedAt: string | null;
   /** The new path of the data that was in the data dir; null when there was none. */
   readonly movedTo: string | null;
@@ -97,12 +94,12 @@ export interface HandRestoreReceipt extends RestoreReceipt {
   readonly replacedIdentity: Identity | null;
 }
 
-/** Facts about a snapshot; null for those that are not known of such a snapshot. */
+/** Facts about a snapshot. A field is null if this kind of snapshot does not record it. */
 export interface SnapshotFacts {
   readonly id: string;
   readonly sha256: string;
   readonly revision: number;
-  /** Rows of the database: a key counts once for each revision of it. */
+  /** The number of database rows. A key counts once for each of its revisions. */
   readonly rows: number;
   readonly sizeBytes: number;
   readonly takenAt: string | null;
@@ -111,13 +108,13 @@ export interface SnapshotFacts {
   readonly members: readonly string[];
 }
 
-/** Returns the path of a receipt, by the new lineage, which is the id of the plan. */
+/** Returns the path of a receipt. It is named after the new lineage, which is the plan ID. */
 export function receiptPath(stateDir: string, lineage: string): string {
   return join(stateDir, 'receipts', `${lineage.replaceAll(/[^A-Za-z0-9._-]/g, '_')}.json`);
 }
 
 /**
- * Writes a receipt that only the user that e2d runs as can read, and returns its path. Replaces the
+ * Writes a receipt that only e2d's user can read, and returns its path. Replaces any earlier
  * receipt of the same restore.
  */
 export async function writeReceipt(stateDir: string, receipt: RestoreReceipt): Promise<string> {

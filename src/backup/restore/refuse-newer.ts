@@ -4,9 +4,8 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 
 /**
- * Refuses a snapshot of a newer etcd: an older one would start on the data and fail, or worse.
- *
- * @throws E2dError `E2D_SNAPSHOT_NEWER`, which says nothing against the snapshot
+ * Refuses a snapshot from a newer etcd. An older etcd would start on the data and fail, or worse.
+ * @throws E2dError `E2D_SNAPSHOT_NEWER`, which does not mean that the snapshot is bad.
  */
 export function refuseNewer(
   entry: SnapshotEntry,

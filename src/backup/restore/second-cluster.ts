@@ -11,15 +11,15 @@ import { requireQuorumOf } from '../../etcd/client/quorum-of.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
 
 /**
- * The longest wait for other nodes. Those that are there are known by then, since gossip asks the
- * bootstrap addresses at once.
+ * How long to wait for other nodes. This is enough to find all running ones, because gossip
+ * contacts the bootstrap addresses immediately.
  */
 const meetWithinMs = 3_000;
 
 /**
- * S2, S7: refuses to start etcd on a node that was restored by hand, beside the cluster that it was
- * to replace, or beside another node that was restored as a cluster of its own from the same
- * snapshot. Throws `E2D_DATA_AT_STAKE`.
+ * S2, S7: throws `E2D_DATA_AT_STAKE` if starting this manually restored node would create a second
+ * cluster. That is the case if the cluster it replaces is still running, or if another node was
+ * restored from the same snapshot as a separate cluster.
  */
 export async function refuseSecondCluster({
   host,
@@ -55,9 +55,8 @@ export async function refuseSecondCluster({
 }
 
 /**
- * S15: refuses to start a cluster that was rebuilt from this node, and has not served yet, while
- * the one that was taken for lost has quorum after all: this e2d may have stood still, or lost
- * power, since that was looked at. Throws `E2D_DATA_AT_STAKE`.
+ * S15: throws `E2D_DATA_AT_STAKE` if a cluster rebuilt from this node has not served yet, and the
+ * old cluster has quorum again. This e2d may have been frozen or lost power since it last checked.
  */
 export async function refuseNeedlessRebuild({
   host,

@@ -25,21 +25,23 @@ export interface StagedContent {
 export interface StagingParts {
   readonly dataDir: string;
   readonly clock: Clock;
-  /** Returns the programs of etcd as they are now, or those of the version that is named. */
+  /** Returns the current etcd binaries, or those of the given version. */
   readonly binaries: (signal: AbortSignal, version?: string) => Promise<EtcdBinaries>;
 }
 
 /**
- * The staging folder in the data dir, where a restore is prepared, so that restored data takes its
- * place by a rename. It holds contents by their hash, and restored data by its plan; nothing in it
- * has any effect until it is installed. Restored data is durable. A content is not, and only the
- * process that hashed it uses it: after a crash it is fetched again, whatever its name says (S4).
+ * The staging directory, where a restore is prepared. It is inside the data dir, so restored data
+ * can be installed with a rename. It holds snapshot content by hash and restored data by plan ID.
+ * Nothing here has any effect until it is installed.
+ *
+ * Restored data is synced to disk. Snapshot content is not, so only the process that hashed it may
+ * use it. After a crash it is downloaded again, whatever its file name says (S4).
  */
 export class RestoreStaging {
   readonly #parts: StagingParts;
-  /** The SHA-256 of each content that this process took in. */
+  /** The SHA-256 of each content file that this process has added. */
   readonly #contents = new Set<string>();
-  /** The same by what they were made of. */
+  /** The same files, keyed by the name of their source. */
   readonly #made = new Map<string, StagedContent>();
   readonly folder: string;
   readonly failure = new RepeatedFailure();
@@ -53,16 +55,15 @@ export class RestoreStaging {
     await mkdir(this.folder, { recursive: true, mode: 0o700 });
   }
 
-  /** Tells whether this process took in the content with this hash, and it is still here. */
+  /** Checks that this process added the content with this hash, and that the file still exists. */
   async hasContent(sha256: string): Promise<boolean> {
     return this.#contents.has(sha256) && exists(this.#contentPath(sha256));
   }
 
   /**
-   * Checks that a content is sound: etcd's own tool opens the database and reads every page of it.
-   * Returns what a plan pins of it, with `jumps` 0 where that tool cannot raise revisions.
-   * When the check fails the content is removed, and this throws, `E2D_SNAPSHOT_CORRUPT` for
-   * damage.
+   * Verifies a content file by having etcd's tool read every page. Returns the values that a plan
+   * pins, with `jumps` 0 if that tool cannot bump revisions. If the check fails, removes the file
+   * and throws (`E2D_SNAPSHOT_CORRUPT` for damage).
    */
   async admit(
     { sha256, id }: Pick<PinnedSnapshot, 'sha256' | 'id'>,
@@ -78,12 +79,12 @@ export class RestoreStaging {
     }
   }
 
-  /** Returns the members of the cluster that a content is of; empty when it does not tell. */
+  /** Returns the members recorded in a content file, or an empty list if they cannot be read. */
   membersIn({ sha256 }: Pick<PinnedSnapshot, 'sha256'>): Promise<readonly Mate[]> {
     return membersOf(this.#contentPath(sha256));
   }
 
-  /** Takes in a content whose hash was checked. `madeOf` names what it was made of. */
+  /** Adds a content file whose hash has been verified. `madeOf` names its source. */
   async keep(
     file: string,
     sha256: string,
@@ -94,35 +95,32 @@ export class RestoreStaging {
     if (madeOf !== undefined) this.#made.set(madeOf.name, { sha256, warnings: madeOf.warnings });
   }
 
-  /** Returns what was made of this, while it is here; else null. */
+  /** Returns the content built from this source, or null if it is not staged. */
   async contentMadeOf(name: string): Promise<StagedContent | null> {
     const made = this.#made.get(name);
     return made !== undefined && (await this.hasContent(made.sha256)) ? made : null;
   }
 
-  /** Returns the programs of etcd as they are now. */
   binaries(signal: AbortSignal): Promise<EtcdBinaries> {
     return this.#parts.binaries(signal);
   }
 
-  /**
-   * Checks the room for a snapshot's content and the database that is made of it, as `requireRoom`.
-   */
+  /** Calls `requireRoom` for a snapshot's content plus the database built from it. */
   async requireRoomFor(entry: SnapshotEntry, { withChanges = false } = {}): Promise<void> {
     await this.requireRoom(restoreBytes(entry, { withChanges }));
   }
 
-  /** Throws `E2D_DISK_FULL` unless the disk has room for so many bytes, and a tenth more. */
+  /** Throws `E2D_DISK_FULL` unless the disk has this many bytes free, plus 10%. */
   async requireRoom(bytes: number): Promise<void> {
     await this.ensureFolder();
     await requireRoom({ directory: this.#parts.dataDir, bytes, operation: 'the restore' });
   }
 
   /**
-   * Restores the plan's content, which must have been taken in, and checks the result. The content
-   * is removed then: it would only take the room that the database needs, and be written to the
-   * disk for nothing. Throws `E2D_RESTORE_FAILED` where revisions cannot be raised as the plan
-   * says: members that begin at different revisions would drift apart.
+   * Restores the plan's content, which must already have been added, and checks the result. The
+   * content file is then removed, to free its space and avoid writing it to disk. Throws
+   * `E2D_RESTORE_FAILED` if the revision cannot be bumped as planned, because members that start at
+   * different revisions would diverge.
    */
   async stage(
     {
@@ -163,7 +161,7 @@ export class RestoreStaging {
     return exists(join(this.#stagedPath(plan), 'member'));
   }
 
-  /** S3: moves what lies in the data dir aside, and what was staged into its place. */
+  /** S3: moves the current data aside, and installs the staged data in its place. */
   async install(plan: BootstrapPlan): Promise<{ readonly movedTo: string | null }> {
     const { dataDir, clock } = this.#parts;
     const [from, to] = [join(this.#stagedPath(plan), 'member'), join(dataDir, 'member')];
@@ -185,8 +183,8 @@ export class RestoreStaging {
   }
 
   /**
-   * Finds what an earlier attempt to install the plan moved aside before it was cut short: that was
-   * after the plan's data was staged. Null where there was nothing to move.
+   * Finds the data that an interrupted attempt to install this plan moved aside, which must have
+   * happened after staging. Returns null if there was nothing to move.
    */
   async #movedBefore(plan: BootstrapPlan): Promise<string | null> {
     const { dataDir } = this.#parts;
@@ -200,7 +198,7 @@ export class RestoreStaging {
     return latest === undefined ? null : join(dataDir, latest);
   }
 
-  /** Removes all that earlier restores left, except for the data that was restored by this plan. */
+  /** Removes everything that earlier restores left, except the data restored by `keep`. */
   async discard(keep: BootstrapPlan | null): Promise<void> {
     this.#contents.clear();
     if (keep === null) return rm(this.folder, { recursive: true, force: true });
@@ -211,9 +209,8 @@ export class RestoreStaging {
   }
 
   /**
-   * Removes what plans that were called off have restored: a few of them would fill the disk, and
-   * the next restore could not even fetch its snapshot. Of the contents that this process took in,
-   * only `sha256` stays; all of them where none is named.
+   * Removes the data of cancelled plans, which could fill the disk and block the next download. Of
+   * this process's content files, keeps only `sha256`, or all of them if it is omitted.
    */
   async makeRoom(keep: readonly (BootstrapPlan | null)[], sha256?: string): Promise<void> {
     for (const known of this.#contents) {

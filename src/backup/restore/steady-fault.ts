@@ -1,14 +1,14 @@
 import { E2dError } from '../../errors/e2d-error.ts';
 import { retrying } from '../store/retry.ts';
 
-/** The errors that a bad download can cause although the snapshot is whole in the store. */
+/** The errors that a bad download can cause even if the stored snapshot is intact. */
 const damages = new Set(['E2D_SNAPSHOT_CORRUPT', 'E2D_SNAPSHOT_EMPTY']);
 const attempts = 3;
 
 /**
- * Fetches a snapshot again when it seems to be damaged: a single answer may be cut short or garbled
- * on its way. Rejects with the damage only if every attempt found the same; else nothing is known
- * of the snapshot, and `E2D_STORE_FAILED` says so.
+ * Retries the download of a snapshot that appears damaged, because a response may be truncated or
+ * corrupted in transit. Reports the damage only if every attempt finds the same problem. Otherwise
+ * the snapshot's state is unknown, and this rejects with `E2D_STORE_FAILED`.
  */
 export async function blamingOnlySteadyFaults<T>(
   fetch: () => Promise<T>,

@@ -7,13 +7,12 @@ import { hasHadLeader } from '../../etcd/data-dir/wal-end.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 import { syncFolder } from '../../files/sync-folder.ts';
 
-/** Names what was restored here and too few others have followed. */
+/** The name suffix for restored data that is undone because too few other nodes restored it. */
 const unfollowed = 'unfollowed';
 
 /**
- * Takes the data of before the latest restore into its place again, by two renames, and moves what
- * was restored aside. Returns whose data it is. Throws `E2D_RESTORE_FAILED`, and nothing has moved
- * then.
+ * Undoes the latest restore with two renames: moves the restored data aside and puts the previous
+ * data back. Returns that data's owner. If it throws `E2D_RESTORE_FAILED`, nothing has moved.
  */
 export async function takeDataBack(dataDir: string, now: Date): Promise<DataOwner> {
   const former = await dataOfBefore(dataDir);
@@ -26,8 +25,8 @@ export async function takeDataBack(dataDir: string, now: Date): Promise<DataOwne
 }
 
 /**
- * Completes a way back that was cut short, also after its last rename, and returns whose data it
- * is. Null where none was begun since the latest restore.
+ * Finishes an interrupted `takeDataBack`, even after its last rename, and returns the data's owner.
+ * Returns null if none was started since the latest restore.
  */
 export async function resumeTakingBack(dataDir: string): Promise<DataOwner | null> {
   const [latest = ''] = await movedAside(dataDir);
@@ -40,7 +39,7 @@ export async function resumeTakingBack(dataDir: string): Promise<DataOwner | nul
   return readOwner(join(dataDir, 'member', 'wal'));
 }
 
-/** Returns the names of what was moved aside, the latest first. */
+/** Lists the directories that were moved aside, newest first. */
 async function movedAside(dataDir: string): Promise<readonly string[]> {
   const names = await readdir(dataDir);
   return names
@@ -49,7 +48,7 @@ async function movedAside(dataDir: string): Promise<readonly string[]> {
     .reverse();
 }
 
-/** Finds what the latest restore moved aside: an earlier one may have been of another cluster. */
+/** Finds the data that the latest restore moved aside. Older data may be from another cluster. */
 async function dataOfBefore(dataDir: string): Promise<string | null> {
   const names = await movedAside(dataDir);
   const former = names.find((name) => !name.endsWith(`.${unfollowed}`));

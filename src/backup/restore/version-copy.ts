@@ -38,10 +38,10 @@ interface CopyingParts extends VersionParts {
   readonly to: EtcdBinaries;
 }
 
-/** A moment in which etcd does not answer must not keep clients out. */
+/** A brief etcd outage must not leave clients blocked. */
 const readmittedWithinMs = 5_000;
 
-/** Chooses what an order names, or the newest; see `chooseFromStore` and `chooseVersionCopy`. */
+/** Chooses the requested snapshot, or the newest. See `chooseFromStore` and `chooseVersionCopy`. */
 export function chooseByOrder(
   order: RestoreOrder | null,
   parts: VersionParts,
@@ -52,10 +52,9 @@ export function chooseByOrder(
 }
 
 /**
- * S2: shuts clients out, copies all that the cluster holds for another version of etcd, and puts
- * the copy into the store, for all nodes to restore. Clients stay out until the copy has taken the
- * cluster's place. Where that fails they are let in again: here or, if this e2d is killed, by the
- * node that tends the cluster.
+ * S2: blocks client writes, copies all keys for another etcd version, and uploads the copy for all
+ * nodes to restore. Writes stay blocked until the copy has replaced the cluster. On failure they
+ * are unblocked here or, if this e2d is killed, by the steward.
  */
 async function chooseVersionCopy(
   order: RestoreOrder,
@@ -77,7 +76,7 @@ async function chooseVersionCopy(
     const copy = { etcdVersion: to.version, ofRevision };
     return { ...chosen, choice: { ...chosen.choice, jumps: 0, copy } };
   } catch (problem) {
-    // Whoever tends the cluster does it otherwise.
+    // If this fails, the steward unblocks them.
     await readmitClients(own, { timeoutMs: readmittedWithinMs }).catch(() => null);
     throw problem;
   }
@@ -97,8 +96,8 @@ async function storeCopy(lineage: string, parts: CopyingParts) {
 }
 
 /**
- * Puts a copy into the store under the lineage of its cluster, as the oldest of its history: only a
- * plan that names it restores it.
+ * Uploads a copy as the oldest snapshot of its cluster's lineage, so that it is restored only by a
+ * plan that names it.
  */
 async function upload(
   copy: CopiedDatabase,
@@ -145,7 +144,7 @@ function sourceOfCopy(
   };
 }
 
-/** The SHA-256 that etcd puts behind a database that it streams. */
+/** The size of the SHA-256 that etcd appends to a streamed database. */
 const trailerBytes = 32;
 
 async function* withTrailer(file: string): AsyncGenerator<Uint8Array> {
@@ -158,9 +157,9 @@ async function* withTrailer(file: string): AsyncGenerator<Uint8Array> {
 }
 
 /**
- * S2: throws `E2D_DATA_AT_STAKE` where the database here has writes that the copy lacks: clients
- * were let in again. Every write is in most databases, and the copy serves only once most nodes
- * have it in place. The log tells less, for it also has the writes that etcd refused.
+ * S2: throws `E2D_DATA_AT_STAKE` if the local database has writes that the copy lacks, which means
+ * that clients were unblocked. Every write is in a majority of databases, and the copy serves only
+ * once a majority has installed it. The WAL is not checked, because it also holds rejected writes.
  */
 export async function refuseWrittenOn({ snapshot }: BootstrapPlan, dataDir: string): Promise<void> {
   if (snapshot?.copy === undefined) return;

@@ -5,8 +5,8 @@ import { restoredTerm } from '../../etcd/data-dir/wal-end.ts';
 import type { Host } from '../../runtime/host.ts';
 
 /**
- * Takes back a restore that too few others have followed: this node has what it had before, which
- * is nothing where all had lost their data. Returns the identity that goes with that.
+ * Undoes a restore that too few other nodes followed. This node gets its previous data back, or no
+ * data if every node had lost it. Returns the matching identity.
  */
 export async function takeDataBack(host: Host): Promise<Identity> {
   const identity = await host.readIdentity();
@@ -15,7 +15,7 @@ export async function takeDataBack(host: Host): Promise<Identity> {
     await leaveRestored(host);
     return identity;
   }
-  // What is still staged has never taken the place of the data of before.
+  // If the restored data is still staged, it never replaced the previous data.
   const isStaged = await host.hasStaged(identity.plan.plan);
   const owner = (isStaged ? await host.readOwner() : null) ?? (await host.takeDataBack());
   const back = backInLineage(identity, owner);
@@ -23,7 +23,9 @@ export async function takeDataBack(host: Host): Promise<Identity> {
   return back;
 }
 
-/** S2: moves aside what holds nothing beyond its snapshot, for it has never had a leader. */
+/**
+ * S2: moves the restored data aside. It never had a leader, so it holds nothing but its snapshot.
+ */
 async function leaveRestored(host: Host): Promise<void> {
   const { data } = await host.surveyData();
   if (data.kind === 'none') return;

@@ -1,29 +1,32 @@
-/** One look at the store, and at the cluster that is to have its snapshots there. */
+/** One observation of the backup store and of the cluster that writes to it. */
 export interface Look {
-  /** The newest snapshot of the cluster; null for none. */
+  /** The cluster's newest snapshot, or null if there is none. */
   readonly newest: { readonly id: string; readonly revision: number } | null;
-  /** The revision of the cluster now; null when it does not tell. */
+  /** The cluster's current revision, or null if it does not respond. */
   readonly revision: number | null;
   readonly nowMs: number;
 }
 
-/** The least time without a new snapshot that is worth a word, whatever the interval. */
+/** The minimum time without a new snapshot before a warning, whatever the interval. */
 const leastMs = 60_000;
 
 /**
- * Watches whether new snapshots arrive in the store as this node sees it. Each node may have a
- * folder of its own under the same URL: then only the one that takes them has any.
+ * Checks that new snapshots appear in the backup store as this node sees it. The same URL may be a
+ * separate directory on each node, and then only the node that takes the snapshots has any.
  */
 export class Arrivals {
   readonly #intervalMs: number;
-  /** Since when the cluster is ahead of this snapshot. */
+  /** Since when the cluster has been ahead of this snapshot. */
   #ahead: { readonly of: string | null; readonly sinceMs: number } | null = null;
 
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs;
   }
 
-  /** Returns the time for which a new snapshot has been missed, in milliseconds; null for none. */
+  /**
+   * Returns how many milliseconds have passed without an expected snapshot, or null if none is
+   * overdue.
+   */
   missedFor({ newest, revision, nowMs }: Look): number | null {
     if (revision === null) {
       // Without quorum nothing is written, and no snapshot is taken.

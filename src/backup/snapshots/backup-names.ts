@@ -3,20 +3,20 @@ import { E2dError } from '../../errors/e2d-error.ts';
 
 type Backup = Exclude<SnapshotEntry, { kind: 'single' }>;
 
-/** `snapshot-20261121_100000.db.gz`, as CKE's backup service named its files; in UTC. */
+/** Formats a UTC file name like CKE's backup service: `snapshot-20261121_100000.db.gz`. */
 export function backupNameOf(takenAt: string): string {
   const digits = takenAt.slice(0, 19).replaceAll(/[-:]/g, '');
   return `snapshot-${digits.replace('T', '_')}.db.gz`;
 }
 
-/** Returns the snapshots of a store by those names, the oldest first; of a second the last one. */
+/** Returns the snapshots by CKE name, oldest first. Within one second, the last snapshot wins. */
 export function backupsIn(entries: readonly SnapshotEntry[]): ReadonlyMap<string, Backup> {
   const backups = entries.filter((entry): entry is Backup => entry.kind !== 'single');
   const byTime = backups.toSorted((a, b) => (a.takenAt < b.takenAt ? -1 : 1));
   return new Map(byTime.map((entry) => [backupNameOf(entry.takenAt), entry]));
 }
 
-/** What is encrypted is no database once it is unzipped, as the name promises. */
+/** The file name promises a gzipped database, which an encrypted snapshot is not. */
 export function refuseEncrypted(entry: Backup): void {
   if (entry.kind !== 'e2d' || entry.record.encryptionKeyId === null) return;
   throw new E2dError(`Snapshot ${entry.id} is encrypted, and a file of that name never is.`, {

@@ -8,7 +8,7 @@ import type { Bounds, ObjectStore } from '../store/object-store.ts';
 
 /** The last of the stored changes of a cluster. */
 export interface ChangesEnd extends Pick<SegmentName, 'seenMs'> {
-  /** The key of the segment. */
+  /** The object key of the segment. */
   readonly id: string;
   readonly revision: number;
 }
@@ -30,7 +30,7 @@ export class ChainWatch {
   /** The gaps that a complete listing has confirmed. */
   #gaps: ReadonlySet<string> = new Set();
 
-  /** `own`: the snapshots of the cluster, the newest first. Null where no changes are stored. */
+  /** `own` is the cluster's snapshots, newest first. Returns null if there is no change log. */
   async look(
     objects: ObjectStore,
     own: readonly E2dEntry[],

@@ -6,7 +6,7 @@ import type { Bounds } from '../store/object-store.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 
 export interface FetchRequest extends Bounds {
-  /** The file that the content is written to: etcd's database, as it was taken. */
+  /** The output path for the unpacked etcd database. */
   readonly to: string;
   /** As for `unpackSnapshot`. */
   readonly isScratch?: boolean;
@@ -14,8 +14,8 @@ export interface FetchRequest extends Bounds {
 }
 
 /**
- * Fetches a snapshot's content into a file, which appears only when all of the content is what its
- * record says. Rejects as `unpackSnapshot` and the store do.
+ * Downloads and unpacks a snapshot. The file appears only if all of the content matches the
+ * snapshot's record. Errors of `unpackSnapshot` and the backup store are passed through.
  */
 export async function fetchSnapshot(
   entry: SnapshotEntry,
@@ -30,7 +30,7 @@ export async function fetchSnapshot(
     signal,
     isScratch,
     ...known,
-    // The first e2d wrote shorter snapshots over longer ones.
+    // The original e2d overwrote longer snapshots with shorter ones without truncating the file.
     ...(entry.kind === 'single' ? { trailing: 'ignore' as const } : {}),
     ...(onProgress === undefined ? {} : { onProgress }),
   });

@@ -16,8 +16,8 @@ interface Passing extends Bounds {
 }
 
 /**
- * Reads a snapshot back as it is stored, and compares it with its record, if it has one. Rejects
- * with `E2D_SNAPSHOT_CORRUPT`, or as the store does. It needs no key and no disk.
+ * Reads a snapshot's stored bytes and compares them with its record, if it has one. Needs no key
+ * and no disk space. Rejects with `E2D_SNAPSHOT_CORRUPT` or a backup store error.
  */
 export async function verifyStored(
   entry: SnapshotEntry,
@@ -27,9 +27,7 @@ export async function verifyStored(
   return passStored(entry, snapshots, { ...bounds, write: async () => undefined });
 }
 
-/**
- * Does the same as `verifyStored`, and writes a file, which appears only when all of it is right.
- */
+/** Like `verifyStored`, but also writes a file, which appears only if verification succeeds. */
 export async function fetchStored(
   entry: SnapshotEntry,
   snapshots: OpenSnapshots,

@@ -2,14 +2,14 @@ import { histories } from '../../../machines/backup/snapshot-order.ts';
 import type { Catalogue, Listing } from '../catalogue/read-catalogue.ts';
 import type { Bounds } from '../store/object-store.ts';
 
-/** Lists a store for a node that adds snapshots to it, at a cost that does not grow with it. */
+/** Lists a backup store before a snapshot is added, at a cost that does not grow with its size. */
 export class ListToTake {
-  /** The latest snapshot that this node has taken, or found when it looked at all of them. */
+  /** The latest snapshot that this node has taken, or found in a full listing. */
   #latestId: string | null = null;
 
   /**
-   * Where another node has taken the latest snapshot, all are looked at: by a wrong clock, others
-   * of it may stand among the old ones.
+   * Lists everything if another node took the latest snapshot. If that node's clock was wrong, its
+   * other snapshots may sort among the old ones.
    */
   async list(catalogue: Catalogue, lineage: string, bounds: Bounds): Promise<Listing> {
     const latestOf = ({ entries }: Listing) => histories(entries).get(lineage)?.[0]?.id ?? null;

@@ -5,7 +5,7 @@ import { keyFromCaKey, keyFromFile, type SnapshotKey } from '../formats/snapshot
 import type { OpenStore } from '../store/object-store.ts';
 import { openStore } from '../store/open-store.ts';
 
-/** An open snapshot store, with its catalogue and its keys. */
+/** An open backup store, with its catalogue and keys. */
 export interface OpenSnapshots {
   readonly config: SnapshotConfig;
   readonly catalogue: Catalogue;
@@ -16,14 +16,14 @@ export interface OpenSnapshots {
   close(): void;
 }
 
-/** As much of an open store as it takes to find the changes behind its snapshots. */
+/** The part of an open backup store that is needed to find its change logs. */
 export interface StoreView extends Pick<OpenSnapshots, 'keys'> {
   readonly catalogue: Pick<Catalogue, 'list'> & { readonly store: Pick<OpenStore, 'objects'> };
 }
 
 /**
- * Opens the configured store. Rejects as the store does, and with `E2D_SNAPSHOT_KEY` for a key that
- * cannot be used.
+ * Opens the configured backup store. Rejects with its errors, or with `E2D_SNAPSHOT_KEY` for an
+ * unusable key.
  */
 export async function openSnapshots(
   config: SnapshotConfig,

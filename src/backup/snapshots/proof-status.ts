@@ -4,9 +4,8 @@ import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { ProofRecord } from '../../../machines/backup/snapshot-record.ts';
 
 /**
- * Returns the latest proof of a lineage, by its snapshots, the newest first. The latest proof is
- * that of the newest snapshot that has one, whatever its date: the clocks that dated the proofs may
- * have been wrong.
+ * Returns a lineage's latest restore test result. `own` is its snapshots, newest first. The result
+ * of the newest tested snapshot wins regardless of its date, because clocks may have been wrong.
  */
 export function proofStatus(own: readonly E2dEntry[], now: Date): ProofStatus {
   const newestId = own[0]?.id ?? null;
@@ -15,13 +14,15 @@ export function proofStatus(own: readonly E2dEntry[], now: Date): ProofStatus {
   const { provenAt } = proven.proof;
   return {
     latest: proofTold(proven.id, proven.proof),
-    // One of the future is as doubtful as one that is as old: it puts off no other proof.
+    // A future date counts as equally old, so that it does not postpone the next test.
     ageMs: Math.abs(now.getTime() - Date.parse(provenAt)),
     newestId,
   };
 }
 
-/** Returns a proof as it is told, of the snapshot and the changes after it together. */
+/**
+ * Returns the reported form of a restore test, which covers the snapshot and its changes together.
+ */
 export function proofTold(snapshotId: string, proof: ProofRecord): SnapshotProof {
   const { provenAt, rtoMs, withoutChanges } = proof;
   const before = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
@@ -29,7 +30,7 @@ export function proofTold(snapshotId: string, proof: ProofRecord): SnapshotProof
   return { snapshotId, outcome: outcomeTold(proof), sentence, provenAt, rtoMs };
 }
 
-/** Returns the warning that the latest proof failed; null while there is none that did. */
+/** Returns a warning if the latest restore test failed, or null. */
 export function failedProof(
   latest: Pick<SnapshotProof, 'snapshotId' | 'outcome' | 'sentence'> | null,
 ): string | null {

@@ -11,7 +11,7 @@ import type { Listing } from '../catalogue/read-catalogue.ts';
 import type { Seeker } from './backup-reader.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 
-/** Returns what a machine remembers of a restore by this plan; null where it used no store. */
+/** Returns what a machine records about a restore, or null if the plan used no backup store. */
 export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
   if (snapshot === undefined || isOwnData(snapshot.id)) return null;
   const { id, isOrdered, jumps = 1 } = snapshot;
@@ -28,9 +28,8 @@ export function candidatesIn(
 }
 
 /**
- * Concludes from a listing what a cluster without data can be restored from. It is `empty` only
- * when there is nothing at all: a store with snapshots that cannot be used counts as one that could
- * not be read (S1).
+ * Determines from a listing what a cluster without data can restore. The result is `empty` only if
+ * there is nothing at all. A backup store with only unusable snapshots counts as unreadable (S1).
  */
 export function readingOf(listing: Listing, candidates: Candidates): StoreReading {
   return {
@@ -59,7 +58,7 @@ function conclusionOf(
   if (entries.length === 0 && problems.length === 0) {
     const [begun] = unfinished;
     if (begun === undefined) return { fact: 'empty', sentence: 'the store holds no snapshot' };
-    // Whoever began it had a cluster; or somebody copies the store here just now (S1).
+    // S1: either a cluster started this upload, or the backup store is still being copied here.
     return {
       fact: 'unreadable',
       sentence: `the store holds only the beginning of snapshot ${begun.id}; if nothing of that cluster is wanted any more, remove that folder`,
@@ -90,25 +89,21 @@ export interface Chosen {
   readonly id: string;
   /** The snapshot with the changes to replay on it, as an operator would name it. */
   readonly name?: string;
-  /** The snapshots that would have been chosen before it, and the reasons why they were not. */
+  /** The preferred snapshots that were skipped, with the reasons. */
   readonly insteadOf: readonly PassedOver[];
   /**
-   * The snapshots that other nodes found to be the newest that can be opened; null when there are
-   * no other nodes.
+   * The newest usable snapshot according to each other node, or null if there are no other nodes.
    */
   readonly foundFit: readonly string[] | null;
-  /**
-   * The newest snapshot that this node has seen in the store, and that was whole then; null for
-   * none.
-   */
+  /** The newest snapshot that this node has seen intact in the backup store, or null. */
   readonly newestSeen: string | null;
 }
 
 /**
- * S4: throws `E2D_SNAPSHOT_UNCONFIRMED` when a newer snapshot would be passed over, unless another
- * node has come to the same choice: the fault may lie with this node, its keys or its way to the
- * store. Two nodes that read a store which is still being copied agree, and are wrong: a snapshot
- * that was whole once is waited for (S1).
+ * S4: throws `E2D_SNAPSHOT_UNCONFIRMED` if a newer snapshot would be skipped, unless another node
+ * made the same choice. The problem may be this node, its keys or its connection to the backup
+ * store. Two nodes can also agree wrongly while a backup store is being copied, so a snapshot that
+ * was once intact is never skipped (S1).
  */
 export function refuseUnconfirmed({
   id,

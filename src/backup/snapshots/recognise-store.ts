@@ -13,21 +13,21 @@ import type { Recognise } from '../catalogue/read-catalogue.ts';
 import { fileFault } from '../store/file-fault.ts';
 import { limited } from '../store/limited-files.ts';
 
-/** A store as it is configured, and the node that uses it. */
+/** A configured backup store, and the node that uses it. */
 export interface StoreUse {
-  /** The URL of the store, without a secret. */
+  /** The backup store's URL, without credentials. */
   readonly url: string;
   readonly node: MarkPlace;
   /**
-   * True for a command: it reads what the node remembers, if it may, and remembers nothing itself.
+   * True for a CLI command, which reads the node's record if it is allowed to, and never writes it.
    */
   readonly isVisitor?: boolean;
   readonly onProblem: (sentence: string) => void;
 }
 
 /**
- * S1: records the newest snapshot that was seen in the store. A store that lacks it later is not
- * complete.
+ * S1: records the newest snapshot seen in the backup store. If that snapshot is missing later, the
+ * backup store is incomplete.
  */
 export async function rememberNewest(
   { url, node }: Pick<StoreUse, 'url' | 'node'>,
@@ -37,7 +37,7 @@ export async function rememberNewest(
   if (store?.url === url) await writeMark(node, { store: { ...store, newest } });
 }
 
-/** Returns what this machine remembers of the store; null for another store, or for none. */
+/** Returns this machine's record of the backup store, or null if it has none for this URL. */
 export async function storeKnown({
   url,
   node,
@@ -47,11 +47,10 @@ export async function storeKnown({
 }
 
 /**
- * S1: refuses a place that does not have the mark of the store that this node has used there. It
- * tells nothing of that store: nothing is decided by what is seen there, and nothing is written to
- * it. A place with the newest snapshot that was seen there is accepted all the same, and its mark
- * is written anew: the mark is the oldest file of a store, the first one that a rule for old files
- * removes.
+ * S1: rejects a location that lacks the marker of the backup store that this node used there
+ * before. Such a location is neither used for decisions nor written to. It is still accepted, and
+ * the marker is rewritten, if it has the newest known snapshot. The marker is the oldest file in a
+ * backup store, so an expiry rule deletes it first.
  */
 export function recogniser({ url, node, onProblem, isVisitor = false }: StoreUse): Recognise {
   return async (mark, holds) => {
@@ -81,9 +80,9 @@ export function recogniser({ url, node, onProblem, isVisitor = false }: StoreUse
 }
 
 /**
- * Returns the newest snapshot that this machine knows of. A node that is given another store goes
- * on to miss what it has seen in the one before, until something newer is there. A command may look
- * into any store.
+ * Returns the newest snapshot that this machine knows of. After a switch to another backup store, a
+ * node still expects that snapshot until a newer one appears. A CLI command may read any backup
+ * store.
  */
 function newestKnown(
   used: MachineMark['store'],
@@ -105,10 +104,7 @@ function missed({ id, lineage, seenAt }: SeenSnapshot, file: string | null): Unk
   return { id, isOwn: true, lineage, isBroken: false, problem };
 }
 
-/**
- * Refuses a store that was never used, when it is known to belong on a disk that is not mounted
- * yet.
- */
+/** Rejects a never-used backup store whose path belongs on a disk that is not mounted yet. */
 async function refuseBareMountPoint(url: string): Promise<void> {
   const [, path] = /^file:\/\/(\/.*)$/s.exec(url) ?? [];
   if (path === undefined) return;

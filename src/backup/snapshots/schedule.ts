@@ -3,11 +3,11 @@ import { timesOf } from '../../config/cron.ts';
 
 interface ScheduleParts {
   readonly clock: Pick<Clock, 'nowMs' | 'wallTime'>;
-  /** How much later than its time each run comes: so not all clusters write at the same moment. */
+  /** A delay added to each run, so that clusters do not all write at the same time. */
   readonly lateMs: number;
 }
 
-/** A schedule of snapshots, as it is asked again and again whether one is due. */
+/** A snapshot schedule, which is polled to find out whether a snapshot is due. */
 export class SnapshotSchedule {
   readonly #expression: string;
   readonly #parts: ScheduleParts;
@@ -20,7 +20,9 @@ export class SnapshotSchedule {
     this.#nextMs = this.#after(parts.clock.wallTime());
   }
 
-  /** When the latest time of the schedule had come, on the monotonic clock; null for none yet. */
+  /**
+   * Returns when the schedule last became due, on the monotonic clock, or null if it has not yet.
+   */
   latestMs(): number | null {
     const { clock, lateMs } = this.#parts;
     const now = clock.wallTime();

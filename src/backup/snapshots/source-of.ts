@@ -2,7 +2,7 @@ import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { SnapshotSource } from '../taking/snapshot-source.ts';
 
-/** Reading all keys of a large database takes its time. */
+/** Hashing all keys of a large database is slow. */
 const hashTimeoutMs = 5 * 60_000;
 const readTimeoutMs = 5_000;
 

@@ -1,6 +1,6 @@
 import { E2dError } from '../../errors/e2d-error.ts';
 
-/** Returns what keeps a host's snapshots; throws `E2D_NO_STORE` where it has no store. */
+/** Returns a host's snapshot manager. Throws `E2D_NO_STORE` if no backup store is configured. */
 export function storeOf<T>({ snapshots }: { readonly snapshots: T | null }): T {
   if (snapshots !== null) return snapshots;
   throw new E2dError('No snapshot store is configured on this node.', {

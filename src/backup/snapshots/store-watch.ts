@@ -21,14 +21,14 @@ import { ChainWatch, type ChangesEnd } from './chain-watch.ts';
 import type { StoreView } from './open-snapshots.ts';
 import { failedProof, proofStatus } from './proof-status.ts';
 
-/** The delay before a node first looks at what others put into the store. */
+/** The delay before a node first reads the backup store. */
 const firstLookMs = 2_000;
 
 const statusTimeoutMs = 3_000;
 
 /**
- * The longest delay between two looks: a snapshot that only the node that took it has seen is
- * forgotten with that machine.
+ * The longest interval between reads. If only one node has seen a snapshot, that knowledge is lost
+ * with the node.
  */
 const lookEveryMs = 60_000;
 
@@ -55,15 +55,15 @@ export interface RestorePoints {
   readonly damaged: ReadonlyMap<string, number>;
 }
 
-/** What a node knows of the cluster whose snapshots the store is to have. */
+/** What a node knows about the cluster that is being backed up. */
 export interface ClusterNow {
   /** Returns the lineage of the running cluster; null while none is known. */
   readonly lineage: () => Promise<string | null>;
-  /** Returns the revision of the running cluster; null when it does not tell. */
+  /** Returns the running cluster's revision, or null if it does not respond. */
   readonly revision: () => Promise<number | null>;
 }
 
-/** Asks an etcd for `ClusterNow`'s revision. */
+/** Implements `ClusterNow.revision` by asking an etcd. */
 export function revisionOf(endpoint: EtcdEndpoint): Promise<number | null> {
   return endpoint.status({ timeoutMs: statusTimeoutMs }).then(
     ({ revision }) => revision,
@@ -79,23 +79,23 @@ interface WatchParts extends ClusterNow {
 
 interface Watched {
   readonly open: () => Promise<StoreView>;
-  /** Has the machine remember the newest snapshot. */
+  /** Records the newest snapshot on this machine. */
   readonly remember: (record: SnapshotRecord) => Promise<void>;
 }
 
-/** The snapshots of a cluster in the store, the newest first, and when they were read. */
+/** A cluster's stored snapshots, newest first, and when they were read. */
 interface ReadStore {
   readonly own: readonly E2dEntry[];
-  /** Null where no changes are stored. */
+  /** Null if there is no change log. */
   readonly changes: ChangesEnd | null;
   /** On the monotonic clock. */
   readonly atMs: number;
 }
 
 /**
- * Looks at the store at least as often as snapshots are taken, on every node: any may be the last.
- * The node that takes the snapshots reports trouble with the store; what each node sees there is
- * told here, before it has to restore from it.
+ * Reads the backup store at least as often as snapshots are taken. Every node does this, because
+ * any of them may be the last survivor. The node that takes snapshots reports backup store errors.
+ * This class reports what each node sees there, before that node needs to restore.
  */
 export class StoreWatch {
   readonly #parts: WatchParts;
@@ -104,13 +104,13 @@ export class StoreWatch {
   readonly #arrivals: Arrivals;
   readonly #chain = new ChainWatch();
   #watching: Promise<void> | null = null;
-  /** The sentence that another store than the known one is there now; null while it is not. */
+  /** A warning if the location holds a different backup store than expected, or null. */
   #strangeness: string | null = null;
-  /** The sentence that the cluster was rolled back lately; null while it was not. */
+  /** A warning if the cluster was recently rolled back, or null. */
   #rollBack: string | null = null;
-  /** The sentence that the store has snapshots of a cluster in the place of ours; else null. */
+  /** A warning if the backup store has snapshots of a cluster that replaced this one, or null. */
   #successor: string | null = null;
-  /** The sentence that no new snapshots arrive in the store; null while they do. */
+  /** A warning if no new snapshots are arriving, or null. */
   #standstill: string | null = null;
   /** Null until the store was read for the first time. */
   #read: ReadStore | null = null;
@@ -219,7 +219,7 @@ export class StoreWatch {
       nowMs: clock.nowMs(),
     });
     this.#standstill = missedMs === null ? null : standstillIn(catalogue, missedMs);
-    // At once, and with or without quorum: whoever is left over must know it (S1).
+    // S1: record it immediately, even without quorum, because any survivor must know it.
     if (newest !== null && !isInDoubt && !this.#isListingStale) {
       const revision = Math.max(newest.record.revision, changes?.revision ?? 0);
       await this.#store.remember({ ...newest.record, revision });
@@ -246,12 +246,12 @@ function restorePointsOf(
   return { points, damaged };
 }
 
-/** Whether changes arrive counts as much as whether snapshots do. */
+/** New changes count as progress, just like new snapshots. */
 function furthest(newest: SnapshotRecord | null, changes: ChangesEnd | null) {
   return changes !== null && changes.revision > (newest?.revision ?? 0) ? changes : newest;
 }
 
-/** Returns the ages of the newest snapshot, and of the newest one that is proven. */
+/** Returns the ages of the newest snapshot and of the newest verified one. */
 export function agesOf(
   { own, changes, atMs }: ReadStore,
   clock: Pick<Clock, 'nowMs' | 'wallTime'>,

@@ -20,7 +20,7 @@ export interface TakeRequest
   readonly clock: Pick<Clock, 'wallTime'>;
   readonly withHashKv: boolean;
   readonly seen: Pick<Listing, 'entries' | 'unknown'>;
-  /** The snapshot whose stored changes etcd is known not to go on from; absent or null for none. */
+  /** The snapshot whose change log is known to differ from etcd's history, if there is one. */
   readonly abandonedId?: string | null;
   readonly signal: AbortSignal;
   readonly onProblem: (sentence: string) => void;
@@ -29,8 +29,8 @@ export interface TakeRequest
 }
 
 /**
- * S6: takes a snapshot into the store, under the lineage that the cluster itself reports. Throws
- * `E2D_WRONG_LINEAGE` when the caller names another one.
+ * S6: takes a snapshot and uploads it under the lineage that the cluster itself reports. Throws
+ * `E2D_WRONG_LINEAGE` if the caller gives a different one.
  */
 export async function takeInto(
   snapshots: OpenSnapshots,
@@ -41,7 +41,8 @@ export async function takeInto(
   const past = { ...pastOf(seen, lineage), ...(await changesIn(snapshots, request)) };
   const cluster = await readClusterRecord(endpoint, { signal });
   if (cluster?.lineage !== lineage) throw wrongLineage(lineage, cluster?.lineage ?? null);
-  // Before the data: a change of users that is not in it shows later.
+  // Read this before the data, so that a change of users that the snapshot misses is detected
+  // later.
   const usersMark =
     config.backupDelayMs === null ? null : await endpoint.usersMark({ signal }).catch(() => null);
   const record = await saveSnapshot({
@@ -81,7 +82,10 @@ export async function takeInto(
   return record;
 }
 
-/** Looks how far changes are stored, before etcd is asked: one that is behind was rolled back. */
+/**
+ * Finds the last stored revision. Call it before asking etcd, so that a lower revision in etcd
+ * means a rollback.
+ */
 export async function changesIn(
   { config, catalogue }: StoreView & Pick<OpenSnapshots, 'config'>,
   {
@@ -92,7 +96,7 @@ export async function changesIn(
     signal,
   }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
 ): Promise<Pick<Past, 'changes'>> {
-  // What a person calls does not know whether the nodes store changes.
+  // An operator's command does not know whether the nodes run continuous backup.
   if (config.backupDelayMs === null && trigger !== 'request') return {};
   const latest = latestHistory(histories(seen.entries).get(lineage) ?? []);
   const records = latest.map(({ record }) => record);

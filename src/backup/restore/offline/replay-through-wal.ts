@@ -112,7 +112,7 @@ async function applyWal({ from, index, dataDir }: Portion, replay: Replay): Prom
     } finally {
       await etcd.kill();
     }
-    // What was read while etcd was writing may have mixed two states of the database.
+    // Read again, because reads while etcd was writing may have mixed two database states.
     const end = await readDatabaseEnd(database);
     const last = await readLastWrite(database);
     if (last?.key.equals(mismatchKey)) throw mismatchAt(last.createRevision);

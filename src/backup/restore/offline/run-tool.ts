@@ -14,7 +14,7 @@ export interface ToolRun {
 export interface ToolEnd {
   readonly code: number | null;
   readonly signal: string | null;
-  /** The end of what it printed, 64 KiB at most. */
+  /** The last 64 KiB of the output. */
   readonly stdout: string;
   readonly stderr: string;
 }
@@ -22,9 +22,9 @@ export interface ToolEnd {
 const outputBytesMax = 64 * 1024;
 
 /**
- * Runs a program to its end, however it ends. When it returns or rejects the process is gone, so
- * that what it wrote can be removed. Rejects with the signal's reason on abort, and with
- * `E2D_RESTORE_FAILED` when the program cannot be started or outlives its time-out.
+ * Runs a binary until it exits, with any status. The process is gone when this settles, so its
+ * files can be removed. Rejects with the signal's reason on abort, and with `E2D_RESTORE_FAILED` if
+ * the binary cannot start or times out.
  */
 export async function runTool(program: string, run: ToolRun): Promise<ToolEnd> {
   run.signal.throwIfAborted();
@@ -62,7 +62,7 @@ function ended(
 ): Promise<{ readonly code: number | null; readonly signal: string | null }> {
   return new Promise((done, fail) => {
     child.once('error', (cause) => {
-      // A failed kill is told here too: then the process still runs, and its end is still to come.
+      // A failed kill also emits this event. The process is then still running, so keep waiting.
       if (child.pid !== undefined) return;
       fail(
         new E2dError(`${basename(program)} could not be started: ${textOf(cause)}.`, {

@@ -13,7 +13,7 @@ import { ScratchUser } from './scratch-user.ts';
 import { type RestoreRequest, snapshotTool } from './snapshot-tool.ts';
 
 export interface HashKv {
-  /** The revision up to which the hash was made. */
+  /** The revision that the hash covers. */
   readonly revision: number;
   /** The revision of the last compaction; -1 when there was none. */
   readonly compactRevision: number;
@@ -24,31 +24,31 @@ export interface ScratchEtcd {
   readonly pid: number;
   /** The member id and the cluster id that etcd reports. */
   readonly ids: DataOwner;
-  /** The store's revision when it began to serve. */
+  /** etcd's revision when it started serving. */
   readonly revision: number;
-  /** True where it answers its users only. */
+  /** True if authentication is enabled. */
   readonly hasUsers: boolean;
-  /** The way to its keys, with all rights. */
+  /** A connection with full permissions. */
   readonly connection: Connection;
   /** The address and a root token for writes, for clients other than `connection`. */
   readonly url: string;
   readonly writeToken: string;
   /** Waits briefly, and throws the reason if etcd has exited. Call it after a failed request. */
   throwIfEnding(): Promise<void>;
-  /** Rejects when the revision is compacted or still to come. */
+  /** Rejects if the revision is compacted or in the future. */
   hashKv(revision: number): Promise<HashKv>;
   /**
-   * Forgets all history before a revision, unless it has: with that of another etcd, whose hash can
-   * be compared then.
+   * Compacts to a revision, unless that is already done. Compact to the same revision as another
+   * etcd to make their hashes comparable.
    */
   compact(revision: number): Promise<void>;
   /**
-   * Counts the keys at `revision`; null for an etcd before 3.5 that lets only its users read them.
+   * Counts the keys at `revision`. Returns null for etcd before 3.5 with authentication enabled.
    */
   countKeys(): Promise<number | null>;
-  /** Kills it and waits until it is gone; its folder is the caller's to remove. */
+  /** Kills etcd and waits for it to exit. The caller must remove the directory. */
   stop(): Promise<void>;
-  /** Ends it in order: it writes down all that it holds, and its database is then whole. */
+  /** Stops etcd gracefully, so that it flushes everything and its database is complete. */
   end(): Promise<void>;
 }
 
@@ -57,7 +57,7 @@ const defaultStartTimeoutMs = 10 * 60_000;
 /** A hash reads the whole database. */
 const readTimeoutMs = 10 * 60_000;
 
-/** The member that a scratch etcd is: of a cluster of its own, it knows of nobody to speak to. */
+/** A scratch etcd is the only member of its cluster, so it never contacts a peer. */
 const lonely = { name: 'scratch', peerUrl: 'http://127.0.0.1:2380' };
 
 interface Restoring
@@ -66,8 +66,8 @@ interface Restoring
     Partial<Pick<RestoreRequest, 'bumpRevision'>> {}
 
 /**
- * Restores a database where `startScratchEtcd` looks for it in the same folder, and returns its new
- * place. Throws as `SnapshotTool.restore` does.
+ * Restores a database to where `startScratchEtcd` expects it in the same directory, and returns its
+ * new path. Throws the same errors as `SnapshotTool.restore`.
  */
 export async function restoreScratch({ binaries, folder, ...request }: Restoring): Promise<string> {
   const dataDir = dataDirIn(folder);
@@ -82,7 +82,6 @@ export async function restoreScratch({ binaries, folder, ...request }: Restoring
   return scratchDatabase(folder);
 }
 
-/** Returns the path of the database of a scratch etcd. */
 export function scratchDatabase(folder: string): string {
   return join(dataDirIn(folder), 'member', 'snap', 'db');
 }
@@ -95,18 +94,17 @@ type StartOptions = Omit<ScratchOptions, 'name' | 'dataDir'> &
   Partial<Pick<ScratchOptions, 'name' | 'dataDir'>> & { readonly flags?: readonly string[] };
 
 /**
- * Starts etcd on a restored data dir where nobody can reach it: it listens on sockets in a folder
- * that only this user can enter, and at no address. Resolves once it serves. It dies with e2d: by
- * `stop`, by the abort of `signal`, at e2d's exit, and when e2d is killed.
- *
- * Throws `E2D_SNAPSHOT_CORRUPT` or `E2D_SNAPSHOT_NEWER` when etcd refuses the data,
- * `E2D_RESTORE_FAILED` when this machine keeps it from starting, or the signal's reason.
+ * Starts an isolated etcd on a restored data dir, and resolves once it serves. It listens only on
+ * Unix sockets in a private directory. It is killed by `stop`, when `signal` aborts, and when e2d
+ * exits or is killed. Throws `E2D_SNAPSHOT_CORRUPT` or `E2D_SNAPSHOT_NEWER` if etcd rejects the
+ * data, `E2D_RESTORE_FAILED` if a problem with this machine prevents the start, or the signal's
+ * reason.
  */
 export async function startScratchEtcd(given: StartOptions): Promise<ScratchEtcd> {
   const options = { name: lonely.name, dataDir: dataDirIn(given.folder), ...given };
   options.signal.throwIfAborted();
   const folder = await open(options.folder, 'r');
-  // By way of the descriptor, the path of a socket stays short however deep the folder lies.
+  // Going through the file descriptor keeps the socket path short, however deep the directory is.
   const url = `unix:/proc/self/fd/${folder.fd}/${sockets.client}`;
   const user = new ScratchUser();
   const connection = new Connection(url, { token: () => user.token });
@@ -159,7 +157,7 @@ export async function startScratchEtcd(given: StartOptions): Promise<ScratchEtcd
   }
 }
 
-/** Returns the status of the etcd, once it answers. */
+/** Waits until etcd serves, and returns its status. */
 async function serving(
   connection: Connection,
   running: ScratchProcess,
@@ -190,8 +188,8 @@ async function serving(
 }
 
 /**
- * Returns the revision of etcd's users; null when etcd demands none, or is too old to tell (before
- * 3.5).
+ * Returns etcd's auth revision. Returns null if authentication is off, or if etcd is older than 3.5
+ * and does not report it.
  */
 async function authRevisionOf(
   connection: Connection,
@@ -252,7 +250,7 @@ function readsOf(running: ScratchProcess, { url, user, connection, options, revi
   } satisfies Partial<ScratchEtcd>;
 }
 
-/** Returns the answer; null when etcd keeps it to its users, which is no fault. */
+/** Returns the response, or null if etcd requires authentication, which is not an error. */
 async function unlessForUsers<T>(answer: Promise<T>): Promise<T | null> {
   try {
     return await answer;

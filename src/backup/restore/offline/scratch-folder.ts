@@ -11,8 +11,8 @@ import {
 } from '../../../etcd/process/proc.ts';
 
 /**
- * The name of a scratch folder, `scratch-<pid>-<start>-<boot id>-<random>`. The owner is in the
- * name, so that there is never a folder without one.
+ * Matches `scratch-<pid>-<start>-<boot id>-<random>`. The name includes the owner, so a scratch
+ * directory never exists without one.
  */
 const scratchName = /^scratch-(\d+)-(\d+)-([0-9a-f-]{36})-\w{6}$/;
 const identityFile = 'etcd.json';
@@ -24,7 +24,7 @@ const identitySchema = z.object({
   bootId: z.string().min(1),
 });
 
-/** A new folder in `parentDir` that only this user can enter; whoever makes it removes it. */
+/** Creates a private directory in `parentDir`. The caller must remove it. */
 export async function makeScratchFolder(parentDir: string): Promise<string> {
   const self = await identifyProcess(process.pid);
   if (self === null) throw new Error('this process is not in the process table');
@@ -32,7 +32,7 @@ export async function makeScratchFolder(parentDir: string): Promise<string> {
   return mkdtemp(join(parentDir, `scratch-${pid}-${startTime}-${bootId}-`));
 }
 
-/** Writes down which process runs in a scratch folder. */
+/** Records which process runs in a scratch directory. */
 export async function nameScratchProcess(folder: string, pid: number): Promise<void> {
   const identity = await identifyProcess(pid);
   if (identity === null) return;
@@ -40,8 +40,8 @@ export async function nameScratchProcess(folder: string, pid: number): Promise<v
 }
 
 /**
- * Removes the scratch folders that a killed e2d has left in `parentDir`, after ending the etcd in
- * them, and returns their names. The folders of an e2d that is alive stay.
+ * Removes the scratch directories that a killed e2d left in `parentDir`, after killing their etcds,
+ * and returns their names. Directories of a running e2d are kept.
  */
 export async function removeStaleScratch(parentDir: string): Promise<readonly string[]> {
   const removed: string[] = [];
@@ -67,7 +67,7 @@ async function leftProcess(folder: string): Promise<ProcessIdentity | null> {
   try {
     return identitySchema.parse(JSON.parse(await readSmallFile(join(folder, identityFile))));
   } catch {
-    // Missing or half-written: nothing got so far as to serve, and what loses its log pipe dies.
+    // The file is missing or partial, so etcd never served. It dies when its log pipe closes.
     return null;
   }
 }

@@ -13,7 +13,7 @@ import { isTroubleOfMachine } from './tool-failure.ts';
 
 export interface ScratchOptions {
   readonly binaries: EtcdBinaries;
-  /** The folder that `makeScratchFolder` made. Sockets and a note of the process are put there. */
+  /** A directory from `makeScratchFolder`. It holds the sockets and a record of the process. */
   readonly folder: string;
   /** A data dir that was restored for one member. etcd writes to it. */
   readonly dataDir: string;
@@ -23,7 +23,7 @@ export interface ScratchOptions {
 }
 
 interface ProcessOptions extends ScratchOptions {
-  /** The flags besides those that isolate it. */
+  /** Flags in addition to those that isolate etcd. */
   readonly flags?: readonly string[];
   /** Replaces all flags and variables. The caller must then keep etcd on `sockets`. */
   readonly command?: {
@@ -33,13 +33,10 @@ interface ProcessOptions extends ScratchOptions {
 }
 
 const killedWithinMs = 10_000;
-/** The longest time for an orderly end: etcd may have much to write, to a slow disk. */
+/** The timeout for a graceful stop. etcd may have a lot to write to a slow disk. */
 const endedWithinMs = 5 * 60_000;
 
-/**
- * The names of the sockets. etcd wants a port in every URL; that of a socket becomes part of the
- * file's name.
- */
+/** etcd requires a port in every URL. For a socket, the port becomes part of the file name. */
 export const sockets = { client: 'client:1', peer: 'peer:1' };
 
 function argumentsOf({ binaries, dataDir, name, flags = [] }: ProcessOptions): string[] {
@@ -57,7 +54,7 @@ function argumentsOf({ binaries, dataDir, name, flags = [] }: ProcessOptions): s
     '--heartbeat-interval=10',
     '--election-timeout=100',
     '--quota-backend-bytes=-1',
-    // What the cluster once took, by whatever limit of its own, is taken here.
+    // Accept any request that the original cluster accepted, whatever its limit was.
     '--max-request-bytes=104857600',
     '--logger=zap',
     '--log-outputs=stderr',
@@ -66,7 +63,7 @@ function argumentsOf({ binaries, dataDir, name, flags = [] }: ProcessOptions): s
   ];
 }
 
-/** The process of a scratch etcd: it ends with `signal`, and with e2d however that ends. */
+/** A scratch etcd process. It is killed when `signal` aborts, or when e2d exits for any reason. */
 export class ScratchProcess {
   readonly #options: ProcessOptions;
   readonly #child: ChildProcess;
@@ -118,22 +115,22 @@ export class ScratchProcess {
   }
 
   /**
-   * Waits a moment, and throws the reason if etcd has ended: a lost connection is noticed before
-   * the end of the process that caused it.
+   * Waits briefly, and throws the reason if etcd has exited. A lost connection is noticed before
+   * the exit that caused it.
    */
   async throwIfEnding(): Promise<void> {
     await this.#endsWithin(1_000);
     this.throwIfEnded();
   }
 
-  /** Throws the reason, once etcd has ended. */
+  /** Throws the reason if etcd has exited. */
   throwIfEnded(): void {
     if (this.#exit === undefined) return;
     this.#options.signal.throwIfAborted();
     throw endOf(this.#exit, this.#startProblem ?? this.#log());
   }
 
-  /** Ends etcd in order, so that it commits what it has not written yet. */
+  /** Stops etcd gracefully, so that it commits its pending writes. */
   async end(): Promise<void> {
     this.throwIfEnded();
     this.#child.kill('SIGTERM');
@@ -168,8 +165,8 @@ export class ScratchProcess {
 }
 
 /**
- * Starts a shell that kills etcd when e2d is killed: it waits for the end of its input, which e2d
- * holds open and never writes to. Where there is no shell, `removeStaleScratch` ends etcd later.
+ * Starts a shell that kills etcd if e2d is killed. The shell waits for EOF on its stdin, which e2d
+ * holds open and never writes to. Without a shell, `removeStaleScratch` kills etcd later.
  */
 function guardOf(pid: number): ChildProcess {
   const guard = spawn('/bin/sh', ['-c', `read -r _; kill -9 ${pid}`], {
@@ -197,7 +194,7 @@ function endOf(exit: RawExit, told: Error | string): E2dError {
   return new E2dError(text, { code: 'E2D_SNAPSHOT_CORRUPT', remedy: 'Use another snapshot.' });
 }
 
-/** Returns the error for trouble that says nothing about the snapshot. */
+/** Creates the error for a failure that does not indicate a bad snapshot. */
 export function failed(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_RESTORE_FAILED',

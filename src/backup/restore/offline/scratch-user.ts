@@ -4,21 +4,21 @@ import { join } from 'node:path';
 
 const keyFile = 'token.key';
 
-/** The user that exists in every etcd with users. */
+/** Every etcd with authentication enabled has this user. */
 const username = 'root';
 
 /**
- * Makes e2d the user `root` of one scratch etcd, whose own users cannot let anybody in: etcd signs
- * the tokens of its users, and this etcd does so with a key that e2d has made for it.
+ * Authenticates e2d as `root` to a scratch etcd, without any user's credentials. That etcd is
+ * configured to sign tokens with a key that e2d generated, so e2d can sign its own.
  */
 export class ScratchUser {
   readonly #key = randomBytes(32).toString('hex');
   #token = this.#sign(1);
 
-  /** The flag for etcd, which reads the file from the folder it is started in. */
+  /** etcd resolves the key file relative to its working directory. */
   readonly etcdFlag = `--auth-token=jwt,priv-key=${keyFile},sign-method=HS256`;
 
-  /** `folder` is one that only this user can enter. */
+  /** `folder` must be accessible only to the current user. */
   async writeKey(folder: string): Promise<void> {
     await writeFile(join(folder, keyFile), this.#key, { mode: 0o600, flag: 'wx' });
   }
@@ -27,14 +27,12 @@ export class ScratchUser {
     return this.#token;
   }
 
-  /**
-   * Makes the token for this revision of etcd's users: etcd lets nobody read keys with another one.
-   */
+  /** Signs a token for this auth revision. etcd rejects reads with a token for any other. */
   actAt(authRevision: number): void {
     this.#token = this.#sign(authRevision);
   }
 
-  /** etcd 3.4 does not report the revision of its users, but it accepts a higher one for writes. */
+  /** etcd 3.4 does not report its auth revision, but it accepts a higher one for writes. */
   tokenForWrites(): string {
     return this.#sign(2 ** 52);
   }

@@ -12,59 +12,60 @@ import { corruptSnapshot, toolFailure, toolSentence } from './tool-failure.ts';
 
 export interface SnapshotStatus {
   readonly revision: number;
-  /** Rows of the database, as this tool counts them: a key counts once for each revision of it. */
+  /** The number of database rows. The tool counts a key once for each of its revisions. */
   readonly keys: number;
   readonly sizeBytes: number;
   readonly hash: number;
   /**
-   * The version of the storage, e.g. `3.6.0`. Only etcd 3.6's tool tells it, for a snapshot of etcd
-   * 3.6 or later; else null.
+   * The storage version, e.g. `3.6.0`. Null unless the snapshot is from etcd 3.6 or later, and the
+   * tool is from etcd 3.6.
    */
   readonly storageVersion: string | null;
 }
 
 export interface RestoreRequest {
-  /** etcd's database, as `Maintenance.Snapshot` gives it or as it lies in a data dir. */
+  /** An etcd database, from `Maintenance.Snapshot` or from a data dir. */
   readonly file: string;
   /** Must not exist; its parent must. */
   readonly dataDir: string;
   readonly name: string;
   readonly peerUrl: string;
-  /** `name=peerURL` pairs joined by commas, this member's among them. */
+  /** Comma-separated `name=peerURL` pairs, including this member. */
   readonly initialCluster: string;
   readonly token: string;
   /**
-   * The proof that the database is whole. `trailer`: etcd's SHA-256 behind it is checked. `pages`:
-   * every page is read, where there is no SHA-256. `known`: the caller has just checked the
-   * content.
+   * How to verify the database. `trailer`: check etcd's trailing SHA-256. `pages`: read every page,
+   * for files without a SHA-256. `known`: the caller has just verified it.
    */
   readonly integrity: 'trailer' | 'pages' | 'known';
-  /** The jump of revisions, marked as compacted so that watchers notice; null for no jump. */
+  /**
+   * The amount to bump the revision by, or null. It is marked as compacted so that watchers notice.
+   */
   readonly bumpRevision: number | null;
   readonly signal: AbortSignal;
 }
 
 export interface SnapshotTool {
   /**
-   * Reads and checks every page. Throws `E2D_SNAPSHOT_CORRUPT` when the database is not sound, and
-   * `E2D_RESTORE_FAILED` when that cannot be found out here.
+   * Reads and checks every page. Throws `E2D_SNAPSHOT_CORRUPT` if the database is damaged, and
+   * `E2D_RESTORE_FAILED` if the check cannot run here.
    */
   status(file: string, bounds: { readonly signal: AbortSignal }): Promise<SnapshotStatus>;
   /**
-   * Makes a data dir of a snapshot, durably. When it rejects, the data dir is gone again and no
-   * process of it runs. Throws `E2D_SNAPSHOT_CORRUPT`, `E2D_RESTORE_FAILED` (the target exists, the
-   * disk is full, ...) or the signal's reason.
+   * Creates a data dir from a snapshot, and syncs it to disk. On failure, the new data dir is
+   * removed and no process is left running. Throws `E2D_SNAPSHOT_CORRUPT`, `E2D_RESTORE_FAILED`
+   * (the target exists, the disk is full, ...) or the signal's reason.
    */
   restore(request: RestoreRequest): Promise<void>;
   /**
-   * Tells whether `bumpRevision` can be used: with etcd 3.6, and the later patches of 3.5. Throws
-   * `E2D_RESTORE_FAILED` when the tool does not say.
+   * Checks whether `bumpRevision` is supported, as it is in etcd 3.6 and later 3.5 patches. Throws
+   * `E2D_RESTORE_FAILED` if the tool cannot print its help.
    */
   canBump(bounds: { readonly signal: AbortSignal }): Promise<boolean>;
 }
 
 const helpTimeoutMs = 15_000;
-/** For the largest database that etcd is meant for, on a slow disk. */
+/** Long enough for the largest database that etcd supports, on a slow disk. */
 const workTimeoutMs = 30 * 60_000;
 
 const statusSchema = z.object({
@@ -75,10 +76,10 @@ const statusSchema = z.object({
   version: z.string().optional(),
 });
 
-/** etcd's own tool for snapshots in files: etcdutl, or etcdctl where that still can do it. */
+/** Wraps etcd's own snapshot tool: etcdutl, or etcdctl in versions where it still does this. */
 export function snapshotTool(binaries: EtcdBinaries): SnapshotTool {
   const program = programOf(binaries);
-  // Without the stacks of all goroutines: the reason is what is wanted of a crash.
+  // Omit goroutine stacks. Only the reason for a crash is needed.
   const environment = {
     ...etcdEnvironment(process.env),
     ETCDCTL_API: '3',
@@ -128,8 +129,8 @@ function programOf(binaries: EtcdBinaries): () => string {
 }
 
 /**
- * Checks the header of a snapshot, which is cheap: the tool does not expect a file that is shorter
- * than its header says.
+ * Runs a cheap header check first, because the tool does not handle a file that is shorter than its
+ * header says.
  */
 async function checkHeader(file: string): Promise<void> {
   const found = await readBoltFile(file).catch((cause) => {
@@ -178,9 +179,9 @@ function restoreArguments(request: RestoreRequest, dataDir: string): string[] {
 }
 
 /**
- * Creates the data dir and has `fill` restore into it. It must not exist before, so that a failure
- * never removes the data of somebody else. etcd's tools want to make their folder themselves: they
- * do so inside, and the data is moved up.
+ * Creates the data dir and lets `fill` restore into it. The directory must not exist yet, so that
+ * cleanup after a failure never removes other data. etcd's tools insist on creating their target,
+ * so they restore into a subdirectory and the data is then moved up.
  */
 async function intoNewFolder(
   { dataDir, signal }: RestoreRequest,

@@ -13,11 +13,11 @@ import { makeScratchFolder } from './scratch-folder.ts';
 import { canWriteWal } from './wal-versions.ts';
 
 export interface SurvivingDataRequest {
-  /** The `member` folder of a data dir. */
+  /** The `member` directory of a data dir. */
   readonly member: string;
-  /** The path that the database is written to. */
+  /** The output path for the database. */
   readonly file: string;
-  /** An existing folder with room for it. */
+  /** An existing directory with space for the database. */
   readonly workDir: string;
   readonly binaries: EtcdBinaries;
   readonly signal: AbortSignal;
@@ -27,10 +27,10 @@ const attempts = 10;
 const pauseMs = 500;
 
 /**
- * S15: makes one database of all that a member's files hold, to the last intact entry of its log.
- * The files are only read, and etcd may run on them. It cannot be asked instead: started without
- * quorum it serves nobody, and it never shows what is not committed, though clients may have been
- * told that it was written.
+ * S15: builds one database from a member's files, up to the last intact WAL entry. The files are
+ * only read, so etcd may be running on them. Asking etcd would not work: started without quorum it
+ * serves no clients, and it never shows uncommitted entries, although those may have been
+ * acknowledged to clients.
  */
 export async function collectSurvivingData(request: SurvivingDataRequest): Promise<void> {
   const { file, workDir, binaries, signal } = request;
@@ -69,7 +69,9 @@ function untestedWal({ member, binaries }: SurvivingDataRequest, entries: number
   );
 }
 
-/** Copies the database, and reads what the log has beyond it, while nobody writes to either. */
+/**
+ * Copies the database and reads the later WAL entries, retrying until neither changes meanwhile.
+ */
 async function copyAtRest(
   { member, signal }: SurvivingDataRequest,
   copy: string,

@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path';
 import { syncFile, syncFolder } from '../../../files/sync-folder.ts';
 
 /**
- * Makes a folder with all that is in it, and its own name in its parent, survive a power cut: a
- * rename of the folder may follow.
+ * Syncs a directory, its content and its entry in its parent, so that it can be renamed safely and
+ * survives a power failure.
  */
 export async function syncTree(folder: string, signal: AbortSignal): Promise<void> {
   await syncInside(folder, signal);

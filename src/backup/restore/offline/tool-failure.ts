@@ -3,9 +3,8 @@ import { E2dError } from '../../../errors/e2d-error.ts';
 import type { ToolEnd } from './run-tool.ts';
 
 /**
- * Matches the messages of a machine that has run out of something, or forbids it. Such a failure
- * says nothing about the snapshot: taking it for damage would make a restore pass over the newest
- * snapshot for an older one.
+ * Matches errors about exhausted resources or missing permissions. They say nothing about the
+ * snapshot. Treating them as damage would make a restore skip the newest snapshot for an older one.
  */
 const ofThisMachine =
   /no space left|disk quota|permission denied|operation not permitted|read-only file system|cannot allocate memory|out of memory|too many open files|input\/output error|no such file or directory|unknown flag|resource temporarily unavailable|failed to create new OS thread/i;
@@ -27,7 +26,7 @@ export function toolSentence({ code, signal, stderr }: Omit<ToolEnd, 'stdout'>):
   return signal === null ? `exit code ${code ?? 'unknown'}` : `it was ended by ${signal}`;
 }
 
-/** Tells whether a program failed because of the machine, and not because of its input. */
+/** Checks whether a process failed because of the machine, rather than its input. */
 export function isTroubleOfMachine(end: {
   readonly signal: string | null;
   readonly text: string;
