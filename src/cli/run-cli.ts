@@ -15,12 +15,12 @@ import { leadingHere } from './status/lead-here.ts';
 const leadingSwitch = /^(-v|--verbose|-h|--help)$/;
 const helpSwitch = /^(-h|--help)$/;
 
-/** Runs the command that `args` call, tells what went wrong, and gives the exit code. */
+/** Runs the command in `args`, prints any error, and returns the exit code. */
 export function runCli(args: readonly string[], terminal: Terminal): Promise<number> {
   return orTold(() => dispatch(args, terminal), args, terminal);
 }
 
-/** Does the work, or tells what went wrong; gives the exit code of either. */
+/** Runs `work` and returns its exit code. If it throws, prints the error and returns that code. */
 async function orTold(
   work: () => Promise<number>,
   args: readonly string[],
@@ -51,7 +51,7 @@ async function dispatch(args: readonly string[], terminal: Terminal): Promise<nu
       .command(command.words.join(' '), command.summary)
       .action(() => call(command, [...leading, ...rest.slice(command.words.length)], terminal));
   }
-  // cac gets the command's words alone: it would turn a value like 007 into the number 7.
+  // Pass only the command words to cac, because it would turn a value like 007 into the number 7.
   cli.parse(['node', 'e2d', findCommand(rest)?.words.join(' ') ?? first], { run: false });
   if (cli.matchedCommand !== undefined) return cli.runMatchedCommand();
   if (args.some((arg) => helpSwitch.test(arg))) return showHelp(rest, terminal);
@@ -73,7 +73,7 @@ async function call(
   return orTold(() => run({ ...called, terminal: here }), given, here);
 }
 
-/** Reads the arguments of a command, and finds all that is wrong with them. */
+/** Parses a command's arguments and collects all problems with them. */
 export function readCall(
   command: Command,
   given: readonly string[],
@@ -142,12 +142,12 @@ export function findCommand(args: readonly string[]): Command | undefined {
   return commands.find(({ words }) => words.every((word, index) => args[index] === word));
 }
 
-/** `a, b or c`, each once. */
+/** Formats words as `a, b or c`, without duplicates. */
 function anyOf(words: readonly string[]): string {
   return new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(new Set(words));
 }
 
-/** Returns the error for `args` that begin with no command, or with half of one (`etcd`). */
+/** Returns the error for an unknown or incomplete command, such as `etcd` alone. */
 function unknownCommand(args: readonly string[]): E2dError {
   const [first = '', second = ''] = args;
   const family = commands.filter(({ words }) => words[0] === first);

@@ -8,15 +8,15 @@ import { etcdFailed } from './etcd-failed.ts';
 import { helpOf } from './own-flags.ts';
 import { listenForStop } from './stop-signals.ts';
 
-/** What a command that may be interrupted has while it works. */
+/** The context of a running command that can be interrupted. */
 export interface Session {
   readonly values: OptionValues;
   readonly environment: HostEnvironment;
-  /** Aborts when the person interrupts the command. */
+  /** Aborts when the user interrupts the command. */
   readonly signal: AbortSignal;
 }
 
-/** Reads the options and runs `work`, which a signal to the process interrupts. */
+/** Loads the options and runs `work`, which a stop signal can interrupt. */
 export async function inSession(
   { command, flags }: Invocation,
   work: (session: Session) => Promise<number>,
@@ -26,7 +26,7 @@ export async function inSession(
   return untilStopped(command, (signal) => work({ values, environment, signal }));
 }
 
-/** Runs the work of a command, which a signal to the process interrupts. */
+/** Runs `work` with an abort signal that fires when the process is asked to stop. */
 export async function untilStopped(
   { words }: Pick<Command, 'words'>,
   work: (signal: AbortSignal) => Promise<number>,
@@ -36,7 +36,7 @@ export async function untilStopped(
   try {
     return await work(signal);
   } catch (error) {
-    // What goes on without the command, or never began, says so itself.
+    // These errors already explain whether the operation continues or never started.
     const isTold = error instanceof E2dError && tellsByItself.includes(error.code);
     if (signal.aborted && !isTold) throw interrupted(words, error);
     throw error instanceof EtcdFault ? etcdFailed(error) : error;

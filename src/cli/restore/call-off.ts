@@ -8,8 +8,8 @@ import type { Session } from '../session.ts';
 import { confirmLineage, nodeOf, refuseInVain } from './carry-out.ts';
 
 /**
- * Has the node drop its own order to go back, or a plan that it acknowledged, and whose coordinator
- * is gone for good. The node decides whether it may.
+ * Asks the node to cancel its own rollback request, or to abandon an acknowledged plan whose
+ * coordinator is permanently gone. The node decides whether that is allowed.
  */
 export async function callOff(invocation: Invocation, session: Session): Promise<number> {
   const at = await nodeOf(invocation, session);
@@ -24,14 +24,14 @@ export async function callOff(invocation: Invocation, session: Session): Promise
   await askNode(wayTo(at), { method: 'restore', order }, bounds);
   const next =
     lineage === null ? 'looks at the others anew' : `goes on in lineage ${lineage} as before`;
-  // It writes that down first, which a disk may refuse: only its status tells how it went.
+  // The node must persist the cancellation first, which can fail. Only its status shows the result.
   invocation.terminal.out(
     `Node ${node.name} was told to let go of the plan. Once it has, it ${next}: see "e2d status".\n`,
   );
   return 0;
 }
 
-/** The node has no data, and nothing of it can be lost: what matters is the other machine. */
+/** This node has no data to lose. The risk is that the coordinator comes back. */
 async function confirmWithoutLineage(
   name: string,
   invocation: Invocation,

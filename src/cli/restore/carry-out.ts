@@ -23,7 +23,7 @@ export function foldersOf({ values, environment }: Session): Folders {
   return resolvePaths(values, environment);
 }
 
-/** Not every command that gives such an order has flags for its patience. */
+/** Not every command that requests a restore has the `--timeout` and `--wait` flags. */
 function limitsIn(invocation: Invocation) {
   const [timeout, wait] = ['timeout', 'wait'].map((name) => ownFlag(name, invocation));
   return {
@@ -32,12 +32,12 @@ function limitsIn(invocation: Invocation) {
   };
 }
 
-/** Returns the node that gets the order: the one on this machine, unless another is named. */
+/** Returns the node that receives the request: the local one, unless `--endpoint` is given. */
 export function nodeOf(invocation: Invocation, session: Session): Promise<NodeAddress> {
   return nodeAddressOf(invocation, session.values, session.environment);
 }
 
-/** Asks the node why it would refuse an order now; null when it would not. */
+/** Asks the node why it would refuse a request now. Returns null if it would not. */
 export async function obstacleTo(
   order: RestoreOrder,
   invocation: Invocation,
@@ -49,8 +49,8 @@ export async function obstacleTo(
 }
 
 /**
- * Throws `E2D_RESTORE_REFUSED` when the node would refuse the order, so that no operator has to
- * confirm it in vain.
+ * Throws `E2D_RESTORE_REFUSED` if the node would refuse the request, so that the operator is not
+ * asked to confirm it needlessly.
  */
 export async function refuseInVain(
   order: RestoreOrder,
@@ -66,8 +66,8 @@ export async function refuseInVain(
 }
 
 /**
- * Has an operator confirm, by its name, the lineage that is given up: typed, or as `--yes --lineage
- * L`. Throws `E2D_NOT_CONFIRMED` or `E2D_RESTORE_REFUSED`.
+ * Asks the operator to confirm the lineage to discard, by typing its name or by passing `--yes
+ * --lineage L`. Throws `E2D_NOT_CONFIRMED` or `E2D_RESTORE_REFUSED`.
  */
 export async function confirmLineage(
   lineage: string,
@@ -88,9 +88,8 @@ export async function confirmLineage(
 }
 
 /**
- * Gives a node an order, reports its progress until it is carried out, and shows the receipt that
- * the node has written. `leftBehind` is the range of revisions that the order is known to leave
- * behind.
+ * Sends a restore request to a node, reports progress until it completes, and shows the node's
+ * receipt. `leftBehind` is the range of revisions known to be discarded.
  */
 export async function carryOut(
   {

@@ -9,7 +9,7 @@ import { momentOf } from '../snapshot/moment-of.ts';
 import { tellProblems } from '../snapshot/session.ts';
 import { refused } from './refusals.ts';
 
-/** Reads what a command's argument and its `--to-time` or `--to-revision` ask for. */
+/** Builds the restore request from the argument and `--to-time` or `--to-revision`. */
 export function requestOf(invocation: Invocation, { listing }: BackupReader): RestoreRequest {
   const flagged = momentOf(invocation);
   const { argument } = invocation;
@@ -26,7 +26,7 @@ export function requestOf(invocation: Invocation, { listing }: BackupReader): Re
   return from === undefined ? flagged : { ...flagged, from };
 }
 
-/** An ID alone means only that snapshot, which an operator may not expect. */
+/** A bare ID restores the snapshot without later changes, which an operator may not expect. */
 export async function warnOfLaterChanges(
   { entry, revision }: RestorePlan,
   backup: BackupReader,

@@ -10,9 +10,9 @@ import {
 import { refused } from './refusals.ts';
 
 /**
- * Returns the source that an operator named, `this-node` or a snapshot, or else the best one.
- * Throws `E2D_RESTORE_REFUSED` when the cluster cannot be rebuilt from it here, and as `find` does.
- * `withOwnData` is the command that goes on with the data of this node.
+ * Returns the source that the operator named (`this-node` or a snapshot), or else the best one.
+ * Throws `E2D_RESTORE_REFUSED` if this node cannot rebuild the cluster from it, and the errors of
+ * `find`. `withOwnData` is the command that recovers from this node's data.
  */
 export function chosenSource(
   ranked: RankedSources,
@@ -25,7 +25,7 @@ export function chosenSource(
   if (named === 'this-node') {
     const own = sources.find(({ source }) => source.kind === 'survivor' && source.survivor.isOwn);
     const status = own?.source.kind === 'survivor' ? own.source.survivor.status : null;
-    // Data of before the cluster was restored may be all that is left: a person can choose it.
+    // Data from before an earlier restore may be all that is left, so an operator may choose it.
     if (own !== undefined && status !== null) return own;
     const why = own?.unfit ?? 'it is not asked';
     throw refused(`The data of this node cannot be taken: ${why}.`, 'Name another source.');
@@ -67,7 +67,7 @@ function proposed({ best, unfathomed, sources }: RankedSources, withOwnData: str
   );
 }
 
-/** `How much data n1 has is not known`. */
+/** Returns a clause such as `How much data n1 has is not known`. */
 export function unfathomedInWords(survivors: readonly Survivor[]): string {
   const names = inSeries(survivors.map(({ name }) => name));
   return `How much data ${names} ${survivors.length === 1 ? 'has' : 'have'} is not known`;

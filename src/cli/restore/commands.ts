@@ -27,7 +27,7 @@ const word = {
   }),
 };
 
-/** The commands by which an operator gives orders to a running node, in the order of help. */
+/** The commands that ask a running node to restore or recover, in help order. */
 export const restoreCommands: readonly Command[] = [
   {
     words: ['restore'],

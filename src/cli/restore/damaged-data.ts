@@ -28,13 +28,13 @@ export async function withOwnCheck(
     const isDamaged = (isRejected || check.damaged !== null) && (await stampOf(member)) === before;
     return isDamaged ? { ...report, etcd: { ...etcd, data: 'unreadable', check } } : report;
   } catch {
-    // The caller may be allowed to ask the node, but not to read its files.
+    // The caller may be allowed to query the node, but not to read its files.
     signal.throwIfAborted();
     return report;
   }
 }
 
-/** Returns how much of this node's damaged data was shown, for the daemon to compare. */
+/** Returns the revision of the damaged data that the operator saw, for the daemon to compare. */
 export function shownOfDamaged({ etcd }: StatusReport): Pick<RestoreOrder, 'ownRevision'> {
   return etcd.check === undefined ? {} : { ownRevision: salvageOf(etcd.check)?.revision ?? 0 };
 }

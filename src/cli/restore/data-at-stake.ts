@@ -4,11 +4,11 @@ import { isBeside } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 
 /**
- * Returns the reason why no snapshot can be restored now, whatever an operator says: other nodes
- * have data, or may have (S2). Returns null when none has.
+ * Returns why no snapshot can be restored now, even with confirmation: other nodes have data, or
+ * may have (S2). Returns null if none has.
  */
 export function heldData({ peers, waitingFor }: StatusReport): string | null {
-  // The node itself may have seen that nothing is at stake, as with a member that had left before.
+  // The node may already know that a peer's data is irrelevant, as with a member that has left.
   const isClear = waitingFor?.rule === 'S4' || waitingFor?.rule === 'S6';
   const holders = peers.filter(
     ({ data, status }) => status === 'running' || (data !== 'none' && !isClear),
@@ -19,9 +19,8 @@ export function heldData({ peers, waitingFor }: StatusReport): string | null {
 }
 
 /**
- * Returns the voters of the cluster that this snapshot was taken of, except those that are here.
- * They may still have its data (S2). The node asks for one thing at a time, and may be asking for
- * another now.
+ * Returns the voters recorded in this snapshot that are not reachable. They may still have the
+ * cluster's data (S2). The node reports one blocker at a time, so it may not mention them.
  */
 export function votersAway({ etcd, peers }: StatusReport, entry: SnapshotEntry): readonly string[] {
   if (entry.kind !== 'e2d') return [];

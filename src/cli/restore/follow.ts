@@ -9,21 +9,21 @@ export interface FollowOptions {
   readonly ask: (since: number) => Promise<InspectReport>;
   readonly tell: (line: string) => void;
   readonly signal: AbortSignal;
-  /** The longest time to watch; the restore goes on after that. */
+  /** How long to follow the restore. The restore itself continues after that. */
   readonly waitMs: number;
   readonly pauseMs?: number;
   readonly nowMs?: () => number;
 }
 
 const missedAfterMs = 10_000;
-/** After this time without an answer the watch ends. A service manager starts e2d again sooner. */
+/** Stop following after this long without an answer. A service manager restarts e2d sooner. */
 const givenUpAfterMs = 60_000;
-/** The time in which the nodes of a plan notice that it was withdrawn, or carry it out. */
+/** The time that a plan's nodes need to notice that it was withdrawn, or to execute it. */
 const unsureForMs = 30_000;
 
 /**
- * Reports the progress of a restore until it is done, and returns the report of the new cluster.
- * Throws `E2D_RESTORE_FAILED`, and `E2D_RESTORE_UNFINISHED` when the time to watch is over.
+ * Reports the progress of a restore until it completes, and returns the new cluster's report.
+ * Throws `E2D_RESTORE_FAILED`, or `E2D_RESTORE_UNFINISHED` if `waitMs` runs out.
  */
 export async function followRestore(options: FollowOptions): Promise<InspectReport> {
   const { watch, tell, signal, waitMs, pauseMs = 300, nowMs = () => performance.now() } = options;
@@ -31,11 +31,11 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
   let heardMs = nowMs();
   let isMissed = false;
   let sureMs = heardMs;
-  /** Why the outcome is not known, by the last answer: an e2d that fails gives no other. */
+  /** Why the outcome was unknown in the last answer. Kept because a failed e2d answers no more. */
   let doubt: string | null = null;
   for (;;) {
     if (signal.aborted) {
-      // Whether an e2d that has ended still knows of the order, its next start shows.
+      // If e2d has exited, only its next start shows whether it still has the request.
       throw isMissed ? unheard(doubt) : leftAlone(watch, signal.reason);
     }
     const report = await reportOrNull(options);
@@ -95,7 +95,7 @@ function unsure(sentence: string): E2dError {
   });
 }
 
-/** Returns the error for the order that came to nothing, of two to rebuild one cluster. */
+/** Returns the error for the losing one of two competing requests to rebuild a cluster. */
 function overtaken(by: readonly string[]): E2dError {
   const who = by.length === 0 ? 'another node' : by.join(' or ');
   return new E2dError(
@@ -108,8 +108,8 @@ function overtaken(by: readonly string[]): E2dError {
 }
 
 /**
- * Returns the error for a command that was interrupted. The cluster has the order by now: if it is
- * given again, the cluster may be restored twice.
+ * Returns the error for an interrupted command. The cluster already has the request, so repeating
+ * it could restore the cluster twice.
  */
 function leftAlone({ kind }: RestoreWatch, cause: unknown): E2dError {
   return new E2dError('This command has ended, and the restore goes on in the cluster.', {
@@ -128,7 +128,7 @@ function unheard(doubt: string | null): E2dError {
   });
 }
 
-/** Says how an order to go back is withdrawn; nothing for the others, which are not. */
+/** Explains how to cancel a rollback request. Empty for other kinds, which cannot be cancelled. */
 function wayBack(kind: RestoreWatch['kind']): string {
   return kind === 'goBack'
     ? ' Until all nodes are ready for it, "e2d restore --call-off" on this node withdraws it.'

@@ -14,9 +14,9 @@ import { withStore } from '../snapshot/session.ts';
 import { requestOf, warnOfLaterChanges } from './chosen-moment.ts';
 
 /**
- * Runs `work` with the source that the argument names: the file at that path, if there is one, or
- * else a snapshot of the configured store; `latest` and the flags for a moment also take the
- * changes after it.
+ * Runs `work` with the source that the argument names: a file if that path exists, or else a
+ * snapshot in the backup store. `latest`, `--to-time` and `--to-revision` also include the changes
+ * after the snapshot.
  */
 export async function withSource<T>(
   invocation: Invocation,

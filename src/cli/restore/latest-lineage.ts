@@ -4,17 +4,17 @@ import { inSeries } from '../../../machines/in-series.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 
 /**
- * The lineage that a cluster went on as after the data of a node was written, and a sentence on it
- * for the operator; none where the data here is of the latest lineage.
+ * The cluster's latest lineage, with a message for the operator. The message is null if this node's
+ * data belongs to that lineage.
  */
 export type LatestLineage =
   | { readonly lineage: string; readonly sentence: string | null }
-  /** It cannot be told: then nothing is proposed by itself. */
+  /** The latest lineage cannot be determined, so no source is proposed automatically. */
   | { readonly lineage: null; readonly sentence: string };
 
 /**
- * S15: finds the lineage whose writes count. An older disk that came back tells only of an earlier
- * one; the machine, the other nodes and the store may know better.
+ * S15: finds the latest lineage. An old disk that was reattached knows only an earlier one, so the
+ * machine, the peers and the backup store are consulted too.
  */
 export function latestLineage(
   { lineage: own, successor }: StatusReport['cluster'],

@@ -4,15 +4,15 @@ import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 
 export interface MembersGiven {
-  /** `name=url,...`, checked. */
+  /** A validated `name=url,...` list. */
   readonly initialCluster: string | undefined;
   readonly token: string | undefined;
   readonly drawToken: () => string;
-  /** True when the snapshot was named as `latest`, or a moment by its time. */
+  /** True if the restore point was given as `latest` or as a time. */
   readonly isLatest: boolean;
 }
 
-/** The members of the cluster after a restore by hand, and which of them this node is. */
+/** The cluster's members after an offline restore, and which of them is this node. */
 export interface MemberPlan {
   readonly token: string;
   /** The name of this node. */
@@ -20,7 +20,7 @@ export interface MemberPlan {
   readonly members: readonly NamedMember[];
 }
 
-/** Decides the names and members. Throws `E2D_BAD_CONFIG` with all that does not fit. */
+/** Determines the member list. Throws `E2D_BAD_CONFIG`, listing every inconsistency. */
 export function memberPlanOf(
   given: MembersGiven,
   { name: asked, urls: { peerAdvertise: peerUrl }, requiredSize }: NodeConfig,

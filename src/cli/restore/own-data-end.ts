@@ -5,8 +5,8 @@ import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 
 /**
- * Reads from its files how far the data of this node has come: its etcd may hang. Returns null
- * where they cannot be read, or are another member's.
+ * Reads the position of this node's data from its files, because its etcd may be hung. Returns null
+ * if the files are unreadable or belong to another member.
  */
 export async function ownDataEnd(
   dataDir: string,
@@ -19,7 +19,7 @@ export async function ownDataEnd(
     const { term, index, revision = null } = await readDataEnd(member);
     return { clusterId, raftTerm: term, index, revision, dbSizeBytes: null, isAtRest: true };
   } catch {
-    // Whoever may ask the node need not be able to read its files: then its data is not known.
+    // The caller may be allowed to query the node, but not to read its files.
     return null;
   }
 }

@@ -18,7 +18,7 @@ import type { StoredSources } from './stored-sources.ts';
 
 /** The decisions of `e2d recover`. They do no I/O, so that the simulation can run them too. */
 
-/** The number of snapshots that are shown: older ones are less complete. */
+/** How many snapshots are shown. Older ones hold less data. */
 const shownSnapshots = 5;
 
 /** What the command found on the nodes and in the backup store. */
@@ -82,7 +82,7 @@ export function planRecovery(
   return { order: { kind: 'rebuild', snapshotId, lineage, ...successor, ...shown }, chosen };
 }
 
-/** Returns how far the data of this node has come, as the operator was shown it. */
+/** Returns the revision of this node's data that the operator was shown. */
 function ownRevisionIn({ sources }: RankedSources): Pick<RestoreOrder, 'ownRevision'> {
   const own = sources.flatMap(({ source }) =>
     source.kind === 'survivor' && source.survivor.isOwn ? [source.survivor] : [],
@@ -91,7 +91,7 @@ function ownRevisionIn({ sources }: RankedSources): Pick<RestoreOrder, 'ownRevis
   return ownRevision == null ? {} : { ownRevision };
 }
 
-/** Leaves out all but the first snapshots, once all of them have been compared. */
+/** Keeps only the best snapshots for display, after all of them have been ranked. */
 function shownOf(ranked: RankedSources): Pick<RecoveryView, 'ranked' | 'olderSnapshots'> {
   const snapshots = ranked.sources.filter(({ source }) => source.kind === 'snapshot');
   const left = new Set(snapshots.slice(shownSnapshots));
@@ -99,7 +99,7 @@ function shownOf(ranked: RankedSources): Pick<RecoveryView, 'ranked' | 'olderSna
   return { ranked: { ...ranked, sources }, olderSnapshots: left.size };
 }
 
-/** Throws `E2D_RESTORE_REFUSED` where nobody knows which lineage is the latest (S15). */
+/** S15: throws `E2D_RESTORE_REFUSED` if the latest lineage is unknown. */
 function refuseWithoutLineage({ lineage, sentence }: LatestLineage, withOwnData: string): void {
   if (lineage !== null) return;
   throw refused(
@@ -109,8 +109,8 @@ function refuseWithoutLineage({ lineage, sentence }: LatestLineage, withOwnData:
 }
 
 /**
- * Throws `E2D_RESTORE_REFUSED` when the store of the cluster cannot be read: it may hold more than
- * the source that is proposed (S15).
+ * S15: throws `E2D_RESTORE_REFUSED` if the backup store cannot be read, because it may hold more
+ * than the proposed source.
  */
 function refuseWithoutStore(
   { snapshots }: StatusReport,

@@ -17,18 +17,15 @@ import { rangeInWords } from './receipt.ts';
 export interface PreviewParts {
   readonly report: StatusReport;
   readonly entry: SnapshotEntry;
-  /**
-   * The latest revision, term and index of the cluster, asked for this preview; null when etcd does
-   * not say.
-   */
+  /** The cluster's current revision, term and index. Null if etcd does not answer. */
   readonly position: LogPosition | null;
-  /** The latest revision that the snapshot's lineage reached, as far as the store shows. */
+  /** The latest revision of the snapshot's lineage, according to the backup store. */
   readonly reached?: number;
-  /** The cluster was once restored from this lineage, at this snapshot or a later one. */
+  /** True if the cluster was restored earlier from this snapshot or a later one of its lineage. */
   readonly isOfPast?: boolean;
-  /** The cluster took this snapshot before it was last restored, by an operator's order. */
+  /** True if this snapshot is from the lineage that an operator's last restore replaced. */
   readonly undoesRestore?: boolean;
-  /** When the last change after the snapshot was seen; absent where none is wanted. */
+  /** When the last change to replay was seen. Absent if no changes are replayed. */
   readonly changedAtMs?: number;
   /** Wall time. */
   readonly nowMs: number;
@@ -48,7 +45,7 @@ export function leftBehindOf(parts: PreviewParts): RevisionRange | null {
   return last > revision ? { from: revision + 1, to: last } : null;
 }
 
-/** Shows a running cluster beside the snapshot that it is to go back to. */
+/** Compares a running cluster with the snapshot that it will be rolled back to. */
 export function renderGoingBack(parts: PreviewParts): string {
   const { report, entry } = parts;
   return [
@@ -68,7 +65,7 @@ export function renderGoingBack(parts: PreviewParts): string {
   ].join('\n');
 }
 
-/** Shows the snapshot from which a cluster without any data is to be restored. */
+/** Shows the snapshot that will restore a cluster that has no data. */
 export function renderApproval(parts: PreviewParts): string {
   const range = leftBehindOf(parts);
   return [
@@ -80,7 +77,7 @@ export function renderApproval(parts: PreviewParts): string {
   ].join('\n');
 }
 
-/** Shows the snapshot that is to replace damaged data. */
+/** Shows the snapshot that will replace damaged data. */
 export function renderRebuild(parts: PreviewParts): string {
   const { report, entry } = parts;
   const { node, etcd, cluster, peers } = report;
@@ -148,7 +145,7 @@ function sideBySide(parts: PreviewParts): string[] {
   return table(['', 'THE CLUSTER', `SNAPSHOT ${entry.id}`], rows, ['THE CLUSTER']);
 }
 
-/** Every answer of the node's own etcd has its size; the members are asked only now and then. */
+/** Prefers the size from the node's own etcd, because the members are polled less often. */
 function sizeNow({ etcd, members, membersAgeMs }: StatusReport): string {
   if (etcd.room !== null) return sizeInWords(etcd.room.sizeBytes);
   const own = members.find(({ id }) => id === etcd.memberId);
@@ -178,7 +175,7 @@ function snapshotFacts({
       ? []
       : [['last change', agoOf(utcSeconds(changedAtMs))] as const]),
     ['size', sizeInWords(record?.content.sizeBytes ?? entry.storedBytes)],
-    // Only a proof counts them.
+    // Only a restore test counts the keys.
     ...(proof?.keys == null ? [] : [['keys', String(proof.keys)] as const]),
     ['proven', proven],
   ];

@@ -2,7 +2,7 @@ import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
 import { linesOf, type Row } from '../snapshot/render.ts';
 
-/** Writes a receipt for a person. `path` is its file on the node that got the order. */
+/** Formats a receipt. `path` is its file on the node that received the request. */
 export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   const { source, before, after, movedAside, node } = receipt;
   const of = source.revision === null ? '' : ` (revision ${source.revision})`;
@@ -30,8 +30,8 @@ function securedInWords({ freshSnapshot, kind, copy }: RestoreReceipt): string {
 }
 
 /**
- * Describes the writes that were left behind. When none are known, it does not say that there were
- * none: nobody knows what lost disks held.
+ * Describes the discarded writes. If none are known, it does not claim that there were none,
+ * because the content of lost disks is unknown.
  */
 function leftBehindInWords({ source, before, leftBehind, copy }: RestoreReceipt): string {
   if (copy !== undefined) return `the history of the keys, to revision ${copy.ofRevision}`;
@@ -42,7 +42,7 @@ function leftBehindInWords({ source, before, leftBehind, copy }: RestoreReceipt)
     : 'what was written after it, if anything was';
 }
 
-/** `revisions 891 to 900 (10)`. */
+/** Formats a range such as `revisions 891 to 900 (10)`. */
 export function rangeInWords({ from, to }: RevisionRange): string {
   return from === to ? `revision ${from}` : `revisions ${from} to ${to} (${to - from + 1})`;
 }

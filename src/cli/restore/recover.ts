@@ -26,10 +26,7 @@ import { askSurvivors, survivorsIn } from './survivors.ts';
 const settledWithinMs = 8_000;
 const lookEveryMs = 500;
 
-/**
- * Shows what is left of a cluster without quorum, and has it rebuilt when an operator confirms it
- * (S15).
- */
+/** S15: shows what remains of a cluster without quorum, and rebuilds it after confirmation. */
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const { dataDir, stateDir } = foldersOf(session);
@@ -57,9 +54,9 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /**
- * Returns the report of a node that knows of no quorum, and of every peer whether it lives; or the
- * last one after some seconds. Until gossip notices that a member died, it counts as one that has
- * quorum, or data that is not known.
+ * Polls until the node reports no quorum and no suspect peers, or for `settledWithinMs`, and
+ * returns the last report. Until gossip detects that a member died, that member still appears to
+ * have quorum or unknown data.
  */
 async function settledReport(
   ask: () => Promise<StatusReport>,
@@ -92,7 +89,7 @@ async function findRemains(
   try {
     const { cluster } = report;
     const { dataDir, stateDir } = foldersOf(session);
-    // Whoever may ask the node need not be able to read its files.
+    // The caller may be allowed to query the node, but not to read its files.
     const identity = await readIdentity(stateDir).catch(() => null);
     const { parentLineage } = identity?.lineage === cluster.lineage ? identity : {};
     const names = await readdir(dataDir).catch(() => []);
@@ -110,9 +107,7 @@ async function findRemains(
   }
 }
 
-/**
- * Returns the certificates that e2d shows to etcd's client ports, by the configuration of the node.
- */
+/** Returns the client certificates for etcd from the node's configuration. */
 async function tlsOf({ command }: Invocation, { values, environment }: Session) {
   const findings = openFindings();
   const { tls } = decideTls(values, new Map(), { environment, findings });
@@ -120,7 +115,9 @@ async function tlsOf({ command }: Invocation, { values, environment }: Session) 
   return endpointTls(tls);
 }
 
-/** Whoever copies the command later means the source that he saw, and not the best one by then. */
+/**
+ * Pins the command to the source that was shown, so that running it later does not pick another.
+ */
 function withSource(text: string, invocation: Invocation): Invocation {
   const { flags } = invocation;
   const others = flags.given.filter(({ option }) => option !== 'source');

@@ -2,9 +2,7 @@ import { inSeries } from '../../../machines/in-series.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
-/**
- * The orders that `e2d restore` can give, depending on the state of the node: see `RestoreOrder`.
- */
+/** The requests that `e2d restore` can make, depending on the node's state. See `RestoreOrder`. */
 export type RestoreMode = 'approve' | 'goBack' | 'rebuild';
 
 /**
@@ -37,20 +35,20 @@ function hasOnlyDamagedData({ etcd, peers, cluster }: StatusReport): boolean {
 }
 
 /**
- * Tells whether the node is still deciding, and waits for something on which an operator's word may
- * help: the restore itself, its lineage, machines that are away, or a store that cannot be read.
- * The node says whether it does help.
+ * Checks whether the node is still deciding, and waits for something that an operator's
+ * confirmation may resolve: the restore itself, its lineage, unreachable machines or an unreadable
+ * backup store. The node decides whether it does.
  */
 export function awaitsRestore({ node, etcd, waitingFor }: StatusReport): boolean {
   const rule = waitingFor?.rule ?? '';
-  // There it may try again and again to restore a snapshot that is of no use.
+  // In this state, the node may be retrying an unusable snapshot indefinitely.
   if (node.state.startsWith('active.restoringFromSnapshot.')) return etcd.pid === null;
   return (
     node.state.startsWith('active.deciding.') && ['S1', 'S2', 'S4', 'S6', 'S29'].includes(rule)
   );
 }
 
-/** Returns the lineage that is to be given up (S15). Throws `E2D_RESTORE_REFUSED`. */
+/** Returns the lineage that will be discarded (S15). Throws `E2D_RESTORE_REFUSED`. */
 export function recoverableLineage(report: StatusReport): string {
   const { quorum, cluster, node } = report;
   if (quorum.state === 'held') {
@@ -79,7 +77,7 @@ export function recoverableLineage(report: StatusReport): string {
   );
 }
 
-/** The error for a node whose own etcd is the trouble, while others say that there is quorum. */
+/** Returns the error for a node whose own etcd is failing while its peers report quorum. */
 function onlyHere({ quorum, node }: StatusReport, remedy: string): E2dError {
   return refused(
     `The cluster has quorum, by the word of ${inSeries(quorum.witnesses)}: only the etcd of node ${node.name} is cut off, or ill.`,
@@ -87,10 +85,7 @@ function onlyHere({ quorum, node }: StatusReport, remedy: string): E2dError {
   );
 }
 
-/**
- * Throws `E2D_RESTORE_REFUSED` when `--lineage` names another lineage than the one that is given
- * up.
- */
+/** Throws `E2D_RESTORE_REFUSED` if `--lineage` is not the lineage that will be discarded. */
 export function refuseOtherLineage(named: string, lineage: string): void {
   if (named === lineage) return;
   throw refused(

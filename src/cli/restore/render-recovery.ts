@@ -17,19 +17,19 @@ export interface RecoveryView {
   readonly report: StatusReport;
   readonly latest: LatestLineage;
   readonly ranked: RankedSources;
-  /** The reason why the store could not be read, or that there is none; null when it was read. */
+  /** Why the backup store was not read, including that there is none. Null if it was read. */
   readonly storeProblem: string | null;
   /** The number of older snapshots that are not shown. */
   readonly olderSnapshots: number;
-  /** The folders with data of before that were moved aside on this node. */
+  /** Directories on this node that hold old data that was moved aside. */
   readonly movedAside: readonly string[];
 }
 
 const header = ['SOURCE', 'TERM', 'INDEX', 'REVISION', 'SIZE', 'AGE', 'PROVEN', 'WOULD LOSE'];
-/** What a narrow terminal has no room for, the least telling first. */
+/** Columns to drop on a narrow terminal, least important first. */
 const spare = ['TERM', 'INDEX', 'SIZE', 'PROVEN', 'REVISION', 'AGE'];
 
-/** S15: what is left of the cluster, side by side, and what each choice would lose. */
+/** S15: compares the remaining sources, and shows what each choice would lose. */
 export function renderRemains(view: RecoveryView): string {
   const { report, latest, ranked, storeProblem, olderSnapshots, movedAside } = view;
   const { peers, node, cluster } = report;
@@ -47,7 +47,7 @@ export function renderRemains(view: RecoveryView): string {
       spare,
     ),
     ...(olderSnapshots === 0 ? [] : [`and ${olderSnapshots} more snapshots in the store`]),
-    // Below: a reason may be wider than the terminal has room for beside the figures.
+    // Reasons go below the table, because they may be too wide for a column.
     ...ranked.sources.flatMap(({ source, unfit }) =>
       unfit === null ? [] : [`${sourceName(source)} is not proposed: ${unfit}.`],
     ),

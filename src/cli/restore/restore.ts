@@ -27,10 +27,10 @@ import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
 interface Found {
   readonly report: StatusReport;
   readonly mode: RestoreMode;
-  /** The snapshot, with the changes after it that are wanted. */
+  /** The snapshot, including the changes to replay. */
   readonly entry: SnapshotEntry;
   readonly source: RestoreSource;
-  /** The lineage that the cluster was last; null if that is ambiguous. */
+  /** The cluster's latest lineage, or null if that is ambiguous. */
   readonly latest: string | null;
   readonly position: LogPosition | null;
   readonly reached: number;
@@ -42,8 +42,9 @@ interface Found {
 const previews = { approve: renderApproval, goBack: renderGoingBack, rebuild: renderRebuild };
 
 /**
- * Approves the restore of a cluster that lost all its data, or has a running one go back. The
- * running node does it: this command shows, asks, orders and watches.
+ * Approves the restore of a cluster that lost all its data, or rolls back a running one. The node
+ * does the work. This command shows a preview, asks for confirmation, sends the request and follows
+ * its progress.
  */
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
@@ -55,7 +56,7 @@ export async function run(invocation: Invocation): Promise<number> {
     await preflightRestore({ order, report, source: found.source }, invocation, session);
     if (isOn('dry-run', invocation)) return 0;
     if (givesUp(found) && lineage !== null) {
-      // Whoever copies the command later means the snapshot that he saw, not the latest by then.
+      // Pin the command to this snapshot, so that running it later does not pick a newer one.
       const others = invocation.flags.given.filter(({ option }) => !(option in momentFlags));
       const flags = { ...invocation.flags, given: others };
       await confirmLineage(
@@ -86,7 +87,7 @@ export function planOrder(found: Found, nowMs: number, { terminal }: Invocation)
   return { order, leftBehind: leftBehindOf(view) };
 }
 
-/** S15: a rebuild names all that it gives up, as it does in `e2d recover`. */
+/** S15: a rebuild request names everything that it discards, as in `e2d recover`. */
 function rebuildTerms({
   mode,
   report,
@@ -98,18 +99,15 @@ function rebuildTerms({
 }
 
 /**
- * Tells whether the operator has to give up a lineage: to go back, or when a machine that is away
- * may still have the data (S2), whatever the node waits for.
+ * Checks whether the operator must confirm discarding a lineage: for a rollback, or if an
+ * unreachable machine may still have data (S2), whatever the node is waiting for.
  */
 function givesUp({ mode, report, entry }: Found): boolean {
   const isAsked = mode !== 'approve' || ['S2', 'S29'].includes(report.waitingFor?.rule ?? '');
   return isAsked || votersAway(report, entry).length > 0;
 }
 
-/**
- * Asks the node first, then finds the snapshot: when the node can restore nothing, no store is
- * needed.
- */
+/** Queries the node first, because the backup store is not needed if the node cannot restore. */
 async function find(invocation: Invocation, session: Session): Promise<Found> {
   const node = await nodeOf(invocation, session);
   const { signal } = session;
@@ -158,7 +156,7 @@ export async function findInBackup(
   return { report, mode, entry: shown, source, position, reached, ...past, ...changes };
 }
 
-/** Tells whether a lineage came of this snapshot, or of one after it. */
+/** Checks whether `lineage` descends from this snapshot or a later one. */
 function isBefore(
   entry: SnapshotEntry,
   entries: readonly SnapshotEntry[],
@@ -169,7 +167,7 @@ function isBefore(
   return current.kind === 'one' && current.order.some((one) => one.entry.id === entry.id);
 }
 
-/** Tells whether a snapshot is of the lineage that an operator gave up for the present one. */
+/** Checks whether a snapshot is from the lineage that an operator replaced with the current one. */
 function wasReplaced(
   entry: SnapshotEntry,
   entries: readonly SnapshotEntry[],

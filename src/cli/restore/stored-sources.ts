@@ -20,17 +20,17 @@ import { newestListed, shownPlan, warnOfLaterChanges } from './chosen-moment.ts'
 import { type LatestLineage, latestLineage } from './latest-lineage.ts';
 import { backupSource } from './preflight.ts';
 
-/** The snapshots in the store, as sources of a recovery. Those that cannot be used say why. */
+/** The stored snapshots as recovery sources. Unusable ones include the reason. */
 export interface StoredSources {
   readonly snapshots: readonly StoredSource[];
   readonly latest: LatestLineage;
-  /** The latest revision that the latest lineage reached, as far as the store shows. */
+  /** The latest revision of the latest lineage, according to the backup store. */
   readonly reached: number;
-  /** The reason why the store was not read; null when it was. */
+  /** Why the backup store was not read, or null if it was. */
   readonly problem: string | null;
-  /** Why `latest` is refused: then no snapshot is chosen unless the operator names it. */
+  /** Why `latest` is refused. If set, a snapshot is used only if the operator names it. */
   readonly refusal?: E2dError;
-  /** Finds a snapshot by its id, or by the beginning of it. Throws `E2D_SNAPSHOT_UNKNOWN`. */
+  /** Finds a snapshot by its id or an id prefix. Throws `E2D_SNAPSHOT_UNKNOWN`. */
   readonly find: (text: string) => StoredSource;
   /** Describes a snapshot that is listed or found, for the preflight. */
   readonly sourceOf: (id: string) => RestoreSource;
@@ -39,23 +39,20 @@ export interface StoredSources {
 export interface SoughtFor {
   /** The cluster as the node knows it. */
   readonly cluster: StatusReport['cluster'];
-  /** The lineage that the node's own came of; absent where none is known. */
+  /** The parent of the node's lineage. Absent if unknown. */
   readonly parentLineage?: string | undefined;
-  /** The version of the etcd on this machine; null while it is not known. */
+  /** The etcd version on this machine, or null while it is unknown. */
   readonly etcdVersion: string | null;
   /** Wall time. */
   readonly nowMs: number;
 }
 
-/**
- * The longest time to wait for the store: one in S3 that cannot be read or reached is asked again
- * and again.
- */
+/** Requests to an unreadable or unreachable S3 store are retried, so they need a deadline. */
 const storeTimeoutMs = 30_000;
 
 /**
- * Reads the snapshots in the store. When it cannot be read, `problem` says why, and the survivors
- * are shown without it.
+ * Reads the snapshots in the backup store. If that fails, `problem` says why, and only the
+ * surviving members are shown.
  */
 export async function storedSources(
   sought: SoughtFor,
@@ -147,7 +144,7 @@ export function sourcesOf(
 ): StoredSources {
   const latest = latestLineage(cluster, entries);
   const lineage = latest.lineage ?? '';
-  // One without a snapshot of its own goes back to those of the lineage before it.
+  // A lineage without its own snapshots falls back to those of its parent.
   const stored = entries.some((one) => isOf(lineage, one)) ? lineage : (parentLineage ?? lineage);
   const passedOver = new Map(
     etcdVersion === null
@@ -161,7 +158,7 @@ export function sourcesOf(
     id: entry.id,
     ageMs: Math.max(0, nowMs - Date.parse(entry.takenAt)),
     storedBytes: entry.storedBytes,
-    // Of another lineage is no obstacle to who names it; of which one it is, is shown.
+    // An operator may choose a snapshot of another lineage. The output shows its lineage.
     obstacle: isOf(stored, entry) ? (passedOver.get(entry.id) ?? null) : null,
   });
   return {

@@ -5,8 +5,8 @@ import { textOf } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 
 /**
- * Returns the nodes to ask: this node, the peers that gossip does not show dead, and the other
- * members, of which the e2d alone may have ended.
+ * Returns the nodes to query: this node, the peers that gossip does not report dead, and the other
+ * members, whose etcd may be running without e2d.
  */
 export function survivorsIn(report: StatusReport): readonly Candidate[] {
   const { node, etcd, cluster, peers, members } = report;
@@ -29,14 +29,14 @@ function mayLive({ liveness }: StatusReport['peers'][number]): boolean {
 
 /** A node as its e2d reports it, with the status of its data files. */
 interface Candidate extends Survivor {
-  /** False where its e2d is not heard: it survives only if its etcd answers. */
+  /** False if its e2d is unreachable. It then counts as a survivor only if its etcd answers. */
   readonly isHeard: boolean;
 }
 
 /**
- * Asks the etcd of each node how far it has come, by its own state: quorum is lost. An etcd that
- * was started after the loss does not answer, nor does one that hangs; then its data files count,
- * as they are here or as the other nodes report them.
+ * Gets each node's log position from its etcd's local status, which needs no quorum. An etcd that
+ * hangs, or was started after quorum was lost, does not answer. Its data files are then used
+ * instead, read locally or as reported by that node's e2d.
  */
 export async function askSurvivors(
   candidates: readonly Candidate[],
@@ -84,9 +84,9 @@ export async function askSurvivors(
 }
 
 /**
- * Adds what the files of this node tell now to what its e2d has read there. That one counted writes
- * which etcd may since have applied without a new revision, and refuses an order that was given in
- * view of less: so the higher revision is shown.
+ * Merges this node's files with what its e2d read from them earlier, using the higher revision. e2d
+ * counted pending writes that etcd may since have applied without a new revision, and it refuses a
+ * request that was confirmed for a lower revision.
  */
 function withFiles(atRest: SurvivorStatus | null, inFiles: SurvivorStatus): SurvivorStatus {
   const revision = Math.max(atRest?.revision ?? 0, inFiles.revision ?? 0) || null;

@@ -7,22 +7,22 @@ import { enteredStates } from '../inspect/blocks.ts';
 
 export interface Watched {
   readonly kind: RestoreOrder['kind'];
-  /** The lineage of the cluster before the restore; null when none is known. */
+  /** The cluster's lineage before the restore, or null if unknown. */
   readonly lineage: string | null;
-  /** The number of the latest step before the order was given. */
+  /** The number of the last step before the request. */
   readonly afterSeq: number;
-  /** The process ID of the e2d that took the order. */
+  /** The pid of the e2d that accepted the request. */
   readonly pid: number;
-  /** What the node waited for before the order: that is no news. */
+  /** What the node was waiting for before the request. It is not reported again. */
   readonly wait?: string | null;
 }
 
 export type Verdict =
   | { readonly kind: 'goesOn' }
   | { readonly kind: 'done'; readonly lineage: string }
-  /** The cluster was rebuilt by an order to another node, one of these. */
+  /** The cluster was rebuilt by a request to one of these other nodes. */
   | { readonly kind: 'overtaken'; readonly by: readonly string[] }
-  /** This node has left the restore, and the others may carry it out all the same. */
+  /** This node has left the restore, but the others may still complete it. */
   | { readonly kind: 'unsure'; readonly sentence: string }
   /** The restore cannot continue until an operator acts. */
   | { readonly kind: 'blocked'; readonly sentence: string; readonly command: string }
@@ -35,26 +35,26 @@ export interface WatchNews {
 
 const goesOn: Verdict = { kind: 'goesOn' };
 
-/** A new etcd has no quorum at first, so a remedy outside of these states may not be needed. */
+/** A new etcd has no quorum at first, so a remedy suggested in other states may be unnecessary. */
 const operatorStates = /awaitingOperator|awaitingDisk|etcd\.obstructed|faltering/;
 
-/** Follows a restore by the reports of a node. `note` has to get each of them, in order. */
+/** Follows a restore through a node's reports. Pass every report to `note`, in order. */
 export class RestoreWatch {
   readonly #watched: Watched;
   #seq: number;
   #pid: number;
   #hasBegun = false;
-  /** True once another e2d answers than the one that took the order: that one has dropped it. */
+  /** True once a different e2d process answers. It has dropped the request. */
   #isRestarted = false;
-  /** True once the step is noted in which the node took the order. */
+  /** True after the step in which the node accepted the request. */
   #isTaken = false;
   #fault: string | null = null;
-  /** The first to be seen in a cluster that others have rebuilt: more nodes join it soon. */
+  /** The first nodes seen in a cluster that others rebuilt. Nodes that join later do not count. */
   #rebuilders: readonly string[] = [];
-  /** The cluster that the order is about. */
+  /** The cluster that the request targets. */
   #clusterId: string | null = null;
   #wait: string | null;
-  /** The latest step that was reported: a state may be entered more than once for it. */
+  /** The last progress line. Prevents repeats when a state is entered more than once. */
   #step: string | null = null;
 
   constructor(watched: Watched) {
@@ -68,7 +68,7 @@ export class RestoreWatch {
     return this.#watched.kind;
   }
 
-  /** The number of the latest step that was noted: the next report needs only later ones. */
+  /** The number of the last step seen. The next report needs only later steps. */
   get seq(): number {
     return this.#seq;
   }
@@ -77,7 +77,7 @@ export class RestoreWatch {
     this.#noteProcess(report);
     this.#clusterId ??= report.cluster.id;
     const news = report.recent.filter(({ seq }) => seq > this.#seq);
-    // Any later order is another one, or calls this one off.
+    // Only the first request is this command's. A later one replaces or cancels it.
     const taking = this.#isTaken ? undefined : news.find(isOrder);
     this.#seq = news.at(-1)?.seq ?? this.#seq;
     const lines = news.flatMap((step) => this.#noteStep(step));
@@ -89,7 +89,7 @@ export class RestoreWatch {
     return { lines: [...lines, ...this.#waitLines(report)], verdict };
   }
 
-  /** Begins at step 0 again when e2d was restarted: it counts its steps from the beginning. */
+  /** Resets the step number if e2d was restarted, because it then counts from 0 again. */
   #noteProcess({ node }: InspectReport): void {
     if (node.pid === this.#pid) return;
     this.#pid = node.pid;
@@ -110,12 +110,12 @@ export class RestoreWatch {
       return isAnother ? [replaced, ...lines] : lines;
     }
     if (!event.startsWith('xstate.error.actor.')) return lines;
-    // "chooseSnapshot failed: no answer": the first word is for those who read the chart.
+    // Drop the statechart actor's name from a summary like "chooseSnapshot failed: no answer".
     this.#fault = summary.replace(/^\S+ failed: /, '').replace(/\.$/, '');
     return [`A step failed: ${this.#fault}.`, ...lines];
   }
 
-  /** Returns a line when the node waits for something else than before. */
+  /** Returns a line if the node is now waiting for something different. */
   #waitLines({ waitingFor }: InspectReport): readonly string[] {
     const sentence = waitingFor?.sentence ?? null;
     if (sentence === this.#wait) return [];
@@ -123,9 +123,7 @@ export class RestoreWatch {
     return sentence === null ? [] : [`Waits: ${sentence}.`];
   }
 
-  /**
-   * Tells whether the node ignored the order: its state did not allow it, though it had seemed to.
-   */
+  /** Checks whether the node ignored the request because its state did not allow it after all. */
   #isIgnored({ to }: InspectedStep): boolean {
     return this.#watched.kind !== 'approve' && !isRestoring(to);
   }
@@ -146,7 +144,7 @@ export class RestoreWatch {
     }
     const stuck = this.#stuck(report);
     if (stuck !== null) return stuck;
-    // A lost cluster stays lost until it is restored: that is tried again by itself.
+    // A cluster that lost its data retries the restore automatically, so keep waiting.
     if (kind === 'approve' || !this.#hasBegun || isNew) return goesOn;
     const isBack =
       node.path !== 'restore-from-snapshot' &&
@@ -181,8 +179,8 @@ export class RestoreWatch {
 }
 
 /**
- * Tells whether every node serves the cluster of before. An order to go back that was committed is
- * carried out by the others even if the node that took it has dropped it since.
+ * Checks whether every node still serves the old cluster. The other nodes complete a committed
+ * rollback even if the node that accepted the request has dropped it since.
  */
 function allRunAsBefore({ peers, cluster }: InspectReport): boolean {
   const others = peers.filter((peer) => runsWithQuorum(peer) && peer.clusterId === cluster.id);
@@ -200,7 +198,7 @@ function rebuilders(
     .map(({ name }) => name);
 }
 
-/** Tells whether a node has joined a cluster since it got an order. */
+/** Checks whether the node has joined a cluster since it received the request. */
 function hasJoined({ path }: InspectReport['node']): boolean {
   return path === 'join' || path === 'remove-dead-then-rejoin';
 }

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 
 const ownName = /^etcd-\d{8}-\d{6}\.backup$/;
 
-/** `etcd-20261121-100000.backup`, in UTC: the names sort as their times do. */
+/** Returns a name like `etcd-20261121-100000.backup`, in UTC, so that names sort by time. */
 export function backupName(takenAt: Date): string {
   const digits = takenAt.toISOString().slice(0, 19).replaceAll(/[-:]/g, '');
   return `etcd-${digits.replace('T', '-')}.backup`;
 }
 
 /**
- * Removes the oldest files of that name until `most` are left, and returns their names. `latest`
- * was just written: files with a later date got it from a wrong clock, and are removed first.
+ * Removes the oldest backup files until `most` remain, and returns their names. `latest` was just
+ * written, so files with a later date come from a wrong clock and are removed first.
  */
 export async function rotateBackups(
   folder: string,

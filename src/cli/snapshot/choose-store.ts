@@ -48,7 +48,7 @@ export async function chooseStore(
     ...(isSameService && serviceValues(values, node)),
     ...(isSameService && node.isHostStyle && !isFlag('s3-host-style') && { 's3-host-style': true }),
     ...(node.compression && !isFlag('snapshot-compression') && { 'snapshot-compression': true }),
-    // With the node's key, --snapshot-encryption needs no key among the command's own options.
+    // When the node's key is inherited, the command does not need its own key.
     ...(nodeKey !== null && { 'snapshot-encryption': false }),
   };
   const own = snapshotConfigOf(merged, environment, help);
@@ -73,7 +73,7 @@ export function explainMissing(problem: unknown, missing: readonly string[]): un
   });
 }
 
-/** Returns null if no node runs here, or if the command names a store and so can do without it. */
+/** Returns null if no node runs here, or if it does not answer and the command names a store. */
 async function storeOfNode(
   { values, environment, signal }: Session,
   invocation: Invocation,
@@ -147,7 +147,7 @@ function isGiven(name: string, { values, environment }: Session): boolean {
   return Boolean(option === undefined ? environment.env[name] : values[option]);
 }
 
-/** A key file in the node's container must not fail a command that may not even need the key. */
+/** Skips unreadable key files, such as those in the node's container, which may not be needed. */
 async function readable(files: readonly SnapshotKeyFile[]): Promise<readonly SnapshotKeyFile[]> {
   const checks = await Promise.allSettled(files.map(({ path }) => access(path, constants.R_OK)));
   return files.filter((_, index) => checks[index]?.status === 'fulfilled');

@@ -21,7 +21,7 @@ const lineage = option(text, {
 
 const id: Argument = { name: 'ID' };
 
-/** `name=url,name=url`, as etcd has it. */
+/** `name=url,name=url`, in etcd's format. */
 const memberPairs = matching(
   /^[A-Za-z0-9][\w.-]{0,62}=https?:\/\/[^,\s]+(,[A-Za-z0-9][\w.-]{0,62}=https?:\/\/[^,\s]+)*$/,
   'NAME=PEER-URL pairs joined by commas, such as a=http://10.0.0.1:2380,b=http://10.0.0.2:2380',
@@ -33,7 +33,7 @@ const clusterToken = matching(
   'TOKEN',
 );
 
-/** The family of `e2d snapshot`, in the order of help. */
+/** The `e2d snapshot` subcommands, in help order. */
 export const snapshotCommands: readonly Command[] = [
   {
     words: ['snapshot', 'save'],

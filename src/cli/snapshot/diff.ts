@@ -12,7 +12,7 @@ import { moment } from './moment-flags.ts';
 import { momentGiven } from './moment-of.ts';
 import { inPast, type Past, queryFor } from './past.ts';
 
-/** Whether a key was there at the first moment, and is at the second. */
+/** Whether a key existed at the first point in time, and at the second. */
 interface Fate {
   readonly was: boolean;
   readonly is: boolean;
@@ -21,13 +21,13 @@ interface Fate {
 type Fates = ReadonlyMap<string, Fate>;
 
 interface Point {
-  /** The index of its history among all that the cluster went through, the latest first. */
+  /** The index of its history in `Past.lived`, where the latest comes first. */
   readonly place: number;
   readonly revision: number;
   readonly plan: RestorePlan;
 }
 
-/** Shows which keys differ between two moments, the earlier one first: from the store alone. */
+/** Shows which keys differ between two points in time, using only the backup store. */
 export async function run(invocation: Invocation): Promise<number> {
   return inPast(invocation, async (past) => {
     const points: Point[] = [];
@@ -71,7 +71,7 @@ async function pointAt(at: Moment, past: Past): Promise<Point> {
   return { place, revision: plan.revision ?? 0, plan };
 }
 
-/** Reads the changes alone; null where they do not lead from one moment to the other. */
+/** Uses only the change log. Returns null if it does not connect the two points. */
 async function changedBetween(from: Point, to: Point, past: Past): Promise<Fates | null> {
   const history = past.lived[from.place];
   if (history === undefined || from.place !== to.place) return null;
@@ -86,14 +86,14 @@ async function changedBetween(from: Point, to: Point, past: Past): Promise<Fates
   return null;
 }
 
-/** The first change of a key tells whether it was there before. */
+/** A key's first change shows whether it existed before. */
 function note(event: StoredEvent, fates: Map<string, Fate>): void {
   const key = Buffer.from(event.key).toString('latin1');
   const was = fates.get(key)?.was ?? (event.kind === 'delete' || event.version > 1);
   fates.set(key, { was, is: event.kind === 'put' });
 }
 
-/** Compares all keys: no changes lead to what a cluster was after it went back. */
+/** Compares all keys. This is needed across a rollback, which the change log does not span. */
 async function comparedAt(from: Point, to: Point, past: Past): Promise<Fates> {
   const [before, after] = [await keysAt(from.plan, past), await keysAt(to.plan, past)];
   const differ = [...new Set([...before.keys(), ...after.keys()])].filter(

@@ -20,7 +20,7 @@ import { momentGiven } from './moment-of.ts';
 import { inPast, type Past, queryFor } from './past.ts';
 import { tellProblems } from './session.ts';
 
-/** Brings back one key from the store: the cluster is asked only to write it, with `--put`. */
+/** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */
 export async function run(invocation: Invocation): Promise<number> {
   const name = invocation.argument ?? '';
   const given = ownFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
@@ -66,7 +66,7 @@ function valueAt(
   });
 }
 
-/** Returns the last value that the key had, also before the cluster was last restored. */
+/** Returns the key's last value, even if it is from before the cluster's last restore. */
 async function lastValue(key: Buffer, past: Asking): Promise<Buffer | null> {
   let gap: Gap | undefined;
   for (const [place, history] of past.lived.entries()) {
@@ -108,7 +108,7 @@ async function lastDeletionOf(key: Buffer, history: History, past: Past) {
   return { deletion, laterGap };
 }
 
-/** Never over a file that is there. */
+/** Never overwrites an existing file. */
 async function writeValue(path: string, value: Buffer): Promise<void> {
   await writeFile(path, value, { mode: 0o600, flag: 'wx' }).catch((cause: unknown) => {
     throw new E2dError(`The file ${path} cannot be written: ${textOf(cause)}.`, {
@@ -127,7 +127,7 @@ function textIn(name: string, value: Buffer): string {
   });
 }
 
-/** Writes the key only where it is not there: what somebody wrote since then counts more. */
+/** Writes the key only if it does not exist, so that a newer write is not overwritten. */
 async function putBack(name: string, value: Buffer, { invocation, ...session }: Asking) {
   const { succeeded, revision } = await withOwnEtcd(invocation, session, (etcd) =>
     etcd.transact(

@@ -66,13 +66,13 @@ interface Written {
   readonly id: string;
   readonly sizeBytes: number;
   readonly sha256: string;
-  /** Null for bytes that are still packed. */
+  /** Null if the bytes are in their stored form. */
   readonly hasTrailer: boolean | null;
 }
 
 /**
- * Returns the command that restores the file with etcd's own tool. Snapshots of the first e2d lack
- * etcd's hash, so its check is skipped. Empty for bytes that are still packed.
+ * Returns the etcdutl command that restores the file. Snapshots from the original e2d lack etcd's
+ * hash, so that check is skipped. Empty if the bytes are in their stored form.
  */
 function nextStep(path: string, { hasTrailer }: Pick<Written, 'hasTrailer'>): string {
   if (hasTrailer === null) return '';
@@ -136,7 +136,7 @@ async function getPlanned({
         ...(await etcdSearch(invocation, request.signal)),
         onProgress: progressLines({ isTerminal: terminal.errIsTerminal, write: terminal.err }),
       });
-    // The file appears only when all of it is right.
+    // Build the file in a temporary directory, so that it appears only when it is complete.
     const workDir = await mkdtemp(join(dirname(request.to), '.e2d-moment-')).catch((cause) => {
       throw new E2dError(`Cannot write ${request.to}: ${textOf(cause)}.`, {
         code: 'E2D_OUTPUT_FILE',

@@ -13,7 +13,7 @@ import { timeOf } from './moment-of.ts';
 import { inPast, type Past } from './past.ts';
 import { spanInWords } from './render-changes.ts';
 
-/** Shows which keys were changed when: from the store alone, the cluster may be gone. */
+/** Shows which keys changed when. Uses only the backup store, so the cluster may be gone. */
 export async function run(invocation: Invocation): Promise<number> {
   const prefix = Buffer.from((ownFlag('prefix', invocation) as string | undefined) ?? '');
   const timeMs = timeOf('since', invocation);
@@ -78,7 +78,7 @@ function asLines({ revision, seen, events }: StoredRevision): string {
     .join('');
 }
 
-/** What the cluster wrote before its first snapshot in a lineage is in that one alone. */
+/** Writes from before a lineage's first snapshot exist only in that snapshot, not in the log. */
 function returnAsLine({ record }: E2dEntry): string {
   const { takenAt, parent, lineage, revision } = record;
   const to = parent === null ? '' : `, to revision ${parent.revision}`;
@@ -89,7 +89,7 @@ function returnAsJson({ record: { parent, lineage, revision } }: E2dEntry): stri
   return `${JSON.stringify({ wentBackTo: parent, lineage, toldFrom: revision })}\n`;
 }
 
-/** A line for each revision. Keys may be any bytes: they are in base64, as etcd writes them. */
+/** One line per revision. Keys can be arbitrary bytes, so they are in base64, as in etcd's JSON. */
 function asJson({ revision, seen, events }: StoredRevision): string {
   const changes = events.map((event) => ({
     kind: event.kind,

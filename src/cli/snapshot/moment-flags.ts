@@ -1,7 +1,7 @@
 import { age, integer, type Kind } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 
-/** A time in milliseconds: by the wall clock, or before now. */
+/** An absolute time or an age, in milliseconds. */
 export type GivenTime = { readonly atMs: number } | { readonly agoMs: number };
 
 const wallTime = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
@@ -19,7 +19,7 @@ export const time: Kind<GivenTime> = {
   },
 };
 
-/** A moment in one word. */
+/** A point in time as one argument: a revision, a timestamp or an age. */
 export const moment: Kind<GivenTime | { readonly revision: number }> = {
   allowed: 'a revision, a time such as 2026-12-22T11:36:00Z, or how long ago, such as 10m, or now',
   placeholder: 'MOMENT',
@@ -29,7 +29,7 @@ export const moment: Kind<GivenTime | { readonly revision: number }> = {
   },
 };
 
-/** The flags that name a moment. */
+/** Flags that select a point in time. */
 export const momentFlags = {
   'to-revision': option(integer(1, Number.MAX_SAFE_INTEGER), {
     group: 'Snapshots',

@@ -5,10 +5,10 @@ import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 import type { GivenTime } from './moment-flags.ts';
 
-/** The clocks of the nodes may be ahead of this one. */
+/** The nodes' clocks may be ahead of this machine's. */
 const clockSlackMs = 5 * 60_000;
 
-/** Returns the time that a flag names, in milliseconds; null when it is not given. */
+/** Returns the time that a flag gives, in milliseconds, or null if the flag is absent. */
 export function timeOf(name: string, invocation: Invocation): number | null {
   const given = ownFlag(name, invocation) as GivenTime | undefined;
   return given === undefined ? null : wallTimeOf(given);
@@ -18,14 +18,14 @@ function wallTimeOf(given: GivenTime): number {
   return 'atMs' in given ? given.atMs : systemClock.wallTime().getTime() - given.agoMs;
 }
 
-/** Returns the point that a word names. No backup covers the present, so `now` is `latest`. */
+/** Converts a parsed argument to a point in time. No backup covers `now`, so it means `latest`. */
 export function momentGiven(given: GivenTime | { readonly revision: number }): Moment {
   if ('revision' in given) return { kind: 'revision', revision: given.revision };
   if ('agoMs' in given && given.agoMs === 0) return { kind: 'latest' };
   return { kind: 'time', timeMs: wallTimeOf(given) };
 }
 
-/** Returns the moment that the flags name; null when they name none. */
+/** Returns the point in time from `--to-time` or `--to-revision`, or null without either. */
 export function momentOf(invocation: Invocation): Moment | null {
   const revision = ownFlag('to-revision', invocation) as number | undefined;
   const timeMs = timeOf('to-time', invocation);

@@ -11,7 +11,7 @@ import { ageInWords, sizeInWords } from '../output/amounts.ts';
 
 type Told = Pick<StatusReport, 'quorum' | 'snapshots'>;
 
-/** The backup and its snapshots in `e2d status`. */
+/** The backup and snapshot lines of `e2d status`. */
 export function snapshotLines(report: Told): string[] {
   const [first, ...others] = snapshotSentences(report);
   const backup = backupSentence(report);
@@ -22,7 +22,7 @@ export function snapshotLines(report: Told): string[] {
   ];
 }
 
-/** Gives the verdict on the backup. Returns null for the report of an earlier version of e2d. */
+/** Returns the backup verdict, or null for a report from an older e2d. */
 export function backupSentence({ snapshots }: Pick<Told, 'snapshots'>): string | null {
   if (snapshots === null) return 'none. No backup store is configured (--snapshot-backup-url).';
   return snapshots.health === undefined ? null : healthInWords(snapshots.health);
@@ -40,7 +40,7 @@ function healthInWords(health: BackupHealthReport): string {
 }
 
 /**
- * Describes the snapshots of a cluster, who takes them first. Empty when no store is configured.
+ * Describes the cluster's snapshots, starting with who takes them. Empty without a backup store.
  */
 export function snapshotSentences({ quorum, snapshots }: Told): readonly string[] {
   if (snapshots === null) return [];
@@ -75,7 +75,7 @@ function changesInWords(changes: ChangesReport | undefined): readonly string[] {
   ];
 }
 
-/** The time after which the store should have been read again. */
+/** A listing of the backup store is overdue after this time. */
 const readAgainMs = 180_000;
 
 function newestInWords(snapshots: SnapshotReport): readonly string[] {
@@ -85,7 +85,7 @@ function newestInWords(snapshots: SnapshotReport): readonly string[] {
   const read = isOld ? `, as the store was ${ageInWords(storeReadMs)} ago` : '';
   if (newestAgeMs === null) return [`the store has none yet${read}`];
   const changes = storedRevision === undefined ? '' : `, and changes up to ${storedRevision}`;
-  // A newer one may have come since the store was read.
+  // A newer snapshot may have been taken since the backup store was read.
   const age = `${isOld ? '' : 'at most '}${ageInWords(newestAgeMs)}`;
   return [`the newest was taken ${age} ago${changes}${read}`];
 }

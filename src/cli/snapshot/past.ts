@@ -14,7 +14,7 @@ import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { inStore, type StoreSession, tellProblems } from './session.ts';
 
-/** Lists the backup store for the planner, and warns of what the listing had to leave out. */
+/** Lists the backup store for the planner, and warns about anything that the listing skipped. */
 export async function readBackup(
   { snapshots, signal }: Pick<StoreSession, 'snapshots' | 'signal'>,
   invocation: Pick<Invocation, 'terminal'>,
@@ -24,13 +24,13 @@ export async function readBackup(
   return backup;
 }
 
-/** Asks for a lineage if the store has it, and otherwise for the only cluster in the store. */
+/** Selects the lineage if the backup store has it, and otherwise the only cluster in the store. */
 export function seekerFor(lineage: string | null, { listing }: BackupReader): Seeker {
   const isStored = lineage !== null && hasLineage(listing.entries, lineage);
   return { lineages: isStored ? [lineage] : [], isLineageCertain: isStored, etcdVersion: anyEtcd };
 }
 
-/** One cluster's past in the backup store. */
+/** One cluster's history in the backup store. */
 export interface Past extends StoreSession {
   readonly backup: BackupReader;
   readonly seeker: Seeker;
@@ -39,8 +39,8 @@ export interface Past extends StoreSession {
 }
 
 /**
- * As `inStore`, for the cluster that `--lineage` names or the one that runs here. Throws
- * `E2D_SNAPSHOT_UNKNOWN` if several clusters could be meant.
+ * Like `inStore`, for the cluster that `--lineage` names or else the local one. Throws
+ * `E2D_SNAPSHOT_UNKNOWN` if that is ambiguous.
  */
 export async function inPast(
   invocation: Invocation,
@@ -67,8 +67,8 @@ export function queryFor(request: Moment & { from?: string }, past: Past, prefix
 }
 
 /**
- * Returns the lineage of the cluster that runs here; null if none does, or if this user may not ask
- * it. Then the store has to say enough, as on any other machine.
+ * Returns the local cluster's lineage, or null if no node runs here or this user may not query it.
+ * The backup store alone must then identify the cluster, as on any other machine.
  */
 export async function lineageHere({ values, environment }: Session): Promise<string | null> {
   const { stateDir } = resolvePaths(values, environment);

@@ -14,7 +14,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async ({ snapshots: { catalogue, config }, ...session }) => {
     const lineage = await lineageMeant(invocation, session);
     const dryRun = isOn('dry-run', invocation);
-    // Where the e2d here told which store is meant, it is thinned by the rules of the nodes.
+    // If the backup store comes from the local e2d, prune with the nodes' retention policy.
     const isTold = session.values['snapshot-backup-url'] === undefined;
     const isAsked = invocation.flags.given.some(({ option }) => option.startsWith('snapshot-keep'));
     const report = await pruneStore(catalogue, {
@@ -56,7 +56,7 @@ interface Pruned {
   readonly place: string;
   readonly lineage: string;
   readonly dryRun: boolean;
-  /** The whole command that removes what retention would not. */
+  /** The full command that overrides a refusal to prune. */
   readonly forced: string;
 }
 

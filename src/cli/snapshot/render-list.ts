@@ -19,12 +19,10 @@ const header = [
   'TRIGGER',
 ];
 
-/** What a narrow terminal has no room for: the ID tells the time, too. */
+/** Columns to drop on a narrow terminal. TAKEN goes first, because the ID includes the time. */
 const spare = ['TAKEN', 'TRIGGER', 'ENCRYPTED', 'ETCD', 'LINEAGE', 'REVISION'];
 
-/**
- * Writes the snapshots in a store as a table. `place` names the store when there is none to show.
- */
+/** Renders the snapshots as a table. `place` names the backup store if there are none. */
 export function renderSnapshots(
   { entries, unknown, unfinished }: Pick<Listing, 'entries' | 'unknown' | 'unfinished'>,
   { place, nowMs }: { readonly place: string; readonly nowMs: number },

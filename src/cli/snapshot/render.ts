@@ -8,13 +8,13 @@ export interface SnapshotView {
   readonly place: string;
   readonly nowMs: number;
   readonly chances: { readonly sentence: string };
-  /** How far the changes after it lead; null or absent where none are known. */
+  /** How far the changes after the snapshot reach. Null or absent if none are known. */
   readonly changes?: string | null;
 }
 
 export type Row = readonly [name: string, value: string];
 
-/** All that is known of one snapshot, a fact a line. */
+/** Renders everything known about one snapshot, one fact per line. */
 export function renderSnapshot(entry: SnapshotEntry, view: SnapshotView): string {
   const { id, takenAt, storedBytes } = entry;
   const age = ageInWords(view.nowMs - Date.parse(takenAt));
@@ -34,7 +34,7 @@ export function renderSnapshot(entry: SnapshotEntry, view: SnapshotView): string
   return linesOf(rows);
 }
 
-/** Rows as lines, the names one below another. */
+/** Renders rows as lines with aligned values. */
 export function linesOf(rows: readonly Row[]): string {
   const width = largest(rows.map(([name]) => name.length));
   return rows.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('');

@@ -77,7 +77,7 @@ async function saveIntoStore(
     const seen = await snapshots.catalogue.list({ signal });
     const { newest } = pastOf(seen, cluster.lineage);
     refuseInTheClear(newest, snapshots.encryptionKey);
-    // Where the e2d here told which store is meant, its snapshots are kept by the nodes' rules.
+    // If the backup store comes from the local e2d, keep the nodes' retention policy.
     const isTold = url === undefined && newest !== null;
     const retention = isTold ? newest.record.retention : snapshots.config.retention;
     const kept = { ...snapshots, config: { ...snapshots.config, retention } };
@@ -109,7 +109,7 @@ async function saveIntoStore(
   });
 }
 
-/** S20: whoever may read the store must not learn by one command what all others keep from him. */
+/** S20: one unencrypted snapshot would expose what the others hide from readers of the store. */
 function refuseInTheClear(newest: E2dEntry | null, key: SnapshotKey | null): void {
   if (key !== null || !newest?.record.encryptionKeyId) return;
   throw new E2dError(
@@ -124,15 +124,15 @@ function refuseInTheClear(newest: E2dEntry | null, key: SnapshotKey | null): voi
 }
 
 /**
- * Makes the folder of a store. Only when a person asks for it: a folder that is missing may as well
- * be a disk that is not mounted.
+ * Creates the directory of a file store. Do this only on explicit request, because a missing
+ * directory may be an unmounted disk.
  */
 async function makeFolderOf(url: string): Promise<void> {
   const location = parseStoreUrl(url);
   if (location.kind === 'file') await makeFileRoot(location.path);
 }
 
-/** Saves a snapshot as a file, or as a named one in a folder, and tells so. */
+/** Saves a snapshot to a file, or under a generated name in a directory, and reports the result. */
 export async function saveIntoFile(
   etcd: EtcdEndpoint,
   output: string,

@@ -11,7 +11,7 @@ export interface StoreSession extends Session {
   readonly snapshots: OpenSnapshots;
 }
 
-/** As `inSession`, with the configured store open. */
+/** Like `inSession`, with the configured backup store open. */
 export async function inStore(
   invocation: Invocation,
   work: (session: StoreSession) => Promise<number>,
@@ -46,7 +46,7 @@ export async function withStore<T>(
   }
 }
 
-/** Writes a warning for each thing that a listing left out. None of them ends the work. */
+/** Prints each non-fatal problem as a warning, such as an item that a listing skipped. */
 export function tellProblems(
   problems: readonly string[],
   { terminal }: Pick<Invocation, 'terminal'>,
