@@ -44,7 +44,10 @@ describe('the live node', () => {
     nodeAt(0).becomeHealthy();
     const arrow = page.locator('.edge.taken[data-to="member.active.etcd.up"]');
     await arrow.waitFor({ state: 'attached' });
-    expect(await arrow.getAttribute('data-from')).toBe('member.active.etcd.launching');
+    // The chart passes through `started` without resting there, so both arrows light up.
+    expect(await arrow.getAttribute('data-from')).toBe('member.active.etcd.started');
+    const first = page.locator('.edge.taken[data-to="member.active.etcd.started"]');
+    expect(await first.getAttribute('data-from')).toBe('member.active.etcd.launching');
     const animations = await page.evaluate(
       'document.getAnimations().map(({ animationName }) => animationName)',
     );
