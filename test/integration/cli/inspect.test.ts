@@ -216,7 +216,7 @@ describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
     await mkdir(folder, { recursive: true });
     await serve({ inspect });
     const view = watching();
-    await view.shows('● membership.suspecting');
+    await view.shows('● active.running');
     await control?.close();
     control = null;
     await view.shows('No answer for');
@@ -230,7 +230,7 @@ describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
   test('ends by SIGHUP when the terminal is closed', async () => {
     await serve({ inspect });
     const view = watching();
-    await view.shows('● membership.suspecting');
+    await view.shows('● active.running');
     view.child.kill('SIGKILL');
     const code = await waitUntil(
       async () => (await readFile(join(folder, 'code'), 'utf8')) || null,

@@ -40,9 +40,7 @@ test('the past is reached by keys alone', async () => {
   await page.getByRole('button', { name: 'Back to live' }).focus();
   await page.keyboard.press('Enter');
   await page.getByText('Live', { exact: true }).waitFor();
-  await page
-    .getByRole('combobox', { name: 'Picture' })
-    .selectOption({ label: 'active.running.quorum' });
+  await page.getByRole('combobox', { name: 'Picture' }).selectOption({ label: 'member' });
   expect(await page.locator('figure:visible').count()).toBe(1);
 });
 
