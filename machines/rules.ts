@@ -36,7 +36,7 @@ export const rules = {
 
 export type RuleId = keyof typeof rules;
 
-/** A refusal to do something: the rule that forbids it, the facts, and any remedy. */
+/** A refusal, with the rule that forbids the action, a message, and any remedy. */
 export interface Refusal extends Partial<Advice> {
   readonly rule: RuleId;
   readonly sentence: string;

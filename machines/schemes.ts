@@ -3,7 +3,6 @@ import { memberName, runsWithQuorum } from './quorum.ts';
 import { advise, type Remedy, takeAction } from './remedy.ts';
 import type { Refusal } from './rules.ts';
 
-/** Tells whether a URL is for TLS. */
 export function isSecure(url: string): boolean {
   return /^https:/i.test(url);
 }
@@ -12,7 +11,7 @@ export function isSameScheme(a: string, b: string): boolean {
   return isSecure(a) === isSecure(b);
 }
 
-/** The scheme of a URL, as a person calls it. */
+/** Returns the scheme of a URL as it is written in messages. */
 export function schemeOf(url: string): string {
   return isSecure(url) ? 'HTTPS' : 'plain HTTP';
 }
@@ -50,9 +49,9 @@ export function replaceCertificates(own: string, peers: readonly Peer[]): Remedy
 }
 
 /**
- * S13: nobody joins members that are listed by the other scheme only. While a cluster goes from one
- * to the other they are listed by both. Where some are `http` and some `https` for good, most of
- * them count, so that the others can be replaced one by one.
+ * S13: a node does not join members that are listed only with the other scheme. During a migration
+ * they are listed with both. If the cluster permanently mixes `http` and `https`, the majority
+ * decides, so that the others can be replaced one by one.
  */
 export function refuseOtherScheme(
   members: readonly Member[],

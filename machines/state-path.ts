@@ -1,6 +1,8 @@
 import type { StateValue } from 'xstate';
 
-/** A state value as one line: `active.running`, parallel regions in parentheses. */
+/**
+ * Formats a state value as one line, such as `active.running`. Parallel regions go in parentheses.
+ */
 export function statePath(value: StateValue): string {
   if (typeof value === 'string') return value;
   const parts = Object.entries(value).map(([name, below]) => {
@@ -10,12 +12,12 @@ export function statePath(value: StateValue): string {
   return parts.length === 1 ? (parts[0] ?? '') : `(${parts.join(' ')})`;
 }
 
-/** Removes the parallel regions from such a line: `active.running` is left. */
+/** Removes the parallel regions from a state path, which leaves e.g. `active.running`. */
 export function withoutRegions(path: string): string {
   return path.replace(/\.?\(.*\)$/, '');
 }
 
-/** The innermost states of such a line: `a.(b.c d)` has `a.b.c` and `a.d`. */
+/** Returns the innermost states of a state path: `a.(b.c d)` gives `a.b.c` and `a.d`. */
 export function leavesOf(path: string): readonly string[] {
   const open = path.indexOf('(');
   if (open < 0) return path === '' ? [] : [path];
@@ -25,7 +27,7 @@ export function leavesOf(path: string): readonly string[] {
     .map((leaf) => prefix + leaf);
 }
 
-/** Splits at the spaces that are in no parentheses. */
+/** Splits at the spaces outside parentheses. */
 function regionsOf(text: string): readonly string[] {
   const regions: string[] = [];
   let [start, depth] = [0, 0];

@@ -6,16 +6,16 @@ import type { Remedy } from './remedy.ts';
 import type { RuleId } from './rules.ts';
 
 /**
- * A node's account of itself, as `e2d status --json` prints it: what it sees, what it does and why.
- * `null` means "not known (yet)", never "no". Durations are counted up to the moment of asking.
+ * A node's status, as `e2d status --json` prints it: what it sees, what it is doing, and why.
+ * `null` means "not known yet", never "no". Durations are measured up to the time of the request.
  */
 export interface StatusReport {
   readonly node: NodeReport;
-  /** The latest decision about the node's life; null before the first. */
+  /** The latest lifecycle decision. Null before the first. */
   readonly decision: ReasonReport | null;
-  /** The thing that the node needs to go on, and waits for; null while it goes on. */
+  /** What the node is waiting for. Null while it is not waiting. */
   readonly waitingFor: WaitReport | null;
-  /** True when a person is needed, or may let the node go on. Absent in earlier versions. */
+  /** True if an operator is needed, or could unblock the node. Absent in earlier versions. */
   readonly needsOperator?: boolean;
   readonly etcd: EtcdReport;
   /** The disk of the data directory. Null if it cannot be measured; absent in earlier versions. */
@@ -27,43 +27,44 @@ export interface StatusReport {
    * earlier versions.
    */
   readonly pause?: PauseReport | null;
-  /** The leader's name; null while there is none, or none is known. */
+  /** The leader's name. Null if there is no leader, or none is known. */
   readonly leader: string | null;
-  /** etcd's member list, in the order of names; empty while it cannot be read. */
+  /** etcd's member list, sorted by name. Empty while it cannot be read. */
   readonly members: readonly MemberReport[];
-  /** The time since the members were last asked, answered or not; null while nobody asks. */
+  /**
+   * The time since the members were last probed, even without an answer. Null while not probing.
+   */
   readonly membersAgeMs: number | null;
   /** One entry for each member whose metrics were read. Absent in reports of earlier versions. */
   readonly memberMetrics?: readonly MemberMetricsReport[];
   /** The other nodes as gossip shows them. */
   readonly peers: readonly PeerReport[];
-  /** This node's work on the cluster's snapshots; null where no store is configured. */
+  /** This node's backup activity. Null if no backup store is configured. */
   readonly snapshots: SnapshotReport | null;
-  /** The certificate files of this node; empty where it runs without TLS. */
+  /** This node's certificate files. Empty without TLS. */
   readonly certificates: readonly CertificateReport[];
-  /** The next thing that would happen, as a sentence. */
+  /** A sentence that says what happens next. */
   readonly next: string;
   readonly safeToStopOne: { readonly safe: boolean; readonly reason: string };
-  /** Sentences that an operator should read. */
   readonly warnings: readonly string[];
 }
 
 interface NodeReport {
   readonly name: string;
   readonly nodeId: string;
-  /** The address of gossip at which the others look for it; absent where it does not gossip. */
+  /** The gossip address that this node advertises. Absent if it does not gossip. */
   readonly address?: string;
-  /** The state of the chart in its own words, e.g. `running` or `joining.catchingUp`. */
+  /** The name of the current state, e.g. `running` or `joining.catchingUp`. */
   readonly state: string;
   /** The path that led here, e.g. `restart-existing`; null before one was chosen. */
   readonly path: string | null;
   /** Set if the path is `restore-from-snapshot`, but the source is this node's own data. */
   readonly fromOwnData?: true;
-  /** The time that it has been in this state, whatever went on inside of it. */
+  /** The time in this state, regardless of changes between its substates. */
   readonly sinceMs: number;
   readonly pid: number;
   readonly version: string;
-  /** The sum of the delays of this process's event loop. Absent in reports of earlier versions. */
+  /** The total event loop delay of this process. Absent in reports of earlier versions. */
   readonly loopDelayMs?: number;
 }
 
@@ -94,7 +95,7 @@ interface EtcdReport {
   /** Present once unreadable data has been checked. */
   readonly check?: DataCheck;
   readonly log: LogReport | null;
-  /** Alarms that are raised in the cluster, e.g. `nospace`; null while it does not answer. */
+  /** The cluster's active alarms, e.g. `nospace`. Null while etcd does not answer. */
   readonly alarms: readonly string[] | null;
   /** The members that the data on disk lists. Present only while etcd itself lists none. */
   readonly membersInData?: readonly Pick<MemberReport, 'id' | 'name' | 'peerUrl'>[];
@@ -143,11 +144,11 @@ export interface RoomReport {
   readonly quotaBytes: number;
 }
 
-/** The state of a member's data while there is no quorum; null where it is not known. */
+/** The state of a member's log while there is no quorum. Unknown values are null. */
 export interface LogReport {
   /**
-   * Term and index of the last entry of its log, committed or not. While its etcd runs: its current
-   * term, and the last entry that it knows to be committed.
+   * The term and index of the last log entry, committed or not. While etcd runs, these are its
+   * current term and the last entry that it knows to be committed.
    */
   readonly term: number;
   readonly index: number;
@@ -156,48 +157,48 @@ export interface LogReport {
   readonly isOlder: boolean;
 }
 
-/** The state of quorum, as a read through this node's own etcd shows it. */
+/** The state of quorum, according to a read through this node's own etcd. */
 interface QuorumReport {
   readonly state: 'held' | 'lost' | 'unknown';
   readonly sinceMs: number | null;
-  /** The nodes that say that the cluster has quorum, by name, while our own etcd has none. */
+  /** The names of the nodes that report quorum while this node's etcd has none. */
   readonly witnesses: readonly string[];
 }
 
 interface ClusterReport {
   readonly id: ClusterId | null;
   readonly lineage: string | null;
-  /** The number of voters that it was made for, or has reached since. */
+  /** The number of voters that the cluster was created with, or has reached since. */
   readonly requiredSize: number;
-  /** The number that an operator wants; absent once it is reached. */
+  /** The size that an operator requested. Absent once it is reached. */
   readonly wantedSize?: number;
-  /** The members by name while they restart by an operator's order; absent else. */
+  /** The progress of a rolling restart that an operator requested. Absent if there is none. */
   readonly restarts?: RestartReport;
-  /** The cluster that took the place of this one, where the data here is older; else null. */
+  /** The cluster that has replaced the one that the local data belongs to, or null. */
   readonly successor: Successor | null;
 }
 
 export interface RestartReport {
-  /** The number of the latest order that this node has heard of. */
+  /** The number of the latest request that this node knows of. */
   readonly edition: number;
-  /** Those that run as ordered, and those that are left. */
+  /** The members that run with the requested settings (`done`), and the remaining ones (`left`). */
   readonly done: readonly string[];
   readonly left: readonly string[];
-  /** Those whose etcd does not start with the settings ordered. */
+  /** The members whose etcd fails to start with the requested settings. */
   readonly refusedBy: readonly string[];
   /** One message for each of those members, with the cause. Absent if there are none. */
   readonly fallbacks?: readonly string[];
   /** How to retry or withdraw the request. Present together with `fallbacks`. */
   readonly advice?: string;
-  /** A sentence on what keeps this node from going on; absent where nothing does. */
+  /** What blocks this node from continuing. Absent if nothing does. */
   readonly obstacle?: string;
 }
 
-/** A person's word that e2d changes nothing in the cluster for now. */
+/** An operator's request that e2d make no changes to the cluster for now. */
 export interface PauseReport extends Pause {
-  /** The time until it ends by itself; null where that is not known. */
+  /** The time until the pause expires, or null if that is unknown. */
   readonly leftMs: number | null;
-  /** It never ends by itself. */
+  /** The pause never expires. */
   readonly isEndless?: true;
 }
 
@@ -209,17 +210,17 @@ export interface MemberReport {
   readonly clientUrl: string | null;
   readonly learner: boolean;
   readonly leader: boolean;
-  /** `unhealthy` does not answer; `leaderless` answers, and knows no leader. */
+  /** `unhealthy` means it does not answer. `leaderless` means it answers but knows no leader. */
   readonly health: 'healthy' | 'leaderless' | 'unhealthy' | 'unknown';
-  /** The time since it answered no question of this node; null while it answers. */
+  /** How long it has been unreachable from this node. Null while it answers. */
   readonly silentMs: number | null;
   /** Raft entries behind the leader. */
   readonly lagEntries: number | null;
   readonly revision: number | null;
   readonly dbSizeBytes: number | null;
-  /** The part of it that is in use. Absent in reports of earlier versions. */
+  /** The part of `dbSizeBytes` that is in use. Absent in reports of earlier versions. */
   readonly dbInUseBytes?: number | null;
-  /** Absent where it is not known. */
+  /** Absent if unknown. */
   readonly zone?: string;
 }
 
@@ -250,53 +251,53 @@ export interface PeerReport {
 }
 
 export interface CertificateReport {
-  /** `ca`, `server`, `peer`, `client`, and `peer-ca` where that is a different authority. */
+  /** `ca`, `server`, `peer`, `client`, or `peer-ca` if the members have a separate CA. */
   readonly role: string;
   readonly path: string;
   readonly subject: string;
-  /** UTC: when the first of the file's certificates runs out. */
+  /** When the first certificate in the file expires, in UTC. */
   readonly notAfter: string;
-  /** The time left, by this node's wall clock; negative once it has run out. */
+  /** The time left, by this node's wall clock. Negative once it has expired. */
   readonly leftMs: number;
 }
 
 /**
- * The state of the cluster's snapshots. They are the work of the node beside the leader: what the
- * other nodes report of them is old.
+ * The state of the cluster's snapshots. The leader's node takes them, so what the other nodes
+ * report may be out of date.
  */
 export interface SnapshotReport {
-  /** The URL of the store, without secrets; null where it is not known. */
+  /** The backup store's URL without secrets, or null if it is unknown. */
   readonly storeUrl: string | null;
   readonly state: 'idle' | 'resting' | 'taking' | 'taken' | 'thinning' | 'failing';
   readonly last: LastSnapshotReport | null;
-  /** Attempts that failed, one after the other, and the latest of their sentences. */
+  /** The number of consecutive failed attempts. `fault` is the latest error message. */
   readonly failures: number;
   readonly fault: string | null;
   readonly retention: RetentionReport | null;
   readonly proof: ProofReport | null;
-  /** A sentence on why the latest attempt at a proof failed; it says nothing about the snapshot. */
+  /** Why the last restore test could not be completed. This says nothing about the snapshot. */
   readonly proofFault: string | null;
   /**
-   * The time between two snapshots, a longer one while changes are stored; absent in reports of
+   * The time between snapshots, which is longer with continuous backup. Absent in reports of
    * earlier versions.
    */
   readonly intervalMs?: number;
-  /** The age at which the latest proof must be followed by a new one; null: no automatic proofs. */
+  /** The age at which a restore test must be repeated. Null if automatic tests are off. */
   readonly verifyIntervalMs: number | null;
-  /** True when the latest proof is older than twice that. */
+  /** True if the last restore test is older than twice that interval. */
   readonly proofOverdue: boolean;
   /**
-   * The time since the cluster's newest snapshot in the store was taken, whoever took it; the next
-   * field is the same for the newest one that is proven. Null where there is none; absent until
-   * this node has read the store, and in reports of earlier versions.
+   * The age of the cluster's newest snapshot in the backup store, whichever node took it.
+   * `provenAgeMs` is the age of the newest restore-tested one. Each is null if there is none. Both
+   * are absent until this node has read the backup store, and in reports of earlier versions.
    */
   readonly newestAgeMs?: number | null;
   readonly provenAgeMs?: number | null;
-  /** The time since this node last read the store. */
+  /** The time since this node last read the backup store. */
   readonly storeReadMs?: number;
-  /** The last revision whose changes it then had; absent where no changes are stored. */
+  /** The last revision in the change log at that time. Absent if no changes are stored. */
   readonly storedRevision?: number;
-  /** Absent where this node does not store changes. */
+  /** Absent if this node does not write the change log. */
   readonly changes?: ChangesReport;
   /** Reported by every node. Absent in reports of earlier versions. */
   readonly health?: BackupHealthReport;
@@ -316,23 +317,23 @@ export interface BackupHealthReport {
   readonly checkedAgoMs: number;
 }
 
-/** The changes since the newest snapshot, as the node that stores them knows them. */
+/** The change log since the newest snapshot, as seen by the node that writes it. */
 export interface ChangesReport {
-  /** The last revision in the store; null before the first. */
+  /** The last revision in the backup store. Null before the first upload. */
   readonly revision: number | null;
   /** The same as `health.behindMs`, or 0 while that is unknown. */
   readonly behindMs: number;
   readonly failures: number;
   readonly fault: string | null;
-  /** A clause on why changes cannot be stored until the next snapshot; null while they can. */
+  /** Why the change log cannot continue until the next snapshot, as a clause. Null while it can. */
   readonly ended: string | null;
-  /** The time of the oldest moment that changes lead to; null while it is not known. */
+  /** The earliest point in time that can be restored from changes. Null while it is unknown. */
   readonly reachableFrom: string | null;
-  /** What this node would send to the store in a month, at the rate of the last hour. */
+  /** What this node would send to the backup store in a month, at the rate of the last hour. */
   readonly monthly: { readonly requests: number; readonly bytes: number };
 }
 
-/** The ages of the cluster's snapshots, by the store itself; empty until it was read. */
+/** The ages of the cluster's snapshots according to the backup store. Empty until it is read. */
 export type StoreAges = Pick<
   SnapshotReport,
   'newestAgeMs' | 'provenAgeMs' | 'storeReadMs' | 'storedRevision'
@@ -342,14 +343,14 @@ export interface LastSnapshotReport {
   readonly id: string;
   readonly revision: number;
   readonly storedBytes: number;
-  /** The time since it was taken, or was last found to hold all that there is. */
+  /** The time since it was taken, or was last found to be up to date. */
   readonly ageMs: number;
 }
 
 export interface RetentionReport {
   readonly kept: number;
   readonly removed: number;
-  /** A sentence on why nothing was removed although something was due; else null. */
+  /** Why nothing was pruned although pruning was due, or null. */
   readonly refusal: string | null;
   readonly ageMs: number;
 }
@@ -358,10 +359,10 @@ export interface ProofReport {
   readonly snapshotId: string;
   readonly outcome: SnapshotProof['outcome'];
   readonly sentence: string;
-  /** UTC, by the clock of the node that made it. */
+  /** In UTC, by the clock of the node that ran the restore test. */
   readonly provenAt: string;
   /** By the wall clock of this node. */
   readonly ageMs: number;
-  /** The time from the beginning of the download to an etcd that serves. */
+  /** The time from the start of the download until etcd served. */
   readonly rtoSeconds: number | null;
 }

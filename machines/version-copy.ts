@@ -1,6 +1,8 @@
-/** Says of a snapshot that it holds the keys of a cluster for etcd of another version. */
+/** Marks a snapshot as a copy of a cluster's keys for another etcd version. */
 export interface VersionCopy {
   readonly etcdVersion: string;
-  /** The last revision of that cluster: if it has written on, the copy does not take its place. */
+  /**
+   * The source cluster's last revision. If it has written more since, the copy does not replace it.
+   */
   readonly ofRevision: number;
 }

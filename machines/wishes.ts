@@ -2,7 +2,7 @@ import { declarations, type NodeEffects } from './effects.ts';
 import type { MemberId } from './facts.ts';
 import type { WishNames, WishWording } from './runtime/declare.ts';
 
-/** A change that a shadow would have made. */
+/** A change that a shadow (`--observe`) would have made. */
 export interface Wish {
   /** Completes the sentence "e2d would have ...". */
   readonly words: string;
@@ -10,7 +10,7 @@ export interface Wish {
   readonly removes: MemberId | null;
 }
 
-/** Returns the sentence for a wish and the reason for it. */
+/** Returns the message for a change that a shadow would have made, with its reason. */
 export function wishInWords({ words }: Pick<Wish, 'words'>, because: string): string {
   return `e2d would have ${words}: ${because}${because.endsWith('?') ? '' : '.'}`;
 }

@@ -5,11 +5,11 @@ export interface Survivor {
   readonly name: string;
   readonly isOwn: boolean;
   readonly clientUrl: string;
-  /** The cluster that its node says it is of; null where that is not known. */
+  /** The cluster id that its node reports, or null if it is unknown. */
   readonly clusterId: string | null;
-  /** False only where it is known to have no data. */
+  /** False only if it is known to have no data. */
   readonly hasData: boolean;
-  /** Null where nothing is known of its data; `problem` then says why. */
+  /** Null if nothing is known about its data. `problem` then says why. */
   readonly status: SurvivorStatus | null;
   readonly problem: string | null;
   /**
@@ -23,31 +23,33 @@ export interface Survivor {
 export interface SurvivorStatus {
   readonly clusterId: string;
   readonly raftTerm: number;
-  /** The last entry that was applied; at rest, the last of all. */
+  /** The last applied entry or, if `isAtRest`, the last entry in the log. */
   readonly index: number;
   readonly revision: number | null;
   readonly dbSizeBytes: number | null;
-  /** True when its files tell this: its etcd was started without quorum, and serves nobody. */
+  /**
+   * True if this status was read from disk, because etcd started without quorum and does not serve.
+   */
   readonly isAtRest: boolean;
   /** True for an older copy, which lacks entries that its member once had. */
   readonly isOlder?: boolean;
-  /** True for a member without a vote: it may have received only a part of the data. */
+  /** True for a learner, which may have received only part of the data. */
   readonly isLearner?: boolean;
 }
 
-/** A snapshot of the store, as far as its record tells; null where it does not. */
+/** A snapshot in the backup store. Fields that its record does not provide are null. */
 export interface StoredSource {
   readonly id: string;
   readonly lineage: string | null;
   readonly revision: number | null;
   readonly raftTerm: number | null;
   readonly raftIndex: number | null;
-  /** The number of its history within the lineage: see the record. */
+  /** The number of its history within the lineage. See `SnapshotRecord.ordinal`. */
   readonly ordinal: number;
   readonly ageMs: number;
   readonly storedBytes: number;
   readonly proof: 'proven' | 'inconclusive' | 'failed' | 'none';
-  /** A sentence on why it cannot be restored here; null when it can. */
+  /** Why it cannot be restored on this node, or null if it can. */
   readonly obstacle: string | null;
 }
 
@@ -55,57 +57,60 @@ export type Source =
   | { readonly kind: 'survivor'; readonly survivor: Survivor }
   | { readonly kind: 'snapshot'; readonly snapshot: StoredSource };
 
-/** Revisions, both included. */
+/** An inclusive range of revisions. */
 export interface RevisionRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** A source, and what would be lost with it. */
+/** A source, and what would be lost by recovering from it. */
 export interface RankedSource {
   readonly source: Source;
   readonly revision: number | null;
-  /** The known revisions that it lacks; null for none, or where the two cannot be compared. */
+  /**
+   * The known revisions that it lacks. Null if it lacks none, or if revisions are not comparable.
+   */
   readonly lost: RevisionRange | null;
-  /** A sentence on why it is not proposed; null for a source that could be. */
+  /** Why it is not proposed. Null for a source that could be. */
   readonly unfit: string | null;
 }
 
 export interface RankedSources {
-  /** The most complete first; those that are not proposed at the end. */
+  /** The most complete source first. Sources that are not proposed come last. */
   readonly sources: readonly RankedSource[];
-  /** Null: nothing is left that could be proposed, or more may be left than is known. */
+  /** Null if no source can be proposed, or if a survivor may have more data than is known. */
   readonly best: RankedSource | null;
-  /** The survivors with data of the cluster of which nobody knows how far it has come. */
+  /** The survivors that have data of this cluster, but whose revision is unknown. */
   readonly unfathomed: readonly Survivor[];
   readonly lineage: string;
-  /** The highest revision of it that is known to exist. */
+  /** The highest revision of the lineage that is known to exist. */
   readonly highest: number;
 }
 
 export interface Remains {
   readonly survivors: readonly Survivor[];
   readonly snapshots: readonly StoredSource[];
-  /** Of the cluster that lost its quorum. */
+  /** The id of the cluster that lost its quorum. */
   readonly clusterId: string | null;
   readonly lineage: string;
-  /** The lineage that this one came of; absent where none is known. */
+  /** The lineage that this one was restored from. Absent if none is known. */
   readonly parentLineage?: string;
-  /** The highest revision that it had reached, by what is known of the store. */
+  /** The highest revision that the cluster had reached, according to the backup store. */
   readonly reached?: number;
 }
 
 /**
- * S15: ranks the sources that the cluster can be rebuilt from, the most complete first. Within a
- * lineage revisions form one line, and only committed entries have one: a source with a higher
- * revision holds all that one with a lower revision holds. A raft term is no such measure, for a
- * member may know of a later term and lack what came before it. Term and index, in this order,
- * decide between sources of the same revision.
+ * S15: ranks the sources from which the cluster can be rebuilt, the most complete first.
  *
- * Where every survivor is at rest, their logs are compared to the last entry, committed or not, and
- * so as raft does: by the term of that entry, then by its index.
+ * Within a lineage, revisions form a single sequence, and only committed entries have one. A source
+ * with a higher revision therefore contains everything in a source with a lower one. The raft term
+ * does not show this, because a member may know of a later term and still lack earlier entries.
+ * Term and then index only break ties between sources with the same revision.
  *
- * S1: a survivor that does not tell how far it has come may have the most: nothing is proposed.
+ * If no survivor is serving, the logs are compared by their last entry, committed or not. As in
+ * raft, the term of that entry decides first, and then its index.
+ *
+ * S1: a survivor whose revision is unknown may have the most data, so nothing is proposed.
  */
 export function rankSources(remains: Remains): RankedSources {
   const { survivors, snapshots } = remains;
@@ -123,7 +128,7 @@ export function rankSources(remains: Remains): RankedSources {
   const fit = judged.filter(({ unfit }) => unfit === null);
   const [first] = mostCompleteFirst(fit);
   const highest = first === undefined ? 0 : (revisionOf(first.source) ?? 0);
-  // The files of a member at rest may say less than its log holds.
+  // The files of a member that is not serving may show a lower revision than its log contains.
   const reached = Math.max(highest, remains.reached ?? 0);
   const known = judged.map(({ source, unfit }): RankedSource => {
     const most = isAtRest({ source }) && !isSalvaged(source) ? highest : reached;
@@ -157,7 +162,9 @@ function mostCompleteFirst<T extends Ranked>(fit: readonly T[]): readonly T[] {
   return better === undefined ? byLog : [better, ...byLog.filter((one) => one !== better)];
 }
 
-/** Returns the revisions of the lineage that a source lacks; null for none, or if not known. */
+/**
+ * Returns the revisions of the lineage that a source lacks. Null if none, or if that is unknown.
+ */
 export function lossOf(
   source: Source,
   { lineage, highest }: Pick<RankedSources, 'lineage' | 'highest'>,
@@ -168,8 +175,8 @@ export function lossOf(
 }
 
 /**
- * Returns the lineage whose snapshots are proposed: a cluster that was lost before it had one, and
- * of which no member has the data, goes back to those of the lineage before it.
+ * Returns the lineage whose snapshots are proposed. If the cluster was lost before its first
+ * snapshot and no member has its data, that is the parent lineage.
  */
 function lineageOfSnapshots({ lineage, parentLineage, ...remains }: Remains): string {
   const { survivors, snapshots, clusterId } = remains;
@@ -196,7 +203,7 @@ function flawOfData(
     return `it is of cluster ${status.clusterId}`;
   }
   if (damage === 'unexplained') return 'etcd rejects it, although its files are readable';
-  // A cluster that has served has a record of itself, at the least.
+  // A cluster that has served has written at least its cluster record.
   if (status.revision !== null && status.revision <= 1) return 'it has no data yet';
   return status.isLearner ? 'it is a learner, and may have only a part of the data' : null;
 }
@@ -265,8 +272,8 @@ function rankOfLog(source: Source): readonly number[] {
 }
 
 /**
- * Ranks sources that are equal otherwise: first the one that needs no other machine, and data
- * before a copy of it. Data from a damaged disk comes last, because no checksum covers its keys.
+ * Breaks ties between sources. Local data comes first, then another node's data, then a snapshot.
+ * Data from a damaged disk comes last, because no checksum covers its keys.
  */
 function nearness(source: Source): number {
   if (source.kind === 'snapshot') return 0;

@@ -9,9 +9,9 @@ export interface KnownHere {
 }
 
 /**
- * S15: returns the cluster that took the place of the one that this node's data is of: an older
- * disk tells only of the cluster that it was in. The machine remembers which one it was in last,
- * and nodes with later data say so, or have said so. Null where none is known.
+ * S15: returns the cluster that replaced the one that this node's data belongs to, or null if none
+ * is known. An old disk knows only its own cluster. But the machine remembers which cluster it was
+ * in last, and peers with newer data announce theirs, or did so earlier.
  */
 export function successorKnown({ identity, data, peers }: KnownHere): Successor | null {
   const own = descentOf(identity);

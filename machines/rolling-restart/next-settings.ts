@@ -4,14 +4,14 @@ import type { VersionCopy } from '../version-copy.ts';
 
 const none: EtcdSettings = { flags: {} };
 
-/** Raft's time-outs in milliseconds, as etcd has them by itself. */
+/** etcd's default raft timeouts, in milliseconds. */
 const timeouts = { 'heartbeat-interval': 100, 'election-timeout': 1_000 } as const;
 
 /**
- * Returns the settings that every member is to run with next. Members restart one after the other,
- * and the heartbeats of those that are first must suit those that are last: so election time-outs
- * are raised everywhere before heartbeats, and lowered after them. Versions of etcd that cannot
- * live with one another are kept apart by those between.
+ * Returns the settings that every member should run with next. Members restart one at a time, so
+ * the heartbeat of those that restart first must suit those that restart last. The election timeout
+ * is therefore raised everywhere before the heartbeat interval, and lowered after it. Incompatible
+ * etcd versions are kept apart by intermediate versions.
  */
 export function nextSettings({
   settings = none,
@@ -37,7 +37,7 @@ export function nextSettings({
   return { ...wanted, flags: inOrder(flags) };
 }
 
-/** Returns the settings that were ordered last, whether or not every member has them yet. */
+/** Returns the most recently requested settings, whether or not every member has them yet. */
 export function settingsOrdered({
   settings = none,
   wantedSettings = settings,
@@ -46,9 +46,9 @@ export function settingsOrdered({
 }
 
 /**
- * Returns the settings of before as a restored cluster is to have them: as an order, for its etcd
- * may be another one by now that does not take them, and then goes on without. Where it was
- * restored for a version of etcd, it begins with that.
+ * Returns the settings for a restored cluster. The previous flags become a request, because the
+ * etcd version may have changed and reject them. etcd then runs without them. A cluster that was
+ * restored for a specific etcd version starts with that version.
  */
 export function settingsAnew(
   before: Pick<EtcdSettings, 'flags'> | undefined,
@@ -62,13 +62,13 @@ export function settingsAnew(
   };
 }
 
-/** Returns the time-outs of raft that an etcd with these settings has, in milliseconds. */
+/** Returns the raft timeouts of an etcd with these settings, in milliseconds. */
 export function timeoutsIn({ flags }: EtcdSettings) {
   const of = (flag: keyof typeof timeouts) => Number(flags[flag] ?? timeouts[flag]);
   return { heartbeat: of('heartbeat-interval'), election: of('election-timeout') };
 }
 
-/** Returns the versions of etcd that a member may have been told to run: the former one first. */
+/** Returns the etcd versions that a member may have been asked to run, the previous one first. */
 export function versionsOrdered(
   orders: Pick<ClusterOrders, 'settings' | 'wantedSettings'> | null,
 ): readonly string[] {
@@ -77,17 +77,17 @@ export function versionsOrdered(
   return [settings.version, version].filter((one) => one !== undefined);
 }
 
-/** Returns the flags in the order of their names, so that equal ones look alike everywhere. */
+/** Sorts the flags by name, so that equal flags serialize identically on every node. */
 export function inOrder(flags: EtcdSettings['flags']): EtcdSettings['flags'] {
   return Object.fromEntries(Object.entries(flags).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** The mark of an etcd that was started without any shared settings. */
+/** The mark of an etcd that was started without any cluster-wide settings. */
 export const unmarked = '0';
 
 /**
- * Returns a mark of the settings that a member's etcd is started with. Another mark means that it
- * has to restart: for other flags, or because an operator wants it to.
+ * Returns a short hash (mark) of the settings that a member's etcd starts with. A different mark
+ * means that it must restart, either for new settings or because an operator requested a restart.
  */
 export function markOf(settings: EtcdSettings, memberId: string | null): string {
   const { flags, version, restarts = {} } = settings;

@@ -1,7 +1,9 @@
 import type { EtcdSettings } from '../cluster-orders.ts';
 import { timeoutsIn } from './next-settings.ts';
 
-/** S25: the database needs room under a quota: at it etcd refuses every write, and every order. */
+/**
+ * S25: the quota must leave free space. At the quota, etcd rejects all writes, even e2d's requests.
+ */
 export function refuseQuota(quota: string, databaseBytes: number): string | null {
   const neededBytes = Math.ceil(databaseBytes * 1.25);
   if (Number(quota) > neededBytes) return null;
@@ -10,10 +12,10 @@ export function refuseQuota(quota: string, databaseBytes: number): string | null
     : "etcd's --quota-backend-bytes is a number of bytes";
 }
 
-/** Flags that can only be right for one machine. */
+/** Flags whose value is specific to one machine. */
 const ofOneMachine = ['listen-metrics-urls', 'host-whitelist', 'cors'];
 
-/** The least that e2d itself needs, or no later order could be given, and heard of. */
+/** The minimum values that e2d needs. Below them, no later request could be written or received. */
 const least: EtcdSettings['flags'] = {
   'max-request-bytes': '262144',
   'max-txn-ops': '64',
@@ -21,8 +23,8 @@ const least: EtcdSettings['flags'] = {
 };
 
 /**
- * Says why the etcd of all members cannot run with these flags; null where nothing speaks against
- * them. Whether etcd knows a flag, only etcd can tell.
+ * Returns why these flags cannot be used on all members, or null if nothing forbids them. Only etcd
+ * itself can tell whether it knows a flag.
  */
 export function refuseSettings(flags: EtcdSettings['flags']): string | null {
   const own = ofOneMachine.find((flag) => flag in flags);

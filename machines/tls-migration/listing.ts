@@ -3,21 +3,21 @@ import { isSameAddress } from '../quorum.ts';
 import { type MemberProgress, progressOf, progressSentence } from './progress.ts';
 
 /**
- * The state of the migration to TLS, as the member list last showed it. A node that starts cannot
- * ask its own etcd, and must know by which scheme the others look for it.
+ * The state of the TLS migration, as the member list last showed it. A starting node cannot ask its
+ * own etcd, but must know which scheme the other members use to reach it.
  */
 export interface TlsListing {
   readonly ownPeerUrls: readonly string[];
   readonly others: readonly (MemberProgress & {
-    /** Absent in what an earlier version wrote. */
+    /** Absent in files that an earlier version wrote. */
     readonly clientUrls?: readonly string[];
   })[];
 }
 
 /**
- * Returns the listing to remember for the next start. Of this member's peer URLs it has only those
- * that are listed now and will still be listed after a change, so that it is true whether or not
- * the change succeeds. Null where no migration is under way.
+ * Returns the listing to save for the next start, or null if no migration is in progress. It keeps
+ * only those of this member's peer URLs that are listed both now and after the next change, so it
+ * is correct whether or not that change succeeds.
  */
 export function listingOf(
   own: Member,
@@ -34,7 +34,9 @@ export function listingOf(
   };
 }
 
-/** Tells whether a member is listed at its own address, but by other schemes than it wants. */
+/**
+ * Tells whether a member is listed at its own address, but with other schemes than it should be.
+ */
 export function isListedOtherwise(
   { peerUrls }: Pick<Member, 'peerUrls'>,
   wanted: readonly string[],
@@ -43,7 +45,7 @@ export function isListedOtherwise(
   return isHere && !hasSameUrls(peerUrls, wanted);
 }
 
-/** Compares URLs as sets; the scheme of a URL may be written in capitals. */
+/** Compares lists of URLs, ignoring their order and the case of the scheme. */
 export function hasSameUrls(a: readonly string[], b: readonly string[]): boolean {
   const written = (urls: readonly string[]) =>
     urls.map((url) => url.replace(/^https?:/i, (scheme) => scheme.toLowerCase())).toSorted();

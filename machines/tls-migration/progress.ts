@@ -2,23 +2,23 @@ import type { Member } from '../facts.ts';
 import { isSecure } from '../schemes.ts';
 
 /**
- * A member's progress from plain HTTP to TLS, as the member list itself shows it:
- * - `plain`: others reach it in plain only, and nobody knows whether it could reach them over TLS
- * - `prepared`: it can talk TLS to others, who will find it by either scheme; it listens in plain
- * - `switched`: the same, but it listens to members over TLS
- * - `done`: others reach it over TLS only
+ * A member's progress from plain HTTP to TLS, as the member list shows it:
+ * - `plain`: it is reachable only over HTTP, and it is unknown whether it can connect over TLS
+ * - `prepared`: it can connect over TLS and is listed with both schemes, but listens over HTTP
+ * - `switched`: the same, but it listens for members over TLS
+ * - `done`: it is reachable only over TLS
  */
 export type TlsProgress = 'plain' | 'prepared' | 'switched' | 'done';
 
 export interface MemberProgress {
-  /** The member's name; its id where it has none yet. */
+  /** The member's name, or its id if it has no name yet. */
   readonly name: string;
   readonly standing: TlsProgress;
 }
 
 /**
- * Reads a member's progress from its URLs. Its client URLs also show how it listens to members:
- * both kinds of URL come from the same start of its etcd.
+ * Derives a member's progress from its URLs. Its client URLs also show how it listens for members,
+ * because both kinds of URL are set by the same start of etcd.
  */
 export function progressOf({ id, name, peerUrls, clientUrls }: Member): MemberProgress {
   return { name: name || id, standing: standing() };
@@ -39,7 +39,7 @@ const words: Readonly<Record<TlsProgress, string>> = {
   done: 'done',
 };
 
-/** Where a cluster is on its way to TLS, and what to do next; null where all members are alike. */
+/** Describes the progress of the TLS migration and its next step. Null if none is in progress. */
 export function progressSentence(members: readonly MemberProgress[]): string | null {
   const found = steps.flatMap((step) => {
     const names = members.filter(({ standing }) => standing === step).map(({ name }) => name);
@@ -51,12 +51,14 @@ export function progressSentence(members: readonly MemberProgress[]): string | n
   return `TLS migration: ${told.join('; ')}. ${nextStep(least)}`;
 }
 
-/** At either end of the way every member is reached by one scheme only. */
+/** Before and after the migration, every member uses a single scheme. */
 function isEnd(step: TlsProgress): boolean {
   return step === 'plain' || step === 'done';
 }
 
-/** Tells the next step, for the members that are least far: the others wait for them. */
+/**
+ * Returns the next step for the members that are furthest behind, because the others wait for them.
+ */
 function nextStep({ step, names }: { step: TlsProgress; names: readonly string[] }): string {
   const who = names.join(', ');
   switch (step) {

@@ -10,15 +10,15 @@ export interface RefusedStep {
   readonly remedy: string;
 }
 
-/** The configuration by which a node is to listen to the other members. */
+/** How a node is configured to listen for the other members. */
 export interface TlsStep {
   readonly peerUrl: string;
   readonly hasTls: boolean;
 }
 
 /**
- * Returns the reason why a node that is a member must not listen as it is configured to: a step
- * from plain HTTP to TLS, or back, would cut it off. Null when it may.
+ * Refuses a member's configuration if the step to or from TLS would cut it off from the cluster.
+ * Returns null if the step is safe.
  */
 export function refuseStep(
   { peerUrl, hasTls }: TlsStep,

@@ -1,18 +1,18 @@
 import type { VersionRange } from './hazards.ts';
 
-/** A security advisory on etcd, with the severity that GitHub's database of them gives it. */
+/** An etcd security advisory, with its severity from the GitHub Advisory Database. */
 export interface Advisory {
   readonly id: string;
   readonly severity: 'critical' | 'high' | 'moderate' | 'low';
   readonly versions: readonly VersionRange[];
-  /** A sentence on who may do what. */
+  /** Describes what the vulnerability allows, and to whom. */
   readonly sentence: string;
   readonly source: string;
 }
 
 const published = (id: string) => `https://github.com/etcd-io/etcd/security/advisories/${id}`;
 
-/** The advisories on the versions that e2d runs, the gravest first. */
+/** The advisories for the versions that e2d runs, the most severe first. */
 export const advisories: readonly Advisory[] = [
   {
     id: 'CVE-2021-28235',
@@ -103,11 +103,11 @@ export const advisories: readonly Advisory[] = [
   },
 ];
 
-/** The end of all fixes for a minor version of etcd. */
+/** The date on which a minor version of etcd stopped getting fixes. */
 interface EndOfLife {
   readonly minor: string;
   readonly since: string;
-  /** The minor version to go on with. */
+  /** The minor version to upgrade to. */
   readonly successor: string;
   readonly source: string;
 }

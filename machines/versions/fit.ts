@@ -1,23 +1,23 @@
 import { type Hazard, hazards, type VersionRange } from './hazards.ts';
 
-/** The reason why an etcd must not run where it was about to, and the remedy. */
+/** Why an etcd version must not be started here, and the remedy. */
 export interface Misfit {
   readonly sentence: string;
   readonly remedy: string;
 }
 
-/** The members that an etcd is to run beside. */
+/** The versions in the cluster that an etcd is about to run in. */
 export interface ClusterVersions {
-  /** The version that the whole cluster works by: the lowest that all its members support. */
+  /** The cluster version, which is the lowest version that all members support. */
   readonly cluster: string;
   readonly members: readonly string[];
-  /** The versions that its members may have been told to run; absent where that was not read. */
+  /** The versions that the members may have been asked to run. Absent if they were not read. */
   readonly ordered?: readonly string[];
 }
 
 /**
- * S23, before an etcd is started on data. etcd goes up one minor version at a time, and down none:
- * https://etcd.io/docs/latest/upgrades/upgrading-etcd/
+ * S23: checks a version before etcd starts on existing data. etcd upgrades one minor version at a
+ * time, and never downgrades at startup: https://etcd.io/docs/latest/upgrades/upgrading-etcd/
  */
 export function misfitOnData(own: string, last: string): Misfit | null {
   const step = stepBetween(last, own);
@@ -33,10 +33,11 @@ export function misfitOnData(own: string, last: string): Misfit | null {
 }
 
 /**
- * Returns the version that data counts as of when `own` is to start on it: that of the last etcd
- * that was started there. An older one may follow as long as the cluster of the data works by its
- * version: a newer etcd changes the data only once all members have it, and may never have served.
- * Only 3.4 cannot read what 3.5 writes from the first moment on, where users are enabled.
+ * Returns the version of the data for the purpose of starting version `own` on it. This is normally
+ * the version of the last etcd that was started there. An older etcd may follow while the cluster
+ * version in the data is still its own, because a newer etcd migrates the data only once all
+ * members run it, and may never have served. The exception is 3.4, which cannot read what 3.5
+ * writes from its first start if authentication is enabled.
  */
 export function versionOfData(
   own: string,
@@ -48,8 +49,8 @@ export function versionOfData(
 }
 
 /**
- * S23, before a member that runs is given another version. etcd makes its data that of a newer
- * minor version once all members run it: until then one of them can go back.
+ * S23: checks a version before a running member changes to it. etcd migrates its data to a newer
+ * minor version once all members run that version. Until then, a member can be rolled back.
  */
 export function misfitOfMember(
   own: string,
@@ -60,7 +61,7 @@ export function misfitOfMember(
   return misfitOnData(own, last ?? running);
 }
 
-/** S23, before a cluster is asked to admit an etcd that has no data. */
+/** S23: checks a version before the cluster is asked to admit an etcd without data. */
 export function misfitBeside(own: string, { cluster, members }: ClusterVersions): Misfit | null {
   const step = stepBetween(cluster, own);
   if (step < 0) {
@@ -73,7 +74,7 @@ export function misfitBeside(own: string, { cluster, members }: ClusterVersions)
   return hazardBeside(own, members);
 }
 
-/** S23, for an etcd that is a member already: only the known hazards are checked. */
+/** S23: checks the version of an existing member. Only the known hazards apply. */
 export function hazardBeside(own: string, members: readonly string[]): Misfit | null {
   for (const member of members) {
     const hazard = hazardBetween(member, own);
@@ -83,16 +84,16 @@ export function hazardBeside(own: string, members: readonly string[]): Misfit | 
 }
 
 /**
- * Returns the version that a cluster works by. Until etcd has heard from every member it says 3.0,
- * which is never true of a cluster with learners: then, and where it was not asked, it is the
- * lowest version of the members that answer.
+ * Returns the cluster version. etcd reports 3.0 until it has heard from every member, which is
+ * never the real version of a cluster that supports learners. In that case, or if etcd was not
+ * asked, the result is the lowest version among the members that answered.
  */
 export function clusterVersionOf(members: readonly string[], told = '3.0'): string {
   if (minorOf(told) !== '3.0') return told;
   return [...members].sort(compare)[0] ?? told;
 }
 
-/** `3.6` of `3.6.14`. */
+/** Returns `3.6` for `3.6.14`. */
 export function minorOf(version: string): string {
   const [major, minor] = numbersOf(version);
   return `${major}.${minor}`;
@@ -110,7 +111,7 @@ function told({ sentence, remedy }: Hazard, what: string): Misfit {
   return { sentence: `${what}: ${sentence}`, remedy };
 }
 
-/** Returns the known hazard when one version follows the other, or runs beside it; or null. */
+/** Returns the known hazard when one version follows the other or runs alongside it, or null. */
 export function hazardBetween(from: string, to: string): Hazard | null {
   const isBetween = (hazard: Hazard) =>
     hazard.operation === 'upgrade' && isIn(from, hazard.from) && isIn(to, hazard.to);
@@ -122,14 +123,14 @@ export function isIn(version: string, { since, before }: VersionRange): boolean 
 }
 
 /**
- * Tells whether etcd can take the data of a running cluster from one version to the other, a minor
- * version down: https://etcd.io/docs/latest/downgrades/downgrading-etcd/
+ * Tells whether etcd supports downgrading a running cluster between these versions, which must be
+ * one minor version apart: https://etcd.io/docs/latest/downgrades/downgrading-etcd/
  */
 export function hasDowngrade(from: string, to: string): boolean {
   return stepBetween(from, to) === -1 && compare(from, '3.6.0') >= 0;
 }
 
-/** Minor versions from one to the other; a major one is more than etcd ever goes at once. */
+/** Returns the distance in minor versions. A major version counts as more than any allowed step. */
 export function stepBetween(from: string, to: string): number {
   const [[fromMajor, fromMinor], [toMajor, toMinor]] = [numbersOf(from), numbersOf(to)];
   return fromMajor === toMajor ? toMinor - fromMinor : 100 * (toMajor - fromMajor);

@@ -1,41 +1,44 @@
-/** The day up to which etcd's release notes and advisories were read for the tables here. */
+/** The date up to which etcd's release notes and advisories were reviewed for these tables. */
 export const knownOn = '2026-11-18';
 
-/** From `since` on, and before `before`, which is mended. */
+/** The versions from `since` up to, but not including, `before`, which has the fix. */
 export interface VersionRange {
   readonly since: string;
   readonly before: string;
 }
 
-/** Something known of versions of etcd, with the sources for it. */
+/** A known problem of some etcd versions, with its sources. */
 interface Known {
-  /** A sentence on what would happen. */
+  /** Describes what would happen. */
   readonly sentence: string;
   readonly remedy: string;
   readonly sources: readonly string[];
 }
 
-/** The work on a cluster in which a hazard shows; `running` is what etcd does all the time. */
+/** The operation during which a hazard occurs. `running` means normal operation. */
 export type Operation = 'running' | 'defragmentation' | 'learner' | 'membership' | 'rebuild';
 
 /**
- * The way in which e2d lives with a hazard: it refuses the work while that would do harm, it takes
- * another way to the same end, or it can only warn. `notes` is for a bug that clients can avoid and
- * that no version e2d installs has fixed: the preflight mentions it, but `e2d etcd check` passes.
+ * How e2d handles a hazard:
+ * - `blocks`: it refuses the operation while that would do harm.
+ * - `detours`: it reaches the same result in another way.
+ * - `warns`: it can only warn.
+ * - `notes`: clients can avoid the bug, and no version that e2d installs has fixed it. The
+ * preflight mentions it, but `e2d etcd check` passes.
  */
 type Answer = 'blocks' | 'detours' | 'warns' | 'notes';
 
-/** A known problem when one version of etcd follows another, or runs beside it. */
+/** A known problem when one etcd version follows another, or runs alongside it. */
 export interface UpgradeHazard extends Known {
   readonly operation: 'upgrade';
   readonly answer: Answer;
   /** The versions of the etcd that last ran on the data, or runs in another member. */
   readonly from: VersionRange;
-  /** The versions of the etcd that is to run. */
+  /** The versions of the etcd that is about to run. */
   readonly to: VersionRange;
 }
 
-/** A known problem of some work with certain versions of etcd, whatever ran before. */
+/** A known problem of an operation on certain etcd versions, regardless of what ran before. */
 export interface OperationHazard extends Known {
   readonly operation: Operation;
   readonly answer: Answer;
@@ -47,7 +50,7 @@ export type Hazard = UpgradeHazard | OperationHazard;
 const issue = (number: number) => `https://github.com/etcd-io/etcd/issues/${number}`;
 const change = (number: number) => `https://github.com/etcd-io/etcd/pull/${number}`;
 
-/** The known hazards: of those of one operation, the first that applies is reported. */
+/** The known hazards. For each operation, the first one that applies is reported. */
 export const hazards: readonly Hazard[] = [
   {
     operation: 'upgrade',

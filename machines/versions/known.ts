@@ -2,20 +2,20 @@ import { type Advisory, advisories, endsOfLife } from './advisories.ts';
 import { isIn, minorOf } from './fit.ts';
 import { hazards, type Operation, type OperationHazard, type VersionRange } from './hazards.ts';
 
-/** One thing that is known against a version of etcd. */
+/** A known problem of an etcd version. */
 export interface Finding {
   /** The name of an advisory, such as `CVE-2026-33413`; null for a hazard. */
   readonly id: string | null;
   readonly severity: Advisory['severity'] | null;
   readonly sentence: string;
-  /** The version that mends it: a patch level, or a minor version such as `3.5`. */
+  /** The version that fixes it: a patch release, or a minor version such as `3.5`. */
   readonly mendedIn: string;
   readonly sources: readonly string[];
 }
 
 /**
- * Returns what is known against a version: advisories first, then what its users or e2d meet with.
- * What e2d goes around by itself is nothing against it.
+ * Returns the known problems of a version: end of life, then advisories, then bugs that affect
+ * users or e2d. Bugs that e2d works around automatically are left out.
  */
 export function knownAgainst(version: string): readonly Finding[] {
   const told = advisories.flatMap(({ id, severity, sentence, source, versions }) =>
@@ -63,8 +63,8 @@ function mendedBy(version: string, ranges: readonly VersionRange[]): readonly st
 }
 
 /**
- * Returns the nearest version that nothing is known against: the newest patch level of the same
- * minor version, or else of a later one. Null where `newestOf` knows of none.
+ * Returns the nearest version without known problems: the newest patch release of the same minor
+ * version, or else of a later one. Null if `newestOf` knows of none.
  */
 export function soundVersionAfter(
   version: string,
@@ -76,13 +76,13 @@ export function soundVersionAfter(
   return nearest.find(isSound) ?? null;
 }
 
-/** A hazard, and the version among those asked about that it concerns. */
+/** A hazard, and the one of the given versions that it affects. */
 interface Concern {
   readonly hazard: OperationHazard;
   readonly version: string;
 }
 
-/** S23: returns the hazard for which e2d refuses an operation with these versions; or null. */
+/** S23: returns the hazard that makes e2d refuse an operation with these versions, or null. */
 export function blockedBy(operation: Operation, versions: readonly string[]): Concern | null {
   for (const hazard of hazards) {
     if (hazard.operation === 'upgrade' || hazard.operation !== operation) continue;

@@ -1,13 +1,13 @@
 import type { Refusal } from '../rules.ts';
 import { hasDowngrade, hazardBetween, minorOf, misfitOnData, stepBetween } from './fit.ts';
 
-/** The versions of etcd that a cluster passes through, the wanted one last; or why it cannot. */
+/** The etcd versions that a cluster must pass through, ending with the target, or a refusal. */
 export type VersionWay = { readonly versions: readonly string[] } | { readonly refusal: Refusal };
 
 /**
- * S23: returns the way from one version of etcd to another, up or down: one minor version after the
- * other, each by way of the patch level that the next one demands. `newestOf` gives the newest
- * patch level of a minor version such as `3.5`, or null where none is known.
+ * S23: returns the upgrade or downgrade path between two etcd versions. It moves one minor version
+ * at a time, through the patch release that the next one requires. `newestOf` returns the newest
+ * patch release of a minor version such as `3.5`, or null if none is known.
  */
 export function wayBetween(
   from: string,

@@ -1,6 +1,6 @@
 import { isIPv6 as fitsIPv6, isIPv4 } from 'node:net';
 
-/** An address as a person writes it: either part may be missing. The host has no brackets. */
+/** An address as a user writes it. Either part may be missing. The host has no brackets. */
 export interface Address {
   readonly host: string | null;
   readonly port: number | null;
@@ -10,12 +10,12 @@ const hostName =
   /^(?=.{1,253}$)([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.?$/i;
 const numericEnd = /(^|\.)\d+\.?$/;
 
-/** Asks Node.js only where there are two colons: its long pattern is slow to make. */
+/** Calls Node.js only if there are two colons, because its long regex is slow to compile. */
 const isIPv6 = (text: string) => /:.*:/.test(text) && fitsIPv6(text);
 
 /**
- * Reads `host`, `host:port`, `:port`, `[IPv6]`, `[IPv6]:port` or a bare IPv6 address, with or
- * without `http://` or `https://` before it. Undefined when the text is none of them.
+ * Parses `host`, `host:port`, `:port`, `[IPv6]`, `[IPv6]:port` or a bare IPv6 address, with an
+ * optional `http://` or `https://` prefix. Returns undefined for anything else.
  */
 export function parseAddress(text: string): Address | undefined {
   const bare = text
@@ -64,8 +64,7 @@ export function isLoopback(host: string): boolean {
 }
 
 /**
- * Tells whether an IP address is link-local: it works on one link only, and needs a zone to be of
- * use.
+ * Tells whether an IP address is link-local. It then works on one link only, and needs a zone id.
  */
 export function isLinkLocal(host: string): boolean {
   return isIPv4(host) ? host.startsWith('169.254.') : /^fe[89ab]/i.test(host);

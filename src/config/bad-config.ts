@@ -3,10 +3,9 @@ import { shortened } from '../errors/shown.ts';
 import type { Findings, OpenFindings } from './given.ts';
 
 /**
- * Throws one error for everything that was found wrong; returns when nothing was.
- *
- * @throws E2dError `E2D_BAD_CONFIG`, or `E2D_NOT_READY` when the only trouble is something that is
- * not there yet.
+ * Throws a single error that lists all problems, or returns if there are none.
+ * @throws E2dError `E2D_BAD_CONFIG`, or `E2D_NOT_READY` if the only problem is something that does
+ * not exist yet.
  */
 export function refuseUnfit({ problems, warnings, missing }: OpenFindings, help: string): void {
   if (problems.length > 0) throw badConfig({ problems: [...problems, ...missing], warnings }, help);
@@ -17,12 +16,12 @@ export function refuseUnfit({ problems, warnings, missing }: OpenFindings, help:
   });
 }
 
-/** One error for all that is wrong with a configuration or a command line. */
+/** Returns a single error for all problems in a configuration or a command line. */
 export function badConfig({ problems, warnings }: Findings, help: string): E2dError {
   const [only = ''] = problems.map(bounded);
   const told =
     problems.length === 1 ? only : `${problems.length} things are wrong:${list(problems)}`;
-  // What is only a warning may be the cause: a misspelt variable leaves the real one unset.
+  // A warning may explain the problem. For example, a misspelt variable leaves the real one unset.
   const also = warnings.length === 0 ? '' : `\nAlso worth a look:${list(warnings)}`;
   return new E2dError(told + also, {
     code: 'E2D_BAD_CONFIG',
@@ -30,10 +29,10 @@ export function badConfig({ problems, warnings }: Findings, help: string): E2dEr
   });
 }
 
-/** The most sentences that an error lists: nobody corrects more at a time. */
+/** The maximum number of messages in one error. A user cannot fix more at once. */
 const mostShown = 30;
 
-/** Shortens a sentence, which may quote a value of any length. */
+/** Truncates a message, which may quote a value of any length. */
 function bounded(sentence: string): string {
   return shortened(sentence, 1000);
 }

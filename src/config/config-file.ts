@@ -5,20 +5,17 @@ import { findOption, optionNames, optionOf } from './options.ts';
 import { didYouMean } from './suggest.ts';
 import { renamed } from './variables.ts';
 
-/** The most YAML errors to report: one mistake may cause an error on every line. */
+/** The maximum number of YAML errors to report. One mistake may cause an error on every line. */
 const mostErrors = 5;
 /**
- * The longest file to parse, in characters: it has room for a page of text for every option. A
- * parser is slow on input that is made to slow it down.
+ * The maximum file length in characters, enough for a page of text per option. The limit guards
+ * against input that is crafted to slow the parser down.
  */
 const longestFile = 64 * 1024;
 const mostProblems = 20;
 const mostNameLength = 80;
 
-/**
- * Reads the options in a YAML file. Whatever is wrong with it becomes a problem that names the
- * file.
- */
+/** Reads the options from a YAML file. Each error is reported as a problem that names the file. */
 export function fromFile(path: string, yaml: string, findings: OpenFindings): readonly Given[] {
   if (yaml.length > longestFile) {
     findings.problems.push(`${path} is longer than ${longestFile} characters.`);
@@ -26,7 +23,7 @@ export function fromFile(path: string, yaml: string, findings: OpenFindings): re
   }
   const document = parseDocument(yaml, { schema: 'failsafe', prettyErrors: false });
   if (document.errors.length > 0) {
-    // YAML's own messages quote the line, which may hold a secret: only the place is told.
+    // The YAML parser's messages quote the line, which may hold a secret. Report only the position.
     for (const error of document.errors.slice(0, mostErrors)) {
       const line = yaml.slice(0, error.pos[0]).split('\n').length;
       const [, key = ''] = /^([a-z0-9-]+):/.exec(yaml.split('\n')[line - 1] ?? '') ?? [];
@@ -80,9 +77,10 @@ function fromEntry({ path, key, raw }: Entry, findings: OpenFindings): readonly 
 }
 
 /**
- * Returns a value as the text that the option reads: scalars are texts here, for the option decides
- * what `007`, `yes` or `1e3` is, not YAML. Null for what is neither that nor a list that it takes.
- * Every short command reads a configuration, and need not load a schema library for that.
+ * Returns a value as the string that the option parses, or null if it is neither a scalar nor a
+ * list that the option accepts. Scalars stay strings, so that the option and not YAML decides what
+ * `007`, `yes` or `1e3` means. No schema library is used, because every short command reads the
+ * configuration and would have to load it.
  */
 function asText(raw: unknown, joinedBy: string | undefined): string | null {
   if (typeof raw === 'string') return raw;

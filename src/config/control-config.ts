@@ -16,8 +16,8 @@ export interface ControlRequest
 }
 
 /**
- * Decides at which address other machines may control this node. Null when they may not, or when
- * something is wrong, which is then among the findings.
+ * Decides the listen address of the remote admin API. Returns null if the API is off, or if there
+ * is a problem, which is then added to the findings.
  */
 export async function decideRemoteControl(
   request: ControlRequest,

@@ -1,8 +1,8 @@
 import { Cron } from 'croner';
 
 /**
- * The times of a schedule after `from`, in milliseconds of the epoch, the next one first. In UTC: a
- * clock that is changed twice a year would skip a backup.
+ * Returns the next run times of a schedule after `from`, in epoch milliseconds. The schedule is in
+ * UTC, because a daylight saving change would skip a backup.
  */
 export function timesOf(expression: string, from: Date, count: number): readonly number[] {
   const cron = new Cron(expression, { timezone: 'UTC', mode: '5-part' });
@@ -10,15 +10,17 @@ export function timesOf(expression: string, from: Date, count: number): readonly
 }
 
 const hourMs = 3_600_000;
-/** A whole week of an hourly schedule: it may differ by the hour and by the day. */
+/** An hourly schedule is compared over a whole week, because it may vary by hour and by day. */
 const hoursCompared = 7 * 24;
 
-/** Returns the longest time between two runs; null for what is no schedule, or has no two runs. */
+/**
+ * Returns the longest time between two runs. Null if the schedule is invalid or has no two runs.
+ */
 export function longestGapMs(expression: string): number | null {
   try {
-    // From the beginning of an hour on, that run included.
+    // Starts at the top of an hour, and includes a run at exactly that time.
     const runs = timesOf(expression, new Date(Date.UTC(2026, 0) - 1), 60);
-    // The minutes are the same in every hour that has any: one hour tells what lies between them.
+    // Every active hour has the same minutes, so one hour gives all the gaps within an hour.
     const within = runs.filter((time) => hourOf(time) === hourOf(runs[0] ?? 0));
     const gaps = within.slice(1).map((time, at) => time - (within[at] ?? time));
     let last = within.at(-1);

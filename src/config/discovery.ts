@@ -2,12 +2,12 @@ import type { KubernetesService } from '../../machines/k8s-endpoints/facts.ts';
 import type { Kind } from './kinds.ts';
 
 const pairs = /^[^=,\s]+(=[^,]*)?(,[^=,\s]+(=[^,]*)?)*$/;
-/** Labels that choose something: a namespace alone would choose all that is in it. */
+/** Requires at least one label, because a namespace alone would select everything in it. */
 const selector = new RegExp(`^(?!namespace=[^,]*$)${pairs.source.slice(1)}`);
 const words = /^[^\s,]+(,[^\s,]+)*$/;
 const name = /^[A-Za-z0-9._-]+(:\d+)?$/;
 
-/** The ways to find other nodes, and what each wants to be told. */
+/** The discovery methods, each with the pattern of its argument. */
 const methods = {
   'aws-autoscaling-group': /^$/,
   'ec2-tags': pairs,
@@ -26,21 +26,21 @@ const methods = {
 
 export type DiscoveryName = keyof typeof methods;
 
-/** One way to find other nodes, as `--peer-discovery NAME:ARGUMENT` gives it. */
+/** One discovery method, as given by `--peer-discovery NAME:ARGUMENT`. */
 export interface DiscoveryMethod {
   readonly name: DiscoveryName;
-  /** Empty where the method needs nothing. */
+  /** Empty if the method takes no argument. */
   readonly argument: string;
 }
 
-/** What the second generation of the first e2d called its providers, in any case. */
+/** The provider names from the second generation of the original e2d. They are case-insensitive. */
 const former: Readonly<Record<string, string>> = {
   aws: 'aws-autoscaling-group',
   digitalocean: 'do-tags',
   do: 'do-tags',
 };
 
-/** The ways to find other nodes. A repeated flag names several. */
+/** The value of `--peer-discovery`. Repeating the flag gives several methods. */
 export const discoveryMethods: Kind<readonly DiscoveryMethod[]> = {
   allowed:
     'aws-autoscaling-group, ec2-tags:KEY=VALUE,..., gce-labels:KEY=VALUE,..., ' +
@@ -56,12 +56,12 @@ export const discoveryMethods: Kind<readonly DiscoveryMethod[]> = {
   joinedBy: '\n',
 };
 
-/** Tells whether a name may be a part of a name in DNS, as the names of Kubernetes are. */
+/** Tells whether a name is a valid DNS label, as Kubernetes names must be. */
 export function isDnsLabel(name: string): boolean {
   return /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name);
 }
 
-/** The service by which clients in Kubernetes find the cluster. */
+/** The Kubernetes service through which clients find the cluster. */
 export const kubernetesService: Kind<KubernetesService> = {
   allowed: 'the namespace and the name of a service, such as kube-system/etcd',
   placeholder: 'NAMESPACE/NAME',

@@ -14,12 +14,12 @@ const longestText = 200;
 const parts = /(\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h|d|y)/g;
 
 /**
- * Go's duration syntax (`30s`, `1h30m`, `1.5s`, `500ms`), with days and years of 365 days besides
- * (`7d`, `1y`), in milliseconds; undefined when it is not one.
+ * Parses Go's duration syntax (`30s`, `1h30m`, `1.5s`, `500ms`), extended with days and 365-day
+ * years (`7d`, `1y`). Returns milliseconds, or undefined if the text is invalid.
  */
 export function parseDurationMs(text: string): number | undefined {
   if (text === '0') return 0;
-  // The pattern tries every place to part a row of digits at.
+  // The length is limited because the regex backtracks over every split of a run of digits.
   if (text.length > longestText || !whole.test(text)) return undefined;
   let totalMs = 0;
   for (const [, amount, unit = ''] of text.matchAll(parts)) {
@@ -28,7 +28,7 @@ export function parseDurationMs(text: string): number | undefined {
   return totalMs;
 }
 
-/** Writes a duration in the shortest Go spelling, to the millisecond: `90000` as `1m30s`. */
+/** Formats a duration in the shortest Go syntax, to the millisecond: `90000` becomes `1m30s`. */
 export function formatDuration(durationMs: number): string {
   if (durationMs === 0) return '0s';
   if (durationMs < 1000) return `${Math.round(durationMs)}ms`;

@@ -2,9 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/**
- * The version in e2d's own package.json, which lies above the sources and above the build alike.
- */
+/** Returns the version from e2d's package.json, which is above both the sources and the build. */
 export function e2dVersion(): string {
   let folder = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(folder, 'package.json')) && folder !== dirname(folder)) {
@@ -15,8 +13,8 @@ export function e2dVersion(): string {
   return known && typeof found.version === 'string' ? found.version : 'unknown';
 }
 
-/** Put in by `build.js`; not there when the sources run as they are. */
+/** Injected by `build.js`. It is not defined when the sources run directly. */
 declare const commitOfBuild: string | null;
 
-/** The commit that this e2d was built from; null where that is not known. */
+/** The commit that this e2d was built from, or null if it is unknown. */
 export const e2dCommit = typeof commitOfBuild === 'undefined' ? null : commitOfBuild;

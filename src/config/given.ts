@@ -1,4 +1,4 @@
-/** A value as somebody wrote it, and where: `--name`, `E2D_NAME` or `name in /etc/e2d.yaml`. */
+/** A raw option value and its origin: `--name`, `E2D_NAME` or `name in /etc/e2d.yaml`. */
 export interface Given {
   /** The option's key in its table. */
   readonly option: string;
@@ -6,10 +6,7 @@ export interface Given {
   readonly text: string;
 }
 
-/**
- * The findings about a configuration, as sentences: problems that forbid it, and warnings that are
- * only worth a look.
- */
+/** Messages about a configuration. Problems make it invalid, and warnings do not. */
 export interface Findings {
   readonly problems: readonly string[];
   readonly warnings: readonly string[];
@@ -20,8 +17,8 @@ export interface OpenFindings {
   readonly problems: string[];
   readonly warnings: string[];
   /**
-   * Files, names and addresses that this machine does not have, and may have in a minute: at boot
-   * networks and disks come late.
+   * Files, host names and addresses that do not exist yet but may soon, because networks and disks
+   * come up late at boot.
    */
   readonly missing: string[];
 }

@@ -9,22 +9,22 @@ export interface HostEnvironment {
   readonly env: Environment;
   readonly cwd: string;
   readonly homeDir: string;
-  /** The name of the user that this process runs as, or its number where it has no name. */
+  /** The name of the user that this process runs as, or the uid if the user has no name. */
   readonly userName: string;
   readonly logGoesTo: 'terminal' | 'journal' | 'other';
-  /** The text of a file; throws where it cannot be read. */
+  /** Returns the content of a file, and throws if it cannot be read. */
   readonly readFile: (path: string) => string;
   readonly networkInterfaces: () => NodeJS.Dict<readonly NetworkInterfaceInfo[]>;
-  /** The IP address of a host name; rejects where there is none. */
+  /** Resolves a host name to an IP address, and rejects if it has none. */
   readonly resolveHost: (name: string) => Promise<string>;
 }
 
-/** The most bytes to read of a file: more than any configuration or PEM file has. */
+/** The maximum number of bytes to read. No configuration or PEM file is larger. */
 const mostFileBytes = 1024 * 1024;
 
 /**
- * Reads a file, and throws when it has more than `mostFileBytes`. It does not ask for the size
- * first: a device has no size, and no end.
+ * Reads a file, and throws if it exceeds `mostFileBytes`. It does not check the size first, because
+ * a device has no size and may never end.
  */
 function readSmallFile(path: string): string {
   const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -69,7 +69,7 @@ function ownUserName(): string {
   }
 }
 
-/** Tells whether standard error leads to the journal: systemd names its stream to the process. */
+/** Tells whether stderr goes to the journal. systemd identifies its stream in `JOURNAL_STREAM`. */
 function isJournal(): boolean {
   const { dev, ino } = fstatSync(2);
   return process.env['JOURNAL_STREAM'] === `${dev}:${ino}`;

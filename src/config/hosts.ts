@@ -8,7 +8,7 @@ import type { OptionValues } from './options.ts';
 import type { Origins } from './values.ts';
 import { called } from './values.ts';
 
-/** The options of the three listeners: for clients of etcd, for its peers, and for gossip. */
+/** The options of the three listeners: etcd clients, etcd peers, and gossip. */
 export const listenerNames = ['client-addr', 'peer-addr', 'gossip-addr'] as const;
 export type ListenerName = (typeof listenerNames)[number];
 
@@ -19,15 +19,15 @@ export interface ListenerRequest {
   readonly environment: HostEnvironment;
 }
 
-/** A host as it is advertised (a name stays a name), and the IP address behind it. */
+/** A host as it is advertised (a name is not resolved), and its IP address. */
 export interface Host {
   readonly told: string;
   readonly ip: string;
 }
 
 /**
- * Chooses the host to use wherever an address leaves its host open. Undefined when there is none,
- * which is then among the findings.
+ * Chooses the host for addresses that do not specify one. Returns undefined if there is none, and
+ * adds that to the findings.
  */
 export async function chooseHost(
   request: ListenerRequest,
@@ -76,8 +76,8 @@ interface Resolving {
 }
 
 /**
- * Finds the IP address of one of this node's own hosts: etcd binds IP addresses only. Undefined
- * when there is no usable one, which is then among the findings.
+ * Resolves one of this node's own hosts, because etcd binds only IP addresses. Returns undefined if
+ * there is no usable address, and adds that to the findings.
  */
 export async function resolve(
   origin: string,
@@ -95,7 +95,7 @@ export async function resolve(
     return undefined;
   }
   if (isLoopback(ip) && !isLoopback(host) && values['required-cluster-size'] > 1) {
-    // So it is in a wrong /etc/hosts, and wherever the machine has no other address yet.
+    // This happens with a wrong /etc/hosts, or while the machine has no other address yet.
     findings.missing.push(
       `${origin} names the host "${host}", which is the loopback address ${ip} on this machine; ` +
         'other machines cannot reach what binds it.',
@@ -106,9 +106,9 @@ export async function resolve(
 }
 
 /**
- * Returns the first address that is neither internal nor link-local, IPv4 before IPv6. One that is
- * `known` to others comes first: the first interface may lead to a network in which all machines
- * have the same address. Undefined when there is none.
+ * Returns the first address that is neither internal nor link-local, IPv4 before IPv6, or
+ * undefined. An address in `known` is preferred, because the first interface may be on a network in
+ * which all machines have the same address.
  */
 export function firstReachableAddress(
   interfaces: ReturnType<HostEnvironment['networkInterfaces']>,

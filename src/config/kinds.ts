@@ -2,21 +2,23 @@ import type { Address } from './address.ts';
 import { isHost, isUnspecified, parseAddress } from './address.ts';
 import { formatDuration, parseDurationMs } from './durations.ts';
 
-/** A type of option value: how its text is read, and how help and errors describe it. */
+/** A type of option value: how it is parsed, and how help and errors describe it. */
 export interface Kind<T> {
   /** Completes the sentence "must be ...". */
   readonly allowed: string;
-  /** The word for the value in a usage line. Null for switches, which take none. */
+  /** The name of the value in a usage line. Null for switches, which take no value. */
   readonly placeholder: string | null;
-  /** A word that may follow a switch, and says what it does anyway. */
+  /** An optional word after a switch. It does not change the meaning. */
   readonly word?: string;
-  /** The value of a text that is not empty; undefined when the text is not allowed. */
+  /** Parses a non-empty string. Returns undefined if it is invalid. */
   readonly parse: (text: string) => T | undefined;
-  /** Several texts (a repeated flag, a list in the file) are one value, joined by this. */
+  /**
+   * The separator that joins several strings (a repeated flag, a list in the file) into one value.
+   */
   readonly joinedBy?: string;
-  /** A fixed set of texts, for completion. */
+  /** The allowed values, for shell completion. */
   readonly choices?: readonly string[];
-  /** Completed with the names of files or directories. */
+  /** Whether shell completion offers files or directories. */
   readonly completes?: 'files' | 'directories';
 }
 
@@ -102,7 +104,7 @@ export function duration(leastMs: number): Kind<number> {
   };
 }
 
-/** A duration in milliseconds, or 0 where it is switched off; `isOff` tells by which words. */
+/** A duration in milliseconds, or 0 for off. `isOff` matches the words that mean off. */
 export function durationOrOff(leastMs: number, isOff = /^off$/): Kind<number> {
   const { allowed, placeholder, parse } = duration(leastMs);
   return {
@@ -112,7 +114,7 @@ export function durationOrOff(leastMs: number, isOff = /^off$/): Kind<number> {
   };
 }
 
-/** By these words too, a node of before may have switched something off. */
+/** Older configurations may also use a zero duration to mean off. */
 export const offOrZero = /^(off|0[a-z]*)$/;
 
 /** An age in milliseconds. No timer waits for it, so it may be years. */
@@ -147,7 +149,7 @@ export const address: Kind<Address> = {
   parse: parseAddress,
 };
 
-/** A host that peers can be told: no port, and not the unspecified address. */
+/** A host that can be advertised to peers: no port, and not the unspecified address. */
 export const host: Kind<string> = {
   allowed: 'an IP address or a host name, without a port, that the other machines can reach',
   placeholder: 'HOST',

@@ -21,7 +21,7 @@ interface Listener {
   readonly advertise: Host;
 }
 
-/** Decides what etcd and gossip bind and advertise. Undefined where a problem forbids an answer. */
+/** Decides what etcd and gossip bind and advertise. Undefined if a problem prevents that. */
 export async function decideListeners(
   request: ListenerRequest,
   findings: OpenFindings,
@@ -55,10 +55,7 @@ export async function decideListeners(
   };
 }
 
-/**
- * Returns the URL schemes that etcd serves to its clients, and the one that members and clients are
- * told to use.
- */
+/** Returns the URL schemes that etcd serves to clients, and the one that it advertises. */
 export function schemesOf(tls: ListenerRequest['tls']) {
   if (tls === null) return { served: ['http'], told: 'http' } as const;
   switch (tls.migration) {
@@ -89,7 +86,7 @@ async function decideListener(
   return own && { port, bind: own.ip, advertise: own };
 }
 
-/** Tools on the machine itself find etcd on 127.0.0.1 whatever it binds besides. */
+/** etcd also listens on 127.0.0.1, so that local tools can always reach it. */
 function withLoopback(ip: string): readonly string[] {
   return isLoopback(ip) || isUnspecified(ip) ? [ip] : [ip, '127.0.0.1'];
 }

@@ -21,15 +21,14 @@ import type { Origins } from './values.ts';
 import { called, readValues } from './values.ts';
 import { fromVariables } from './variables.ts';
 
-/** Options from the command line, and what was already found wrong with it. */
+/** The options from the command line, and the problems already found in it. */
 export interface CommandLine extends Findings {
   readonly given: readonly Given[];
 }
 
 /**
- * The configuration of this node: flags over `E2D_*` variables over the file over defaults.
- * Does nothing but read through `environment`.
- *
+ * Loads this node's configuration. Precedence: flag, `E2D_*` variable, config file, default. It
+ * only reads, and only through `environment`.
  * @throws E2dError `E2D_BAD_CONFIG` that lists every problem at once, or `E2D_NOT_READY`.
  */
 export async function loadConfig(
@@ -41,7 +40,7 @@ export async function loadConfig(
     findings,
     isOfNode: true,
   });
-  // What options must be to one another shows once all of them are known.
+  // Rules across options can be checked only once all options are known.
   if (findings.missing.length > 0) refuseUnfit(findings, help);
   const misspelt = [...findings.warnings];
   checkRules(values, origins, findings);
@@ -99,17 +98,18 @@ const help = 'e2d run --help';
 const defaultHttpPort = 7982;
 
 export interface ValuesRequest {
-  /** The command line that shows the options. */
+  /** The command that prints help for these options. */
   readonly help: string;
   readonly flags: CommandLine;
-  /** False for a command that concerns no node: the machine's own file says nothing to it. */
+  /**
+   * False for a command that concerns no node. The machine's default config file is then ignored.
+   */
   readonly isOfNode?: boolean;
 }
 
 /**
- * The option values alone, for commands that need a few of them: `status`, `etcd install`. All of
- * them are checked nevertheless: they are the node's.
- *
+ * Loads only the option values, for commands that need a few of them, such as `status` and `etcd
+ * install`. All values are still validated, because they are the node's configuration.
  * @throws E2dError `E2D_BAD_CONFIG` or `E2D_NOT_READY`
  */
 export async function loadValues(
@@ -122,13 +122,12 @@ export async function loadValues(
   return values;
 }
 
-/** The settings that say where an e2d can be asked on its own machine. */
+/** The settings that say how to reach an e2d on its own machine. */
 export type Ways = Pick<NodeConfig, 'dataDir' | 'stateDir' | 'http' | 'tls' | 'observes'>;
 
 /**
- * Returns where this e2d can be asked, and what its stop ends, by the options alone: also while
- * what they name is missing.
- *
+ * Returns how to reach this e2d, and what happens to etcd when it stops. It uses only the options,
+ * so it also works while files or addresses that they name are missing.
  * @throws E2dError as `loadValues`
  */
 export async function loadWays(
@@ -232,15 +231,15 @@ function etcdConfig(
 }
 
 /**
- * An unspecified seed means this machine, as it always did. Without a port it is that of this node:
- * all nodes of a cluster have the same, and other clusters have others.
+ * An unspecified seed address means this machine, as in earlier versions. The default port is this
+ * node's own, because all nodes of a cluster share one port and other clusters use other ports.
  */
 function toSeed({ host, port }: Address, own: Endpoint): Endpoint {
   const known = host === null || isUnspecified(host) ? own.host : host;
   return { host: known, port: port ?? own.port };
 }
 
-/** Whoever can connect may read: other machines only where somebody says so. */
+/** Anyone who can connect can read, so the default is loopback unless a host is given. */
 function httpOf({ 'http-addr': written }: OptionValues): Endpoint | null {
   if (written === undefined) return null;
   return { host: written.host ?? '127.0.0.1', port: written.port ?? defaultHttpPort };

@@ -5,8 +5,8 @@ import type { EtcdUrls, NodeConfig } from './node-config.ts';
 type Listening = Pick<NodeConfig, 'urls' | 'gossip' | 'remoteControl'>;
 
 /**
- * Returns a sentence about the first address at which this node is to listen and which the machine
- * does not have, or not yet. Null when it has all of them.
+ * Returns a message about the first listen address that the machine does not have (yet), or null if
+ * it has all of them.
  */
 export async function missingAddress(config: Listening): Promise<string | null> {
   const { urls, gossip, remoteControl } = config;
@@ -16,18 +16,15 @@ export async function missingAddress(config: Listening): Promise<string | null> 
   return `This machine does not have the address ${ip}, where this node is to listen; if it never will, give --host one that it has.`;
 }
 
-/**
- * Returns the first address at which etcd is to listen and which the machine does not have; null
- * when it has all of them.
- */
+/** Returns etcd's first listen address that the machine does not have, or null. */
 function lackingAddress({ clientListen, peerListen }: EtcdUrls): Promise<string | null> {
   return firstMissing(addressesIn([...clientListen, ...peerListen]));
 }
 
 /**
- * Returns a function that finds an address which etcd needs and the machine does not have, or null.
- * An etcd that listens at every address needs the one that others are told, too, if the machine has
- * it now: behind NAT it never does.
+ * Returns a function that finds an address that etcd needs and the machine lacks, or null. An etcd
+ * that listens on all interfaces also needs its advertised address, but only if the machine has
+ * that address now. Behind NAT it never does.
  */
 export function lackFinder(urls: EtcdUrls): () => Promise<string | null> {
   const listening = addressesIn([...urls.clientListen, ...urls.peerListen]);
@@ -48,8 +45,8 @@ async function firstMissing(addresses: readonly string[]): Promise<string | null
 }
 
 /**
- * Tells whether the machine lacks an address, by trying to listen there: the kernel may take
- * addresses that no interface shows.
+ * Tells whether the machine lacks an address, by trying to listen on it. The kernel may accept
+ * addresses that no interface lists.
  */
 function isMissing(host: string): Promise<boolean> {
   return new Promise((resolve) => {

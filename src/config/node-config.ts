@@ -2,36 +2,40 @@ import type { KubernetesService } from '../../machines/k8s-endpoints/facts.ts';
 import type { StoreSettings } from '../backup/store/store-settings.ts';
 import type { DiscoveryMethod } from './discovery.ts';
 /**
- * The complete configuration of one machine's e2d: nothing in it is optional, relative or still to
- * be looked up.
+ * The complete configuration of one e2d. All defaults are applied, paths are absolute, and nothing
+ * is left to resolve.
  */
 export interface NodeConfig {
-  /** The member name that was asked for; null: reuse the identity's name, else invent one. */
+  /**
+   * The configured member name. If null, the identity's name is reused or a new one is generated.
+   */
   readonly name: string | null;
-  /** etcd's own data dir, absolute; `member/` lies directly in it. */
+  /** The absolute path of etcd's data dir, which directly contains `member/`. */
   readonly dataDir: string;
-  /** e2d's own files, absolute: identity, control socket, pid file and log of etcd. */
+  /**
+   * The absolute path of e2d's own files: identity, control socket, and etcd's pid file and log.
+   */
   readonly stateDir: string;
-  /** The address that stands in for unspecified ones, without brackets: an IP or a host name. */
+  /** The IP address or host name that replaces unspecified ones, without brackets. */
   readonly host: string;
   readonly urls: EtcdUrls;
   readonly gossip: GossipConfig;
-  /** Null: only this machine's own users reach e2d, by its socket. */
+  /** If null, e2d is reachable only by local users, through its socket. */
   readonly remoteControl: RemoteControlConfig | null;
-  /** Where health and metrics are served over plain HTTP; null for nowhere. */
+  /** The address for health checks and metrics, or null if they are not served. */
   readonly http: Endpoint | null;
-  /** The seeds of gossip, to be tried forever; empty only where `requiredSize` is 1. */
+  /** The gossip seeds, which are retried forever. Empty only if `requiredSize` is 1. */
   readonly bootstrapAddresses: readonly Endpoint[];
-  /** Where else to look for other nodes, again and again. */
+  /** Further sources of other nodes, which are polled repeatedly. */
   readonly discovery: {
     readonly methods: readonly DiscoveryMethod[];
     readonly doToken: string | null;
   };
-  /** What the machine may fail together with; null: what its cloud says, if anything. */
+  /** The machine's failure domain. If null, the zone that its cloud reports is used, if any. */
   readonly zone: string | null;
-  /** The service by which clients in Kubernetes find the cluster; null: there is none. */
+  /** The Kubernetes service through which clients find the cluster, or null. */
   readonly kubernetesService: KubernetesService | null;
-  /** Nodes with another one, or none, do not hear this one in gossip, nor it them. */
+  /** Nodes exchange gossip only if they have the same label. */
   readonly gossipLabel: string | null;
   readonly requiredSize: ClusterSize;
   readonly healthCheckIntervalMs: number;
@@ -42,23 +46,23 @@ export interface NodeConfig {
   readonly learnerTimeoutMs: number;
   /** The most automatic removals in any hour, across the cluster; 0 forbids them (S14). */
   readonly maxRemovalsPerHour: number;
-  /** The longest stall of a member for a defragmentation by itself; 0 leaves it to people. */
+  /** The longest stall of a member that automatic defragmentation may cause. 0 turns it off. */
   readonly defragMaxStallMs: number;
   readonly etcd: EtcdConfig;
-  /** Null: etcd speaks plain HTTP to its clients and its peers. */
+  /** If null, etcd uses plain HTTP for clients and peers. */
   readonly tls: TlsFiles | null;
-  /** The CA's private key (PEM), from which a gossip key is derived where no file gives one. */
+  /** The CA's private key (PEM). The gossip key is derived from it unless a key file is given. */
   readonly caKeyFile: string | null;
   /**
    * The file of gossip keys, read again when it changes. Gossip is not encrypted when this and
    * `caKeyFile` are both null.
    */
   readonly gossipKeyFile: string | null;
-  /** Null: no snapshots are taken, and none is restored. */
+  /** If null, no snapshots are taken or restored. */
   readonly snapshots: SnapshotConfig | null;
   /**
-   * The fate of etcd when e2d is stopped in order: it stops too, keeps running, or leaves the
-   * cluster before it stops.
+   * What happens to etcd when e2d stops gracefully: it stops too, keeps running, or leaves the
+   * cluster and then stops.
    */
   readonly onExit: 'stop-etcd' | 'keep-etcd' | 'leave';
   /** True for a shadow: it changes nothing, and records what e2d would do. */
@@ -66,7 +70,7 @@ export interface NodeConfig {
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
   readonly verbose: boolean;
-  /** Sentences for the log: what is accepted but deserves a look. */
+  /** Log messages about settings that are accepted but should be checked. */
   readonly warnings: readonly string[];
 }
 
@@ -99,51 +103,53 @@ export interface GossipConfig extends Endpoint {
 }
 
 /**
- * The address at which other machines reach e2d (`host` is an IP, possibly unspecified), and the
- * files for mutual TLS with them.
+ * The listen address of the remote admin API (`host` is an IP, possibly unspecified), and its files
+ * for mutual TLS.
  */
 export interface RemoteControlConfig extends Endpoint, KeyPairFiles {
-  /** The authorities that clients' certificates are checked against. */
+  /** The CAs that verify client certificates. */
   readonly caCertFile: string;
 }
 
 interface EtcdConfig {
-  /** A directory with etcd, etcdctl and etcdutl that outranks every other place; null: search. */
+  /** A directory with etcd, etcdctl and etcdutl that takes precedence. If null, e2d searches. */
   readonly binDir: string | null;
   /** The parent of `<version>/` directories, absolute. */
   readonly cacheDir: string;
   /**
-   * A pinned version such as `3.6.6`, or `3.6` for its newest patch; null: the newest one known.
+   * A pinned version such as `3.6.6`, or `3.6` for its newest patch. Null means the newest known.
    */
   readonly version: string | null;
-  /** The base address of the release archives; null: the official one. */
+  /** The base URL of the release archives. Null means the official one. */
   readonly releasesUrl: string | null;
-  /** Passed to etcd behind e2d's own arguments; none of them is one that e2d sets. */
+  /** Passed to etcd after e2d's own arguments. They include no flag that e2d sets. */
   readonly extraArgs: readonly string[];
-  /** Names of environment variables that etcd may inherit besides the harmless ones. */
+  /** The environment variables that etcd may inherit, in addition to the harmless ones. */
   readonly passEnv: readonly string[];
 }
 
 /** Absolute paths of PEM files that were readable when the configuration was loaded. */
 export interface TlsFiles {
-  /** The authorities of servers and clients, one or more of them. */
+  /** One or more CAs for servers and clients. */
   readonly caCertFile: string;
-  /** The authorities of members: `--peer-ca-cert`, else those of `caCertFile`. */
+  /** The CAs for members: `--peer-ca-cert`, or else the same as `caCertFile`. */
   readonly peerCaCertFile: string;
-  /** True when clients of etcd must show a certificate; members always must. */
+  /** True if etcd clients must present a certificate. Members always must. */
   readonly clientCertAuth: boolean;
   readonly server: KeyPairFiles;
   readonly peer: KeyPairFiles;
-  /** The pair that e2d shows to etcd's client listeners: `--client-cert`, else the peer pair. */
+  /**
+   * The pair that e2d presents to etcd's client listeners: `--client-cert`, or else the peer pair.
+   */
   readonly client: KeyPairFiles;
-  /** Null: TLS alone. */
+  /** Null means TLS only. */
   readonly migration: TlsMigrationStep | null;
 }
 
 /**
- * A step on the way from plain HTTP to TLS. `prepare`: etcd can talk TLS to the other members, but
- * still listens to them in plain HTTP. `switch`: it listens to them over TLS. In both steps clients
- * may use either.
+ * A step of the migration from plain HTTP to TLS. With `prepare`, etcd can connect to other members
+ * over TLS, but still listens for them over HTTP. With `switch`, it listens for them over TLS. In
+ * both steps, clients may use either.
  */
 export type TlsMigrationStep = 'prepare' | 'switch';
 
@@ -152,11 +158,15 @@ export interface KeyPairFiles {
   readonly keyFile: string;
 }
 
-/** The configuration of snapshots: their store, interval, form, retention, proofs and restores. */
+/**
+ * The backup configuration: backup store, schedule, format, retention, restore tests and restores.
+ */
 export interface SnapshotConfig {
-  /** The URL of the store as it was written; the store's own parser takes it apart. */
+  /** The backup store's URL as it was given. The backup store's own parser splits it. */
   readonly url: string;
-  /** True when snapshots are compressed. Encrypted ones never are: they cannot be made smaller. */
+  /**
+   * True if snapshots are compressed. Encrypted snapshots never are, because they would not shrink.
+   */
   readonly compression: boolean;
   /** The key that new snapshots are encrypted with. Null when they are not encrypted. */
   readonly encryptionKeyFile: SnapshotKeyFile | null;
@@ -166,44 +176,49 @@ export interface SnapshotConfig {
    */
   readonly readKeyFiles: readonly SnapshotKeyFile[];
   readonly intervalMs: number;
-  /** Five fields of cron, in UTC, whose longest pause `intervalMs` then is; null for none. */
+  /** A five-field cron expression in UTC, or null. If set, `intervalMs` is its longest gap. */
   readonly schedule: string | null;
-  /** The time in which every change is to be in the store. Null: only snapshots are stored. */
+  /**
+   * The time within which every change should reach the backup store. Null means snapshots only.
+   */
   readonly backupDelayMs: number | null;
-  /** The time between two full snapshots while changes are stored. */
+  /** The time between full snapshots while continuous backup is on. */
   readonly fullIntervalMs: number;
   readonly retention: SnapshotRetention;
   /**
-   * The time between two proofs, each of which restores a snapshot into a scratch etcd. Null: there
-   * are no automatic proofs.
+   * The time between restore tests, each of which restores a snapshot into a scratch etcd. Null
+   * turns automatic restore tests off.
    */
   readonly verifyIntervalMs: number | null;
   /**
-   * `auto`: a cluster that lost all its data restores by itself. `manual`: it waits for an
-   * operator.
+   * With `auto`, a cluster that lost all its data is restored automatically. With `manual`, it
+   * waits for an operator.
    */
   readonly restorePolicy: 'auto' | 'manual';
   /**
-   * The time after which missing members of a lost cluster no longer hold back a restore. Null:
-   * they hold it back for ever.
+   * The time after which missing members of a lost cluster no longer block a restore. If null, they
+   * block it forever.
    */
   readonly presumeLostAfterMs: number | null;
-  /** Whoever may write to the store orders the cluster about, as with etcd-manager. */
+  /**
+   * If true, anyone who can write to the backup store can control the cluster, as with
+   * etcd-manager.
+   */
   readonly controlStore: boolean;
   readonly store: StoreSettings;
 }
 
-/** The absolute path of the CA's private key (PEM), of a 32-byte key, or of either of them. */
+/** The absolute path of a file with the CA's private key (PEM), a 32-byte key, or either. */
 export interface SnapshotKeyFile {
   readonly kind: 'ca-key' | 'key-file' | 'either';
   readonly path: string;
 }
 
-/** The ages up to which all snapshots, one of each hour and one of each day are kept. */
+/** The ages up to which all snapshots, hourly snapshots and daily snapshots are kept. */
 export interface SnapshotRetention {
   readonly allMs: number;
   readonly hourlyMs: number;
   readonly dailyMs: number;
-  /** Most snapshots to keep, whatever their age; null: no limit. */
+  /** The maximum number of snapshots to keep, regardless of age. Null means no limit. */
   readonly count: number | null;
 }

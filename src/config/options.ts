@@ -10,7 +10,7 @@ const nodeName = kinds.matching(
   'at most 63 letters, digits, dots, dashes and underscores, a letter or digit first',
   'NAME',
 );
-/** A version of etcd, also as its releases are named: `v3.6.14`. */
+/** An etcd version, optionally written like a release tag: `v3.6.14`. */
 export const etcdVersion = kinds.matching(
   /^v?\d{1,4}\.\d{1,4}(\.\d{1,4})?$/,
   'a version of etcd such as 3.6.6, or 3.6 for its newest patch',
@@ -18,7 +18,7 @@ export const etcdVersion = kinds.matching(
 );
 
 /**
- * Every option of e2d: flags, variables, file keys, help, completion and documents come from here.
+ * All options of e2d. Flags, variables, config keys, help, completion and docs derive from this.
  */
 export const options = {
   name: option(nodeName, {
@@ -259,7 +259,7 @@ export const options = {
 type Options = typeof options;
 export type OptionName = keyof Options;
 
-/** The values of all options: undefined only where there is neither a value nor a default. */
+/** The values of all options. A value is undefined only if it is unset and has no default. */
 export type OptionValues = {
   readonly [N in OptionName]: Options[N] extends { kind: Kind<infer T>; default: string }
     ? T
@@ -270,7 +270,7 @@ export type OptionValues = {
 
 export const optionNames = Object.keys(options) as readonly OptionName[];
 
-/** The option of a flag or file key without dashes in front, in today's or a former spelling. */
+/** Finds an option by its current or former name, without leading dashes. */
 export function findOption(spelling: string): OptionName | undefined {
   return byAnySpelling.get(spelling);
 }

@@ -1,25 +1,25 @@
 import type { Given, OpenFindings } from './given.ts';
 
-/** Has the options of this machine's node, where it has one cluster. */
+/** The default config file, for a machine that runs one cluster. */
 export const ownFile = '/etc/e2d.yaml';
 
-/** Has a file for each cluster, such as `events.yaml`, where this machine has several. */
+/** Holds one config file per cluster, such as `events.yaml`, on a machine that runs several. */
 const clustersFolder = '/etc/e2d';
 
-/** The options that name a node of this machine: by its file, or by its folders. */
+/** The options that select a node on this machine, by its config file or by its directories. */
 export const whereabouts: readonly string[] = ['config', 'cluster-name', 'data-dir', 'state-dir'];
 
 export interface ChosenFile {
   readonly path: string;
-  /** The text that an error begins with. */
+  /** The prefix of error messages about this file. */
   readonly origin: string;
-  /** The machine's own file need not be there. */
+  /** True for the default config file, which may be absent. */
   readonly isOwn: boolean;
 }
 
 /**
- * Chooses the configuration file: that of `--config` or `--cluster-name`, else the machine's own.
- * That one is of one node, so nothing is taken from it for a node with other folders: null.
+ * Chooses the config file: the one from `--config` or `--cluster-name`, or else the default. The
+ * default file describes one specific node, so the result is null if other directories are given.
  */
 export function chooseFile(
   { flags, variables }: { readonly flags: readonly Given[]; readonly variables: readonly Given[] },

@@ -16,7 +16,7 @@ export function resolvePaths(
   { cwd, env, homeDir }: Pick<HostEnvironment, 'cwd' | 'env' | 'homeDir'>,
 ): Paths {
   const dataDir = resolve(cwd, values['data-dir']);
-  // The XDG base directory specification has relative paths ignored.
+  // The XDG base directory specification says to ignore relative paths.
   const xdg = env['XDG_CACHE_HOME'] ?? '';
   const cacheHome = isAbsolute(xdg) ? xdg : join(homeDir, '.cache');
   return {
@@ -31,7 +31,7 @@ export function controlSocketOf(stateDir: string): string {
   return join(stateDir, 'e2d.sock');
 }
 
-/** The folder in a state dir where its e2d records all events. */
+/** Returns the directory of the event logs in a state dir. */
 export function recordingsOf(stateDir: string): string {
   return join(stateDir, 'events');
 }

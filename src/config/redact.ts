@@ -1,8 +1,8 @@
 import type { NodeConfig, SnapshotConfig } from './node-config.ts';
 
 /**
- * The configuration for a log: whatever may hold a secret is replaced. Files are named, never
- * read; the values of etcd's extra flags and the user part of URLs may be anything.
+ * Returns the configuration for logging, with everything that may hold a secret redacted. Files are
+ * named but never read. Values of etcd's extra flags and the user part of URLs may be secrets.
  */
 export function redactedConfig(config: NodeConfig): Readonly<Record<string, unknown>> {
   const { warnings: _, ...rest } = config;
@@ -15,7 +15,7 @@ export function redactedConfig(config: NodeConfig): Readonly<Record<string, unkn
     },
     snapshots: config.snapshots && redactedSnapshots(config.snapshots),
     discovery: {
-      // A command may hold anything.
+      // A command line may contain secrets.
       methods: config.discovery.methods.map(({ name, argument }) =>
         name === 'exec' ? name : `${name}:${argument}`,
       ),
@@ -24,7 +24,7 @@ export function redactedConfig(config: NodeConfig): Readonly<Record<string, unkn
   };
 }
 
-/** Returns the configuration of snapshots without secrets: of a key only its presence shows. */
+/** Returns the backup configuration without secrets. It shows only whether each key is set. */
 function redactedSnapshots({ url, store: { s3 }, ...rest }: SnapshotConfig) {
   return {
     ...rest,
@@ -42,9 +42,9 @@ function redactedSnapshots({ url, store: { s3 }, ...rest }: SnapshotConfig) {
 }
 
 /**
- * Returns a function that removes the values of etcd's extra flags from a text: etcd repeats a
- * value that it does not accept. Short values and numbers stay: they are no secrets, and occur in
- * other sentences too.
+ * Returns a function that redacts the values of etcd's extra flags from a text, because etcd echoes
+ * a value that it rejects. Short values and numbers are kept, because they are not secrets and also
+ * occur in other messages.
  */
 export function withoutValuesOf(extraArgs: readonly string[]): (text: string) => string {
   const values = extraArgs
@@ -56,7 +56,7 @@ export function withoutValuesOf(extraArgs: readonly string[]): (text: string) =>
   return (text) => values.reduce((left, value) => left.replaceAll(value, '***'), text);
 }
 
-/** A URL without the user, password, query and fragment it may hold; other text as it is. */
+/** Redacts the user, password, query and fragment of a URL. Other text is returned unchanged. */
 export function withoutUser(url: string): string {
   return url.replace(/\/\/[^/?#]*@/, '//***@').replace(/(:\/\/[^?#]*[?#]).*$/s, '$1***');
 }

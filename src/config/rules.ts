@@ -6,10 +6,7 @@ import { checkSnapshots } from './snapshot-rules.ts';
 import type { Origins } from './values.ts';
 import { called } from './values.ts';
 
-/**
- * Checks the rules that concern several options at once. Their kinds have already checked each
- * value alone.
- */
+/** Checks the rules that involve several options. Each value was already validated on its own. */
 export function checkRules(values: OptionValues, origins: Origins, findings: OpenFindings): void {
   checkSeeds(values, origins, findings);
   checkHealthTimes(values, origins, findings);
@@ -21,7 +18,7 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: OpenFindin
   const size = values['required-cluster-size'];
   const seeds = values['bootstrap-addrs'];
   const discovery = values['peer-discovery'];
-  // A shadow finds the others by etcd's member list.
+  // A shadow finds the other nodes through etcd's member list.
   const isLost = seeds === undefined && discovery === undefined && !values.observe;
   if (size > 1 && isLost) {
     if (origins.has('bootstrap-addrs')) return;
@@ -45,8 +42,8 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: OpenFindin
 }
 
 /**
- * Nodes that look for one another, and are not told how many they are to be, would each found a
- * cluster. One that was here before such a start was refused has its cluster, and runs on.
+ * Nodes that use discovery without a cluster size would each create their own cluster. A node that
+ * existed before this check was added already has its cluster, and keeps running.
  */
 export function checkSearch(
   values: OptionValues,
@@ -54,7 +51,7 @@ export function checkSearch(
   { findings, isKnown }: { readonly findings: OpenFindings; readonly isKnown: () => boolean },
 ): void {
   if (values['peer-discovery'] === undefined || origins.has('required-cluster-size')) return;
-  // Its disk may be mounted late: a new node waits, too.
+  // An existing node's disk may be mounted late, so a node that looks new waits and does not exit.
   const list = isKnown() ? findings.warnings : findings.missing;
   list.push(
     `${called('peer-discovery', origins)} looks for other nodes, but nothing says how many the ` +

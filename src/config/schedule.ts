@@ -4,8 +4,8 @@ import { snapshotOptions } from './snapshot-options.ts';
 import { called, type Origins } from './values.ts';
 
 /**
- * Has a node that takes snapshots by a schedule expect one after its longest pause. What is no
- * schedule becomes a problem.
+ * Sets `intervalMs` to the longest gap of the snapshot schedule, if there is one. An invalid
+ * schedule is reported as a problem.
  */
 export async function bySchedule(
   snapshots: SnapshotConfig | null,

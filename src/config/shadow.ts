@@ -5,10 +5,10 @@ import type { OptionValues } from './options.ts';
 import type { Paths } from './paths.ts';
 import type { Origins } from './values.ts';
 
-/** An e2d that acts on the same machine has the usual one. */
+/** A regular e2d on the same machine uses the default gossip port. */
 const gossipPort = 7983;
 
-/** Gives the gossip of shadows a port of their own, unless an operator names one. */
+/** Gives a shadow (`--observe`) its own gossip port, unless an operator has set one. */
 export function valuesOfShadow(values: OptionValues, origins: Origins): OptionValues {
   if (!values.observe || origins.has('gossip-addr')) return values;
   return { ...values, 'gossip-addr': { host: null, port: gossipPort } };
@@ -28,14 +28,14 @@ export function checkShadow(
 }
 
 /**
- * Returns the configuration of a shadow. Whatever would have others count on this node is taken out
- * of it: its gossip has a label that no operator can give to a node that acts.
+ * Returns the configuration of a shadow, without anything that would make other nodes rely on it.
+ * Its gossip label is one that an operator cannot give to a regular node.
  */
 export function asShadow(config: NodeConfig): NodeConfig {
   return {
     ...config,
     gossipLabel: `observes/${config.gossipLabel ?? ''}`,
-    // Some sources are written to.
+    // Some discovery methods write to their source.
     discovery: { methods: [], doToken: null },
     snapshots: null,
     kubernetesService: null,

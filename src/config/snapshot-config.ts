@@ -11,10 +11,9 @@ import { checkSnapshots } from './snapshot-rules.ts';
 type WorkingDirectory = Pick<HostEnvironment, 'cwd'>;
 
 /**
- * Returns the configuration of snapshots alone, for commands that work on a store without a node.
- * Key files are named but not read: most work on a store needs none.
- *
- * @throws E2dError `E2D_BAD_CONFIG` where there is no URL, or options contradict one another.
+ * Returns only the backup configuration, for commands that use a backup store without a node. Key
+ * files are not read, because most of these commands do not need them.
+ * @throws E2dError `E2D_BAD_CONFIG` if there is no URL, or if options contradict each other.
  */
 export function snapshotConfigOf(
   values: SnapshotValues,
@@ -72,18 +71,19 @@ const usualIntervalMs = 60_000;
 const usualDelayMs = 5_000;
 
 /**
- * Changes make snapshots rare. So they are not stored unasked for whoever says when snapshots are
- * to be taken, or shares the store with etcd-manager's tools, which read nothing else.
+ * Continuous backup makes snapshots rare. It is therefore off by default if the operator has set
+ * when to take snapshots, or shares the backup store with etcd-manager's tools, which read only
+ * snapshots.
  */
 function decideDelay(values: SnapshotValues): number | null {
   const isTimed = (values['snapshot-interval'] ?? values['snapshot-schedule']) !== undefined;
   const delayMs = values['backup-delay'] ?? (isTimed || values['control-store'] ? 0 : usualDelayMs);
-  // Each time that changes are stored takes one request.
+  // Each upload of changes takes one request.
   const most = values['backup-max-requests'] ?? Number.POSITIVE_INFINITY;
   return delayMs ? Math.max(delayMs, Math.ceil(monthMs / most)) : null;
 }
 
-/** Returns the files of all keys that a snapshot may need when it is not read from a store. */
+/** Returns all key files that may be needed for a snapshot that is not read from a backup store. */
 export function snapshotKeyFilesOf(
   values: SnapshotValues,
   directory: WorkingDirectory,
@@ -91,7 +91,7 @@ export function snapshotKeyFilesOf(
   return decideKeys(values, directory).readKeyFiles;
 }
 
-/** A key file asks for encryption by itself; the CA's key, which gossip uses too, does not. */
+/** A key file turns encryption on. The CA key does not, because gossip uses it too. */
 function decideKeys(
   values: SnapshotValues,
   { cwd }: WorkingDirectory,

@@ -2,16 +2,13 @@ import * as kinds from './kinds.ts';
 import { option } from './option.ts';
 
 const group = 'Snapshots';
-/**
- * A coarse check of the URL. The rules report what `parseStoreUrl` finds wrong with it, in better
- * sentences.
- */
+/** Only a rough check. `checkSnapshots` reports the clearer errors from `parseStoreUrl`. */
 const storeUrl = kinds.matching(
   /^(file|s3|azblob|gs|https):\/\/\P{Cc}*$/u,
   'a URL that begins with file://, s3://, azblob://, gs:// or https://',
   'URL',
 );
-/** By its form alone: what it means takes a package, which commands do without. */
+/** Checks only the shape. Full parsing needs a package that most commands do not load. */
 const cronExpression = kinds.matching(
   /^\S+( \S+){4}$/,
   'five fields of cron, in UTC, such as "0 3 * * *" for 3:00 every day',
@@ -29,7 +26,7 @@ const storageAccount = kinds.matching(
   'ACCOUNT',
 );
 
-/** The options of snapshots: their store, interval, form, retention, proofs and restores. */
+/** The backup options: backup store, schedule, format, retention, restore tests and restores. */
 export const snapshotOptions = {
   'snapshot-backup-url': option(storeUrl, {
     group,

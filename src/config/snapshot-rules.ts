@@ -9,7 +9,7 @@ import { called } from './values.ts';
 /** The options that snapshots depend on. */
 export type SnapshotValues = Pick<OptionValues, keyof typeof snapshotOptions | 'ca-key'>;
 
-/** Checks the URL of the snapshot store, and the options of snapshots against one another. */
+/** Checks the backup store's URL, and checks the backup options against each other. */
 export function checkSnapshots(
   values: SnapshotValues,
   origins: Origins,
@@ -25,14 +25,14 @@ export function checkSnapshots(
   checkEncryption(values, origins, findings);
   checkPair(['aws-access-key', 'aws-secret-key'], { values, origins, findings });
   checkPair(['do-spaces-key', 'do-spaces-secret'], { values, origins, findings });
-  // A URL that cannot be used is told of with its value, and says nothing of the other options.
+  // An invalid URL is already reported with its value, and says nothing about the other options.
   if (values['snapshot-backup-url'] === undefined && origins.has('snapshot-backup-url')) return;
   const idle = idleOptions(values, location);
   for (const name of idle.names) {
     if (!origins.has(name)) continue;
     const isOfService = serviceOptions.some((one) => one === name);
     if (values['snapshot-backup-url'] === undefined && !isOfService) {
-      // Whoever says how snapshots are to be believes that there are some.
+      // An operator who sets snapshot options expects snapshots to be taken.
       findings.problems.push(
         `${called(name, origins)} is given without --snapshot-backup-url, so that there would be ` +
           'no snapshots: name their store, or leave the option out.',
@@ -44,8 +44,8 @@ export function checkSnapshots(
 }
 
 /**
- * Finds the store that the URL names. Undefined without a URL, and when it cannot be used, which
- * becomes a problem.
+ * Parses the backup store's URL. Returns undefined if there is none, or if it is invalid, which is
+ * reported as a problem.
  */
 function locate(
   values: SnapshotValues,
@@ -126,9 +126,7 @@ interface IdleOptions {
   readonly condition: string;
 }
 
-/**
- * Returns the options that have no effect with this store, and the condition that makes them so.
- */
+/** Returns the options that have no effect with this backup store, and the reason. */
 function idleOptions(values: SnapshotValues, location: StoreLocation | undefined): IdleOptions {
   if (values['snapshot-backup-url'] === undefined) {
     return { names: snapshotOptionNames, condition: 'without --snapshot-backup-url' };

@@ -1,4 +1,4 @@
-/** The longest word to look for, in characters: a longer one is no mistyped name. */
+/** The maximum word length in characters. A longer word is not a mistyped name. */
 const longestWord = 100;
 
 /** The known word nearest to a mistyped one, or undefined when none is near. */
@@ -15,7 +15,7 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
   return best;
 }
 
-/** ` Did you mean X?`, or nothing. */
+/** Returns ` Did you mean X?`, or an empty string. */
 export function didYouMean(word: string, known: Iterable<string>): string {
   const candidate = nearest(word, known);
   return candidate === undefined ? '' : ` Did you mean ${candidate}?`;

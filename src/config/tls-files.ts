@@ -21,7 +21,9 @@ const fileOptions = [
 type FileOption = (typeof fileOptions)[number];
 type Paths = ReadonlyMap<FileOption, string>;
 
-/** The options that ask for TLS. `ca-key` is allowed without it: it encrypts gossip. */
+/**
+ * The options that turn TLS on. `ca-key` does not, because it can be used to encrypt only gossip.
+ */
 const asksForTls = fileOptions.filter((option) => option !== 'ca-key');
 
 export interface TlsDecision {
@@ -66,7 +68,7 @@ export function decideTls(
   };
 }
 
-/** Reports a file that e2d cannot read as missing, and not as a problem: its disk may come late. */
+/** Reports an unreadable file as missing and not as a problem, because its disk may mount late. */
 export function reportUnreadable(
   origin: string,
   path: string,
@@ -81,7 +83,7 @@ export function reportUnreadable(
   }
 }
 
-/** TLS for clients and members comes as one set: with half of it etcd could not reach itself. */
+/** Client and peer TLS must be configured together. With only half, etcd could not reach itself. */
 function reportMissing(paths: Paths, origins: Origins, { problems }: OpenFindings): void {
   const [first] = asksForTls.filter((option) => paths.has(option));
   if (first === undefined) return;
@@ -108,8 +110,8 @@ function reportMissing(paths: Paths, origins: Origins, { problems }: OpenFinding
 }
 
 /**
- * Reports client authentication that is asked for without TLS, where it has no effect. Warns when
- * it is switched off with TLS: then anybody may connect.
+ * Reports client certificate authentication without TLS, where it has no effect. Warns if it is
+ * turned off with TLS, because anyone can then connect.
  */
 function reportClientAuth(
   values: OptionValues,

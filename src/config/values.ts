@@ -4,15 +4,15 @@ import type { OptionName, OptionValues } from './options.ts';
 import { optionNames, optionOf } from './options.ts';
 import { withoutUser } from './redact.ts';
 
-/** The most characters of a value that a problem quotes. */
+/** The maximum number of characters of a value to quote in a problem. */
 const mostShown = 200;
 
-/** Says where each value came from, for the sentences about combinations of options. */
+/** Where each value came from, for messages about combinations of options. */
 export type Origins = ReadonlyMap<OptionName, string>;
 
 /**
- * Reads every option from the first source that gives it; sources come in order of precedence. A
- * value that is not allowed becomes a problem, and the option then stands at its default.
+ * Reads each option from the first source that sets it. Sources are in order of precedence. An
+ * invalid value is reported as a problem, and the option keeps its default.
  */
 export function readValues(
   sources: readonly (readonly Given[])[],
@@ -38,8 +38,8 @@ export function readValues(
 }
 
 /**
- * Finds an option in the first source that gives it. Of a repeated flag it returns all texts joined
- * when the option is a list, else the last one.
+ * Finds an option in the first source that sets it. For a repeated flag, it joins all values if the
+ * option is a list, and otherwise returns the last.
  */
 function firstGiven(name: OptionName, sources: readonly (readonly Given[])[]): Given | undefined {
   for (const source of sources) {
@@ -54,7 +54,7 @@ function firstGiven(name: OptionName, sources: readonly (readonly Given[])[]): G
   return undefined;
 }
 
-/** Returns the name of an option for a sentence: as it was given, or else its flag. */
+/** Returns an option's name for a message: as the user gave it, or else as a flag. */
 export function called(name: OptionName, origins: Origins): string {
   return origins.get(name) ?? `--${name}`;
 }

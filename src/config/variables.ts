@@ -5,12 +5,13 @@ import { didYouMean } from './suggest.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The variables that Kubernetes sets in every container beside a service that is called e2d. */
+/** The variables that Kubernetes sets in containers when a service is named e2d. */
 const ofKubernetes = /^E2D_(.+_)?(SERVICE_(HOST|PORT.*)|PORT(_\d+_(TCP|UDP).*)?)$/;
 
 /**
- * The options in `E2D_*` variables. An empty one counts as unset. An unknown one is a warning, but
- * a misspelt one is refused: it leaves the real one unset, such as that of the snapshot store.
+ * Reads the options from `E2D_*` variables. An empty variable counts as unset. An unknown one is a
+ * warning. A likely misspelling is an error, because it leaves the real variable unset, which could
+ * be the backup store's URL.
  */
 export function fromVariables(env: Environment, findings: OpenFindings): readonly Given[] {
   const given: Given[] = [];

@@ -1,6 +1,6 @@
 import type { CodeMeaning } from './code-meaning.ts';
 
-/** The error codes about the way of a running etcd from another manager to e2d, and back. */
+/** The error codes for adopting a running etcd from another manager, and for handing it back. */
 export const adoptionCodes = {
   E2D_ADOPT_REFUSED: {
     exit: 1,

@@ -335,9 +335,10 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
 };
 
 /**
- * Every code of `E2dError`. Programs match on the code, so its meaning never changes. The exit code
- * is 2, after which no supervisor tries again, only where a person has to change what was asked
- * for. Else it is 1: a file, an address, a certificate or another node may be right a minute later.
+ * Every code of `E2dError`. Programs match on the code, so its meaning never changes. Exit code 2
+ * stops a supervisor from retrying, and is used only if an operator must change the request.
+ * Otherwise it is 1, because a file, an address, a certificate or another node may be fine a minute
+ * later.
  */
 export const codes: Readonly<Record<string, CodeMeaning>> = Object.fromEntries(
   Object.entries(meanings).sort(([one], [other]) => (one < other ? -1 : 1)),

@@ -1,6 +1,6 @@
 import type { CodeMeaning } from './code-meaning.ts';
 
-/** The error codes about asking a running node. */
+/** The error codes for requests to a running node. */
 export const controlCodes = {
   E2D_CONTROL_ADDR: {
     exit: 1,

@@ -2,7 +2,7 @@ import type { ExitCode } from './code-meaning.ts';
 import { codes } from './codes.ts';
 
 export interface E2dErrorOptions {
-  /** Stable and upper-case, e.g. `E2D_BAD_CONFIG`; people and tests match on it. */
+  /** Stable and upper-case, e.g. `E2D_BAD_CONFIG`. Users and tests match on it. */
   readonly code: string;
   /** A sentence that tells the reader how to solve the problem. */
   readonly remedy?: string;
@@ -25,7 +25,7 @@ export class E2dError extends Error {
   }
 }
 
-/** Returns the message of anything thrown, and what to do about it where that is known. */
+/** Returns the message of any thrown value, followed by its remedy if it has one. */
 export function textWithRemedy(thrown: unknown): string {
   const remedy = thrown instanceof E2dError ? thrown.remedy : undefined;
   return remedy === undefined ? textOf(thrown) : `${textOf(thrown)} ${remedy}`;

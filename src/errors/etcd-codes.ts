@@ -1,6 +1,6 @@
 import type { CodeMeaning } from './code-meaning.ts';
 
-/** The error codes about etcd's process and programs. */
+/** The error codes about etcd's process and binaries. */
 export const etcdCodes: Readonly<Record<string, CodeMeaning>> = {
   E2D_ETCD_BIN_DIR: {
     exit: 1,

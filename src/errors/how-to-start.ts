@@ -1,6 +1,7 @@
 /**
- * The service comes first: an e2d that root starts by hand leaves files that the service may not
- * use. By hand it needs all the options that it had: with the others it is another node.
+ * The service is named first, because an e2d that root starts manually leaves files that the
+ * service cannot access. A manual start needs all the previous options, or it would be a different
+ * node.
  */
 export const howToStart =
   '"systemctl start e2d" where it is a service, else by the very command line of before';

@@ -1,4 +1,4 @@
-/** Parses JSON. What is none, or is damaged, is null, which no schema of an object takes. */
+/** Parses JSON. Returns null for invalid input, which no object schema accepts. */
 export function jsonOrNull(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -1,6 +1,6 @@
 import type { CodeMeaning } from './code-meaning.ts';
 
-/** The error codes about orders to a cluster that runs. */
+/** The error codes for requests to a running cluster. */
 export const orderCodes = {
   E2D_NEEDS_OPERATOR: {
     exit: 1,

@@ -1,6 +1,6 @@
 import type { CodeMeaning } from './code-meaning.ts';
 
-/** The error codes about certificates and keys that e2d makes. */
+/** The error codes about certificates and keys that e2d generates. */
 export const pkiCodes = {
   E2D_PKI_AUTHORITY: {
     exit: 1,

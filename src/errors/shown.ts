@@ -1,14 +1,16 @@
 const steering = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 const steeringButLineBreaks = /(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
-/** Matches the escape character by its class: a pattern must not contain control characters. */
+/**
+ * Matches the escape character by its class, because a regex must not contain control characters.
+ */
 const steeringButOwn = /(\p{Cc}\[[\d;]*[mK]|[\n\r\t])|[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 
-/** The pattern for names from outside: at most 256 characters, and no control characters. */
+/** The pattern for untrusted names: at most 256 characters, and no control characters. */
 export const namePattern = /^\P{Cc}{0,256}$/u;
 
 /**
- * Makes a text from outside safe as part of a line: replaces control and format characters, line
- * breaks included, by `?`.
+ * Makes untrusted text safe within a line. Replaces control and format characters, including line
+ * breaks, with `?`.
  */
 export function harmless(text: string): string {
   return text.replace(steering, '?');
@@ -30,7 +32,7 @@ export function harmlessOutput(text: string): string {
   return text.replace(steeringButOwn, (_, own?: string) => own ?? '?');
 }
 
-/** Cuts a text from outside off after `mostCharacters`, and marks the cut with `…`. */
+/** Truncates untrusted text after `mostCharacters`, and marks the cut with `…`. */
 export function shortened(text: string, mostCharacters: number): string {
   return text.length <= mostCharacters ? text : `${text.slice(0, mostCharacters)}…`;
 }

@@ -1,6 +1,6 @@
 import type { CodeMeaning } from './code-meaning.ts';
 
-/** The error codes about the store of snapshots. */
+/** The error codes about the backup store. */
 export const storeCodes = {
   E2D_STORE_DENIED: {
     exit: 1,

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { E2dError, textOf } from './e2d-error.ts';
 
-/** Returns the error for a PEM file that is missing, may not be read or holds something else. */
+/** Returns the error for a PEM file that is missing, unreadable or has the wrong content. */
 export function unusableTlsFile(path: string, why: string, cause: unknown): E2dError {
   return new E2dError(`The TLS file ${path} cannot be used: ${why}.`, {
     code: 'E2D_TLS_FILE',
