@@ -15,10 +15,10 @@ import {
 import { hostOf } from '../runtime/host-of.ts';
 import { renewRunOut } from './renewal.ts';
 
-/** The flaws that come with time alone, and that a renewed file or a corrected clock may mend. */
+/** Time-related problems, which a renewed file or a corrected clock can fix. */
 const ofTime: readonly FlawCode[] = ['expired', 'expired-authority', 'not-yet-valid'];
 
-/** Tells whether only other files mend a flaw. */
+/** Checks whether a problem can be fixed only by replacing files. */
 export function isLasting({ code }: Flaw): boolean {
   return !ofTime.includes(code);
 }
@@ -29,12 +29,11 @@ interface TlsInputs {
 }
 
 /**
- * Refuses to run etcd with certificates that cannot work, before anything starts. An etcd that runs
- * already is adopted all the same: certificates that have merely run out are then only logged. So
- * are flaws of what e2d alone shows, as a client: a member with data serves others without that.
- *
- * @throws E2dError `E2D_TLS_REFUSED`, `E2D_TLS_OUT_OF_DATE` or `E2D_TLS_FILE`: a supervisor tries
- * again, and a file that was replaced or a clock that was set mends it.
+ * Refuses to start etcd with unusable certificates. If etcd is already running it is still adopted,
+ * and expired certificates are only logged. Problems with e2d's own client certificate are also
+ * only logged on a member with data, which can serve without it.
+ * @throws E2dError `E2D_TLS_REFUSED`, `E2D_TLS_OUT_OF_DATE` or `E2D_TLS_FILE`. A supervisor
+ * retries, so replacing the file or correcting the clock fixes it.
  */
 export async function checkTls(config: NodeConfig, { log, now }: TlsInputs): Promise<void> {
   const { tls, urls } = config;
@@ -52,8 +51,8 @@ export async function checkTls(config: NodeConfig, { log, now }: TlsInputs): Pro
 }
 
 /**
- * Renews certificates that have run out, where the authority's key is on this node. Tells whether
- * any was renewed: where none can be, as with a clock that is wrong, they are judged as they are.
+ * Renews expired certificates if this node has the CA key, and returns whether any was renewed. If
+ * renewal fails, for example because the clock is wrong, the existing files are checked.
  */
 async function renewedHere(
   { tls, caKeyFile }: NodeConfig,
@@ -70,10 +69,9 @@ async function renewedHere(
 }
 
 /**
- * Does the same for a command that is only a client of etcd: checks the authorities and, where etcd
- * demands one, the client certificate.
- *
- * @throws E2dError as `checkTls`
+ * The TLS check for a command that is only an etcd client. It checks the CAs, and the client
+ * certificate if etcd requires one.
+ * @throws E2dError like `checkTls`
  */
 export async function checkClientTls(tls: TlsFiles | null, now: Date): Promise<void> {
   if (tls === null) return;
@@ -84,13 +82,13 @@ export async function checkClientTls(tls: TlsFiles | null, now: Date): Promise<v
   if (flaws.length > 0) throw outOfDate(flaws);
 }
 
-/** The flaws of a node's TLS files: of those that etcd uses, and of what e2d shows to etcd. */
+/** Problems with a node's TLS files, split into etcd's files and e2d's client certificate. */
 interface Flaws {
   readonly ofEtcd: readonly Flaw[];
   readonly ofClient: readonly Flaw[];
 }
 
-/** Returns all flaws of a node's TLS files, each once. */
+/** Returns all problems with a node's TLS files, without duplicates. */
 export async function tlsFlaws(tls: TlsFiles, urls: EtcdUrls, now: Date): Promise<readonly Flaw[]> {
   return allOf(await flawsIn(tls, urls, now));
 }

@@ -24,9 +24,9 @@ export interface DistrustWatch {
 }
 
 /**
- * Warns when this node does not accept the certificates of the others. An etcd that was away while
- * the cluster's authority was changed finds nobody who accepts it, and says so in its own log
- * alone. The certificates are checked only while the others have quorum, and our etcd has none.
+ * Warns if this node and its peers reject each other's certificates. An etcd that was down during a
+ * CA rotation is rejected by everyone, and reports that only in its own log. The check runs only
+ * while the peers have quorum and the local etcd does not.
  */
 export function watchDistrust({ tls, witnesses, clock, log }: DistrustParts): DistrustWatch {
   let told: string | null = null;
@@ -47,8 +47,8 @@ export function watchDistrust({ tls, witnesses, clock, log }: DistrustParts): Di
 }
 
 /**
- * Returns the nodes with which a certificate is refused, and a message about the first of them. A
- * node that does not answer is not refused.
+ * Returns the peers with which a certificate is rejected, and a message about the first one.
+ * Unreachable peers are not included.
  */
 async function findDistrust(
   witnesses: readonly Peer[],

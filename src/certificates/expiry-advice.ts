@@ -2,18 +2,18 @@ import { shellWord } from '../errors/shown.ts';
 import { expiryOf, inSeconds } from '../pki/expiry.ts';
 import type { Certificate } from '../pki/read-certificates.ts';
 
-/** A file that runs out, and what e2d knows of its renewal. */
+/** An expiring certificate file, and what e2d knows about its renewal. */
 interface Expiring {
   readonly path: string;
   readonly certificates: readonly Certificate[];
-  /** The authorities of the certificate, with their file; null for a file of authorities. */
+  /** The certificate's CAs and their file. Null if this is itself a CA file. */
   readonly signedBy: Pick<Expiring, 'path' | 'certificates'> | null;
-  /** The time from which on this node renews it by itself; null where it does not. */
+  /** When this node starts renewing it automatically, or null if it does not. */
   readonly renewedFrom: Date | null;
   readonly caKeyFile: string | null;
 }
 
-/** Returns what comes of a certificate that runs out, or the command that a person can paste. */
+/** Returns what will happen to an expiring certificate, or a command that an operator can paste. */
 export function expiryAdvice(expiring: Expiring, now: Date): string {
   const { path, certificates, signedBy, renewedFrom, caKeyFile } = expiring;
   if (signedBy === null) {
@@ -38,8 +38,8 @@ export function expiryAdvice(expiring: Expiring, now: Date): string {
 }
 
 /**
- * Returns how to replace the authorities. Once all have run out, etcd lets nobody in who could
- * carry out a change: then the files are replaced by hand.
+ * Explains how to replace the CAs. Once all have expired, etcd accepts no client that could run a
+ * rotation, so the files must be replaced manually.
  */
 function newAuthority(
   { caKeyFile }: Pick<Expiring, 'caKeyFile'>,
@@ -61,7 +61,7 @@ function newAuthority(
     : `${change}"`;
 }
 
-/** Clients look for an authority by its name, so that two must not share one. */
+/** Clients look up a CA by name, so names must be unique. */
 function freeName(present: readonly Certificate[]): string {
   const taken = present.map(({ subject }) => subject);
   let count = 2;

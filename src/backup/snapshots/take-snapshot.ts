@@ -6,8 +6,8 @@ import type { NodeResources } from '../../runtime/resources.ts';
 import { storeOf } from './store-of.ts';
 
 /**
- * Takes a snapshot from the first of the endpoints that reaches a quorum. Throws
- * `E2D_DATA_AT_STAKE` where the cluster has written on after the revision that it was to end at.
+ * Takes a snapshot from the first endpoint that has quorum. Throws `E2D_DATA_AT_STAKE` if the
+ * cluster has writes after the revision `endsAt`.
  */
 export async function takeSnapshot(
   { host, endpoints }: Pick<NodeResources, 'host' | 'endpoints'>,
@@ -22,7 +22,7 @@ export async function takeSnapshot(
   return taken;
 }
 
-/** S2: the error for a copy of a cluster that does not hold all of its writes. */
+/** S2: creates the error for a copy that lacks some of the cluster's writes. */
 export function writtenOn(revision: number): E2dError {
   return new E2dError(
     `The cluster has written on after revision ${revision}, to which its keys were copied.`,

@@ -1,9 +1,9 @@
 /**
- * Has the SDK read its files of credentials and settings anew. It reads them once in the life of a
- * process, and remembers for good that one was missing.
+ * Makes the SDK reread its credentials and config files. It otherwise reads them once per process,
+ * and even caches that a file was missing.
  */
 export async function readAwsFilesAnew(): Promise<void> {
   const { fromIni } = await import('@aws-sdk/credential-providers');
-  // No profile has this name: the files are read, and nobody is asked for credentials.
+  // No profile has this name, so the files are read but no credentials are requested.
   await fromIni({ ignoreCache: true, profile: '\n' })().catch(() => undefined);
 }

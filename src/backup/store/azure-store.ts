@@ -15,14 +15,16 @@ import type { StoreSettings } from './store-settings.ts';
 import type { CloudLocation } from './store-url.ts';
 import type { Answer } from './whole-object.ts';
 
-/** The host of an account that is named without one. */
+/** The default host suffix, for an account name without a domain. */
 const publicCloud = 'blob.core.windows.net';
 const credentialsRemedy =
   'Give credentials by AZURE_STORAGE_KEY, a managed or workload identity, or "az login".';
-/** The metadata by which a writer knows its own object: the answer to it may be lost. */
+/** The metadata key by which a writer recognizes its own object after a lost response. */
 const writerName = 'e2dwriter';
 
-/** Opens a container of Azure without asking the service. The first e2d kept nothing there. */
+/**
+ * Opens an Azure container without contacting the service. The original e2d did not support Azure.
+ */
 export async function openAzureStore(
   location: CloudLocation,
   { azureAccount }: Pick<StoreSettings, 'azureAccount'>,
@@ -32,13 +34,13 @@ export async function openAzureStore(
   return { objects: new CloudObjects(service, location), single: async () => null };
 }
 
-/** As Azure's own tools do, by the variables that they know. */
+/** Uses the same environment variables as Azure's own tools. */
 async function openContainer(
   { bucket, place }: CloudLocation,
   given: string | undefined,
 ): Promise<ContainerClient> {
   const library = await import('@azure/storage-blob');
-  // What may pass is tried again by whoever asks.
+  // The caller retries transient errors.
   const options = { retryOptions: { maxTries: 1 } };
   const { AZURE_STORAGE_CONNECTION_STRING: connection, AZURE_STORAGE_KEY: key } = process.env;
   if (given === undefined && connection) {
@@ -46,7 +48,7 @@ async function openContainer(
       const service = library.BlobServiceClient.fromConnectionString(connection, options);
       return service.getContainerClient(bucket);
     } catch {
-      // Its text may have the key in it (S20).
+      // S20: drop the original error, because its text may contain the key.
       throw unusable(place, 'AZURE_STORAGE_CONNECTION_STRING is no connection string');
     }
   }
@@ -126,7 +128,7 @@ class AzureContainer implements CloudService {
       const { statusCode, code = '' } = error;
       return { status: statusCode ?? (code === this.#restError.PARSE_ERROR ? 200 : null), code };
     }
-    // The page of a portal is an answer, too: the library stumbles over it.
+    // The library throws this on an unexpected response, such as the page of a captive portal.
     if (error instanceof TypeError) return { status: 200, code: 'StrangeAnswer' };
     const code = error instanceof Error ? error.name : '';
     const isOfCredentials = /Authentication|Credential/.test(code);

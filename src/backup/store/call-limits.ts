@@ -1,13 +1,12 @@
 /**
- * The longest time that one call may take: on a slow disk, a sync may first have to write what
- * others have left in memory.
+ * The timeout for one call. On a slow disk, a sync may first have to flush other processes' writes.
  */
 export const answerWithinMs = 60_000;
 
-/** The most calls at once: one that writes, and one that syncs and reads back what was written. */
+/** One call for writing, and one for syncing and reading back. */
 const callsAtOnce = 2;
 
-/** The rejection of a call that is overdue, and of all others until it has come back. */
+/** Rejects a call that timed out, and all other calls until that one returns. */
 export class NoAnswer extends Error {
   constructor() {
     super(`its disk or share has left a call without an answer for ${answerWithinMs / 1_000} s`);
@@ -17,14 +16,14 @@ export class NoAnswer extends Error {
 interface Waiting {
   readonly begin: () => void;
   readonly refuse: (reason: NoAnswer) => void;
-  /** True for a call that is made in any case, once there are answers again. */
+  /** True for a call that must still be made once the file system responds again. */
   readonly isOwed: boolean;
 }
 
 /**
- * S19: limits the calls on a file system that may hang. On a network share whose server is away, a
- * call does not fail: it blocks, and with it one of the four threads that Node has for all files,
- * those of the node's own disk included. So few calls are made at once, and none while one is
+ * S19: limits calls to a file system that may hang. If the server of a network share is down, a
+ * call blocks instead of failing. It then holds one of the four threads that Node uses for all file
+ * I/O, including the local disk. So only a few calls run at once, and none starts while one is
  * overdue.
  */
 export class CallLimits {
@@ -33,8 +32,8 @@ export class CallLimits {
   #overdue = 0;
 
   /**
-   * Makes a call as soon as there is room for it. Rejects as the call does, or with `NoAnswer`;
-   * `onLate` gets the result that comes after that.
+   * Makes a call as soon as a slot is free. Rejects with the call's error or with `NoAnswer`.
+   * `onLate` receives a result that arrives after the timeout.
    */
   make<T>(call: () => Promise<T>, onLate?: (result: T) => void): Promise<T> {
     return new Promise((resolve, refuse) => {
@@ -43,7 +42,10 @@ export class CallLimits {
     });
   }
 
-  /** As `make`, for a call that releases something: after `NoAnswer` it is still made, later. */
+  /**
+   * Like `make`, for a call that releases a resource. Even after `NoAnswer`, it is still made
+   * later.
+   */
   owe(call: () => Promise<void>): Promise<void> {
     return new Promise((resolve, refuse) => {
       const begin = () => this.#begin(call, { resolve, refuse });

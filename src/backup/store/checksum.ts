@@ -1,9 +1,9 @@
 import { createCipheriv } from 'node:crypto';
 
 /**
- * A checksum that is made for speed, to compare what is read with what was written. It is that of
- * AES-GCM, with a key that is no secret: Node has the processor's own instructions for that one,
- * and takes nearly three times as long for a CRC-32.
+ * A fast checksum for comparing what was read with what was written. It is the AES-GCM tag with a
+ * fixed, non-secret key. Node uses hardware instructions for that, and takes nearly three times as
+ * long for CRC-32.
  */
 export class Checksum {
   readonly #cipher = createCipheriv('aes-128-gcm', Buffer.alloc(16), Buffer.alloc(12));
@@ -12,7 +12,9 @@ export class Checksum {
     this.#cipher.setAAD(bytes);
   }
 
-  /** Returns the sum of all bytes, however they were cut. Nothing can be added after that. */
+  /**
+   * Returns the checksum, which does not depend on chunk boundaries. Do not call `add` afterwards.
+   */
   finish(): string {
     this.#cipher.final();
     return this.#cipher.getAuthTag().toString('hex');

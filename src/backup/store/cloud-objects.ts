@@ -17,54 +17,55 @@ import { isAlreadyThere, refuseReplacing, type StoreProblem, storeError } from '
 import type { CloudLocation } from './store-url.ts';
 import { type Answer, wholeObject } from './whole-object.ts';
 
-/** The longest wait for the answer to one request; the bytes of an object may take longer. */
+/** The timeout for the response to one request. Streaming an object's body may take longer. */
 const answerWithinMs = 60_000;
-/** The time limit to take back what was written, after a failure or an abort. */
+/** The timeout for cleaning up an upload after a failure or an abort. */
 const aftermathMs = 10_000;
 
-/** What a request ends with that has had no answer for too long. */
+/** The error for a request that timed out. */
 class NoAnswer extends Error {
   override readonly name = 'NoAnswer';
   readonly code = 'NoAnswer';
 }
 
-/** An object that is being written: it shows once its last part was sent. */
+/** An upload in progress. The object becomes visible once its last part is sent. */
 export interface NewObject {
   /**
-   * Sends a part; again, where it is not known what became of it. The service compares it with its
-   * checksum. Rejects where there is such an object already.
+   * Sends a part, which the service verifies by checksum. It can be called again if the outcome is
+   * unknown. Rejects if the object already exists.
    */
   send(part: Part, bounds: Bounds): Promise<void>;
   /** Discards a failed upload. A complete, intact object stays: others may already rely on it. */
   takeBack?(bounds: Bounds): Promise<void>;
 }
 
-/** What may be told of a failure: never what a service writes beside its code (S20). */
+/**
+ * The parts of a failure that are safe to report. It never includes the service's message (S20).
+ */
 export interface CloudFailure {
-  /** Null when no answer came. */
+  /** Null if there was no response. */
   readonly status: number | null;
   readonly code: string;
-  /** Set when nobody gives credentials: how to give them. */
+  /** Set if no credentials are available. Explains how to provide them. */
   readonly remedy?: string;
 }
 
 /**
- * The requests that a service understands, with keys as they are there. They fail as the library of
- * the service does.
+ * A cloud service's requests. They take full keys, and throw the errors of the service's library.
  */
 export interface CloudService {
-  /** Null when the answer is no listing. */
+  /** Returns null if the response is not a listing. */
   page(request: PageRequest): Promise<Page | null>;
-  /** Reads an object, or the rest of one from an offset on, if it is still that version. */
+  /** Reads an object. With `rest`, reads from that offset, if the object still has that version. */
   read(key: string, rest: { offset: number; version: string } | null, to: Bounds): Promise<Answer>;
   begin(key: string, bounds: Bounds): Promise<NewObject>;
   replace(key: string, bytes: Buffer, bounds: Bounds): Promise<void>;
-  /** It is no error when there is no such object. */
+  /** Removing a missing object is not an error. */
   remove(key: string, bounds: Bounds): Promise<void>;
   failureOf(error: unknown): CloudFailure;
 }
 
-/** The objects below a prefix of a cloud's service. */
+/** The objects under one prefix in a cloud storage service. */
 export class CloudObjects implements ObjectStore {
   readonly place: string;
   readonly #service: CloudService;
@@ -83,7 +84,7 @@ export class CloudObjects implements ObjectStore {
     const page = async (request: PageRequest) => {
       const ask = (attempt: Bounds) => this.#service.page({ ...request, ...attempt });
       const found = await this.#call(doing, ask, request.signal);
-      // The page of a portal or of another service is not an empty store (S1).
+      // S1: a response from a captive portal or another service must not count as an empty listing.
       if (found !== null) return found;
       throw storeError('failed', { place, doing, detail: 'the answer is no listing' });
     };
@@ -137,10 +138,10 @@ export class CloudObjects implements ObjectStore {
   }
 
   close(): void {
-    // Idle connections end by themselves, and hold no process.
+    // Idle connections close automatically, and do not keep the process alive.
   }
 
-  /** While one part is sent, the next is filled, and nothing else is held in memory. */
+  /** Fills the next part while one is being sent. No other data is held in memory. */
   async #send(
     source: Source,
     object: NewObject,
@@ -154,7 +155,7 @@ export class CloudObjects implements ObjectStore {
       for await (const part of parts) {
         await sending;
         sending = this.#patiently((bounds) => object.send(part, bounds), signal);
-        // Nobody waits for a body of which a part cannot be sent.
+        // Stop waiting for the body as soon as a part fails.
         sending.catch((error: unknown) => failed.abort(error));
       }
       await sending;
@@ -167,7 +168,7 @@ export class CloudObjects implements ObjectStore {
     }
   }
 
-  /** Does a request, again while its failure may pass. Rejects as the library does. */
+  /** Sends a request and retries transient failures. Rejects with the library's error. */
   #patiently<T>(request: (bounds: Bounds) => Promise<T>, signal: AbortSignal): Promise<T> {
     const attempt = async () => {
       const late = new AbortController();
@@ -211,7 +212,7 @@ export class CloudObjects implements ObjectStore {
   }
 }
 
-/** The codes for an object that a policy or a hold of its bucket keeps. */
+/** The error codes for an object that is protected by a retention policy or a hold. */
 const locks = new Set([
   'BlobImmutableDueToLegalHold',
   'BlobImmutableDueToPolicy',

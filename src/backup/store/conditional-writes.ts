@@ -4,11 +4,10 @@ import type { Bounds, ObjectStore } from './object-store.ts';
 const writers = 4;
 
 /**
- * Tells whether the service itself lets only one of several simultaneous writers create a key.
- * Rejects with the store's error when that cannot be found out.
- *
- * The writers race for a new key at the root, where every version of e2d ignores unknown objects.
- * The object is deleted afterwards, if the store allows it.
+ * Checks whether the service lets only one of several concurrent writers create a key. Rejects with
+ * the backup store's error if the check cannot run. The writers race for a new key at the root,
+ * where every version of e2d ignores unknown objects. The object is deleted afterwards, if the
+ * backup store allows it.
  */
 export async function hasConditionalWrites(objects: ObjectStore, bounds: Bounds): Promise<boolean> {
   if (objects.probeCondition === undefined) return true;

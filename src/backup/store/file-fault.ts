@@ -17,16 +17,14 @@ const problems: Readonly<Record<string, StoreProblem>> = {
   EHOSTUNREACH: 'unreachable',
 };
 
-/** The system's code of a failed call, e.g. `ENOENT`; '' for any other error. */
+/** Returns the code of a failed system call, e.g. `ENOENT`, or '' for any other error. */
 export function codeOf(error: unknown): string {
   return error instanceof Error && 'code' in error && typeof error.code === 'string'
     ? error.code
     : '';
 }
 
-/**
- * Turns a failed call on the file system into an error of the store. An `E2dError` stays as it is.
- */
+/** Converts a file system error to a backup store error. An `E2dError` is returned unchanged. */
 export function fileFault(error: unknown, place: string, doing: string): E2dError {
   if (error instanceof E2dError) return error;
   if (error instanceof NoAnswer) {
@@ -39,7 +37,7 @@ export function fileFault(error: unknown, place: string, doing: string): E2dErro
   return storeError(problems[codeOf(error)] ?? 'failed', fault);
 }
 
-/** The remedy where more is known than for any store; else null. */
+/** Returns a more specific remedy than the default, or null. */
 function remedyOf(error: unknown, place: string): string | null {
   if (codeOf(error) === 'EROFS') return readOnlyRemedy;
   return isForbidden(error) ? ownershipRemedy(place) : null;
@@ -61,18 +59,18 @@ function ownershipRemedy(place: string): string {
   );
 }
 
-/** Tells whether a failure may pass by itself, as in a busy process or on a network file system. */
+/** Checks whether an error is transient, as in a busy process or on a network file system. */
 export function mayPass(error: unknown): boolean {
   return /^(EAGAIN|EINTR|EBUSY|EMFILE|ENFILE|ESTALE|ETIMEDOUT)$/.test(codeOf(error));
 }
 
-/** Makes names in a folder as durable as the files they name. */
+/** Syncs a directory, so that its entries are as durable as the files themselves. */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');
   try {
     await folder.sync();
   } catch (error) {
-    // Some network file systems cannot, and need not.
+    // Some network file systems do not support this, and do not need it.
     if (!/^(EINVAL|ENOTSUP|EOPNOTSUPP|ENOSYS)$/.test(codeOf(error))) throw error;
   } finally {
     await folder.close();

@@ -1,9 +1,6 @@
 import { storeError } from './store-error.ts';
 
-/**
- * A folder at the root of a disk that belongs to the root user: it cannot be listed, and never
- * holds an object.
- */
+/** This root-owned directory at the top of a disk cannot be listed, and never holds an object. */
 const FOREIGN = 'lost+found';
 /**
  * The prefix for the names of files that are being written. A name that begins with a dot is never
@@ -12,17 +9,15 @@ const FOREIGN = 'lost+found';
 export const TEMPORARY = '.e2d-tmp-';
 
 /**
- * Tells whether the name of a file or folder can be a part of a key. It must not begin with a dot:
- * such names are '.', '..', e2d's own temporary files, and those that file systems put into folders
- * (`.snapshot`, `.nfs...`).
+ * Checks whether a file or directory name is valid in a key. Names that start with a dot are not:
+ * '.', '..', e2d's temporary files, and names that file systems create (`.snapshot`, `.nfs...`).
  */
 export function isKeyPart(name: string): boolean {
   return name !== '' && !name.startsWith('.') && name !== FOREIGN && !/[/\0]/.test(name);
 }
 
 /**
- * Returns the parts of a key. Throws for a key that would lead out of the store, or be hidden in
- * it.
+ * Splits a key into its parts. Throws if the key would escape the backup store or be hidden in it.
  */
 export function keyParts(key: string, place: string): readonly string[] {
   const parts = key.split('/');

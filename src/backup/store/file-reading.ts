@@ -14,8 +14,7 @@ export interface Reading {
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * Opens a regular file and returns its bytes. Until the file is open, failed calls reject with the
- * system's own error.
+ * Opens a regular file as a stream. Failures before the file is open reject with the system error.
  */
 export async function readRegularFile(path: string, reading: Reading): Promise<Readable> {
   const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);

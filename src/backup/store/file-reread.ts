@@ -9,7 +9,7 @@ export interface Reread {
   readonly checksum: string;
 }
 
-/** Reads a written file back, also part by part while more of it is written. */
+/** Reads a file back, optionally in steps while it is still being written. */
 export class FileReread {
   readonly #file: Pick<OpenFile, 'read'>;
   readonly #buffer = Buffer.allocUnsafe(bufferBytes);
@@ -21,8 +21,8 @@ export class FileReread {
   }
 
   /**
-   * Reads on to `end`, counted in bytes from the start of the file, or to the end of a shorter
-   * file. `onRead` gets the number of bytes read so far; an error that it throws ends the reading.
+   * Reads up to the offset `end`, or to the end of a shorter file. `onRead` receives the number of
+   * bytes read so far, and can throw to stop the read.
    */
   async upTo(end: number, onRead?: (bytes: number) => void): Promise<void> {
     while (this.#bytes < end) {
@@ -36,8 +36,8 @@ export class FileReread {
   }
 
   /**
-   * Reads the rest, and returns the size and checksum of the whole file, including bytes that
-   * nobody meant to write.
+   * Reads the rest, and returns the size and checksum of the whole file, including any unexpected
+   * bytes.
    */
   async toTheEnd(onRead?: (bytes: number) => void): Promise<Reread> {
     await this.upTo(Number.POSITIVE_INFINITY, onRead);

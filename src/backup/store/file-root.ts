@@ -3,31 +3,30 @@ import { codeOf, fileFault, syncFolder } from './file-fault.ts';
 import { mkdir, stat } from './limited-files.ts';
 import { storeError } from './store-error.ts';
 
-/** The folder of a store on disk, and its relation to the path of the store. */
+/** The directory of a backup store on disk, and how it relates to the configured path. */
 export interface FileRoot {
   readonly folder: string;
   /**
-   * True when the path is the one file of the first e2d: the folder is then beside it, and may not
-   * exist yet.
+   * True if the path is the original e2d's single snapshot file. The directory is then next to that
+   * file, and may not exist yet.
    */
   readonly besideFile: boolean;
   /**
-   * The identity of the folder; null while it does not exist. A change means that a disk came or
-   * went.
+   * The directory's device and inode, or null if it does not exist. A change means that a disk was
+   * mounted or unmounted.
    */
   readonly identity: string | null;
 }
 
 /**
- * Finds the folder with the objects of the store at `path`: `path` itself when it is a folder, and
- * `<path>.e2d` when it is a regular file.
+ * Finds the directory of the backup store at `path`: `path` itself if it is a directory, or
+ * `<path>.e2d` if it is a regular file.
  *
- * A path that leads nowhere is never taken for an empty store, even when the folder could be made.
- * A backup disk that is not mounted looks just like that, and a cluster that lost its disks would
- * be founded anew although its snapshots are safe (S1, S7). An existing parent proves nothing
- * either, because it may be the bare mount point. So only `makeFileRoot` makes the folder, when an
- * operator asks for it. Only the folder beside a file may be missing: the file shows that the disk
- * is there.
+ * A missing path is never treated as an empty backup store, because an unmounted backup disk looks
+ * the same. A cluster that lost its disks would then bootstrap empty although its snapshots are
+ * safe (S1, S7). An existing parent proves nothing either, because it may be the bare mount point.
+ * So only `makeFileRoot` creates the directory, at an operator's request. Only `<path>.e2d` may be
+ * missing, because the file shows that the disk is mounted.
  */
 export async function findFileRoot(path: string): Promise<FileRoot> {
   const found = await kindOf(path);
@@ -45,7 +44,7 @@ export async function findFileRoot(path: string): Promise<FileRoot> {
   });
 }
 
-/** Makes the folder of a store in a parent that exists. It is no error when it is there already. */
+/** Creates a backup store's directory, unless it exists. The parent must exist. */
 export async function makeFileRoot(path: string): Promise<void> {
   const folder = resolve(path);
   try {

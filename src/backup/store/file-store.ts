@@ -36,14 +36,14 @@ import { retrying, untilAborted } from './retry.ts';
 import { refuseReplacing, storeError } from './store-error.ts';
 
 export interface FileStoreOptions {
-  /** In place of link(2). */
+  /** Replaces link(2). */
   readonly link?: Link;
 }
 
 /**
- * Opens a store in a folder of this machine, or beside the one file that a path names. The disk is
- * not read before the store is used, so a disk that is mounted later is found then. See
- * `findFileRoot` for why a missing folder is an error and not an empty store.
+ * Opens a backup store in a local directory, or next to the snapshot file that `path` names. The
+ * disk is not read until first use, so it may be mounted later. See `findFileRoot` for why a
+ * missing directory is an error rather than an empty backup store.
  */
 export function openFileStore(path: string, options: FileStoreOptions = {}): OpenStore {
   const absolute = resolve(path);
@@ -58,9 +58,9 @@ class FileStore implements ObjectStore {
   readonly place: string;
   readonly #path: string;
   readonly #link: Link;
-  /** The files of writers at work, and of dead ones, as they were last listed. */
+  /** The temporary files in the last listing, of both live and dead writers. */
   #temporary: readonly FoundFile[] = [];
-  /** The identity of the folder when it was last listed. */
+  /** The directory's identity at the last listing. */
   #listed: string | null = null;
 
   constructor(path: string, link: Link) {
@@ -164,8 +164,8 @@ class FileStore implements ObjectStore {
   }
 
   /**
-   * Finds the path of the file for a key. No folder on the way may be a link: it would lead out of
-   * the store.
+   * Resolves a key to a path. Symbolic links to directories are rejected, because they could lead
+   * out of the backup store.
    */
   async #find(key: string): Promise<Found> {
     const parts = keyParts(key, this.place);
@@ -180,7 +180,7 @@ class FileStore implements ObjectStore {
     return { root, path, folders: parts.slice(0, -1) };
   }
 
-  /** What was found out of the store by listing it says nothing of another disk. */
+  /** Refuses to write if the disk has changed, because the last listing does not apply to it. */
   async #findToWrite(key: string): Promise<Found> {
     const found = await this.#find(key);
     if (this.#listed === null || this.#listed === found.root.identity) return found;
@@ -204,8 +204,8 @@ class FileStore implements ObjectStore {
   }
 
   /**
-   * Removes left-overs before each write: they may be what fills the disk. Those that cannot be
-   * removed are tried again next time.
+   * Removes stale temporary files before each write, because they may be filling the disk. Failures
+   * are retried next time.
    */
   async #sweep({ folder }: FileRoot, { file }: Temporary): Promise<void> {
     if (this.#temporary.length === 0) return;
@@ -214,10 +214,7 @@ class FileStore implements ObjectStore {
     this.#temporary = await removeLeftOvers(folder, known, nowMs).catch(() => known);
   }
 
-  /**
-   * Throws when the disk came or went during a listing: files then only seem to be gone, and the
-   * listing is not complete.
-   */
+  /** Throws if the disk was mounted or unmounted during a listing, which is then incomplete. */
   async #checkUnmoved(before: FileRoot): Promise<void> {
     const after = await findFileRoot(this.#path);
     if (after.identity !== before.identity) throw this.#unusable(moved);
@@ -238,7 +235,7 @@ interface Found {
 
 /**
  * Removes a temporary file after an error. Further errors are ignored, because the first one is
- * reported; a file that cannot be removed now goes with the left-overs.
+ * reported. A file that cannot be removed now is cleaned up once it is stale.
  */
 async function discard({ file, path }: Temporary, root: FileRoot): Promise<void> {
   await file.close().catch(() => undefined);

@@ -5,16 +5,16 @@ import { isKeyPart, TEMPORARY } from './file-key.ts';
 import { lstat, readdir, rmdir, unlink } from './limited-files.ts';
 
 export interface FoundFile {
-  /** Relative to the folder that was walked. */
+  /** Relative to the directory that was walked. */
   readonly key: string;
   readonly name: string;
   readonly sizeBytes: number;
   readonly modifiedMs: number;
 }
 
-/** A folder that this process may not look into. */
+/** A directory that this process has no permission to read. */
 export interface ClosedFolder {
-  /** With a `/` at its end. */
+  /** Ends with `/`. */
   readonly key: string;
   readonly problem: string;
 }
@@ -22,7 +22,7 @@ export interface ClosedFolder {
 interface Walk {
   readonly enter: (key: string) => boolean;
   readonly closed?: (folder: ClosedFolder) => void;
-  /** Only what sorts behind this key is looked at. */
+  /** Only keys that sort after this one are visited. */
   readonly after?: string;
   readonly below?: string;
 }
@@ -30,10 +30,10 @@ interface Walk {
 const LEFT_OVER_AFTER_MS = 24 * 60 * 60 * 1000;
 
 /**
- * Yields the regular files in `folder`, and in those of its folders that `enter` accepts. Symbolic
- * links are neither followed nor yielded. Files and folders that disappear meanwhile are left out,
- * but `folder` itself must exist. `closed` is called with each inner folder that this process may
- * not read; without `closed`, such a folder is an error.
+ * Yields the regular files in `folder` and in the subdirectories that `enter` accepts. Symbolic
+ * links are neither followed nor yielded. Entries that disappear during the walk are skipped, but
+ * `folder` itself must exist. `closed` is called for each unreadable subdirectory. Without it, such
+ * a directory is an error.
  */
 export async function* filesUnder(
   folder: string,
@@ -61,9 +61,9 @@ export function isTemporary({ name }: FoundFile): boolean {
 }
 
 /**
- * Removes those of these temporary files whose writers are dead, by a day without a write: younger
- * ones may belong to another e2d at work. `nowMs` is the file system's own time, because the clock
- * of a file server may differ. Returns those that stay.
+ * Removes the temporary files that have not been written for a day, and returns the rest, which may
+ * belong to another running e2d. `nowMs` is the file system's own time, because a file server's
+ * clock may differ.
  */
 export async function removeLeftOvers(
   folder: string,
@@ -79,7 +79,7 @@ export async function removeLeftOvers(
   return temporary.filter((file) => !isLeft(file));
 }
 
-/** Removes `from` and the folders above it as long as they are empty, but never `root`. */
+/** Removes `from` and its parents while they are empty, but never `root`. */
 export async function removeEmptyFolders(from: string, root: string): Promise<void> {
   for (let folder = from; folder !== root; folder = dirname(folder)) {
     try {

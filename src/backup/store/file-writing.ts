@@ -24,13 +24,13 @@ export interface Temporary {
   readonly file: OpenFile;
 }
 
-/** Turns a failed call on the file system into an error of the store. */
+/** Converts a file system error to a backup store error. */
 export type Guard = <T>(work: Promise<T>) => Promise<T>;
 
 /** link(2): creates the new name atomically, or fails with EEXIST when it is taken. */
 export type Link = typeof link;
 
-/** Opens a new file in a folder that is made when it is missing. */
+/** Opens a new temporary file, creating its directory if needed. */
 export async function openTemporary(root: string, folders: readonly string[]): Promise<Temporary> {
   const path = join(root, ...folders, TEMPORARY + randomBytes(8).toString('hex'));
   const giveAway = await ownerOf(root);
@@ -41,7 +41,7 @@ export async function openTemporary(root: string, folders: readonly string[]): P
       await giveAway((uid, gid) => file.chown(uid, gid));
       return { path, file };
     } catch (error) {
-      // Whoever removed the last object of the folder has just removed the folder.
+      // Another process may have just removed the directory along with its last object.
       if (codeOf(error) !== 'ENOENT' || attempt === 5) throw error;
     }
   }
@@ -51,10 +51,9 @@ type Chown = (uid: number, gid: number) => Promise<void>;
 type GiveAway = (chown: Chown) => Promise<void>;
 
 /**
- * Returns a function that gives new files to the owner of the store. It matters when root writes
- * into a store of another user: otherwise the service could not read a snapshot that was taken by
- * hand. A file server that does not allow this has users of its own, and the snapshot is complete
- * all the same.
+ * Returns a function that chowns new files to the owner of the backup store. Without it, the
+ * service could not read a snapshot that root took manually. A file server that refuses the chown
+ * manages its own users, so that error is ignored.
  */
 async function ownerOf(root: string): Promise<GiveAway> {
   if (process.geteuid?.() !== 0) return async () => undefined;
@@ -80,7 +79,7 @@ async function makeFolders(
   }
 }
 
-/** Makes a folder. Returns false when it is there already. */
+/** Creates a directory. Returns false if it already exists. */
 export async function makeFolder(folder: string): Promise<boolean> {
   try {
     await mkdir(folder, { mode: 0o700 });
@@ -92,9 +91,9 @@ export async function makeFolder(folder: string): Promise<boolean> {
 }
 
 /**
- * Writes all of `body`, each chunk while the next one is made. An abort ends it even when the body
- * yields nothing more; errors of the body itself are passed on as they are. Rejects with
- * `E2D_SNAPSHOT_CORRUPT` when the file reads differently than it was written.
+ * Writes all of `body`, overlapping each write with producing the next chunk. An abort takes effect
+ * even if the body is stalled. Errors from the body are passed through. Rejects with
+ * `E2D_SNAPSHOT_CORRUPT` if the file reads back differently.
  */
 export async function writeBody(
   file: OpenFile,
@@ -117,13 +116,13 @@ export async function writeBody(
       sizeBytes += chunk.value.length;
       checksum.add(chunk.value);
       writing = write(file, chunk.value);
-      // It is awaited when the next chunk is there: until then a failure has nobody to tell.
+      // Avoids an unhandled rejection. The promise is awaited when the next chunk arrives.
       writing.catch(() => undefined);
     }
   } finally {
-    // The file is the caller's again: nothing writes to it any more.
+    // No write may be pending when the caller gets the file back.
     await Promise.allSettled([writing, sync.idle()]);
-    // Not waited for: a body that is stuck would never answer. The first error is the one to tell.
+    // Do not wait, because a stalled body would never respond. Only the first error is reported.
     if (!ended) chunks.return?.().catch(() => undefined);
   }
   const found = await guard(sync.finish());
@@ -138,8 +137,8 @@ export async function writeBody(
 const keepEveryBytes = 16 * 1024 * 1024;
 
 /**
- * Syncs written data to the disk, and reads it back, while more is made. Otherwise gigabytes would
- * pile up in memory and all be written at the end, while everything else on that disk waits.
+ * Syncs data and reads it back while more is being written. Otherwise gigabytes would pile up in
+ * memory and be flushed at the end, blocking everything else on that disk.
  */
 class SteadySync {
   readonly #file: OpenFile;
@@ -154,15 +153,15 @@ class SteadySync {
   }
 
   /**
-   * Must be called before `bytes` more are written. Rejects when earlier ones could not be synced
-   * or read back.
+   * Must be called before writing `bytes` more. Rejects if earlier data could not be synced or read
+   * back.
    */
   async before(bytes: number): Promise<void> {
     if (this.#written - this.#kept >= keepEveryBytes) {
       await this.#keeping;
       this.#kept = this.#written;
       this.#keeping = this.#keep(this.#written);
-      // It is awaited before the next one.
+      // Avoids an unhandled rejection. The promise is awaited before the next sync.
       this.#keeping.catch(() => undefined);
     }
     this.#written += bytes;
@@ -175,7 +174,7 @@ class SteadySync {
 
   /** Syncs the file once all is written, and returns what was read back. */
   async finish(): Promise<Reread> {
-    // A failure is told to one call only: the last sync would not be told of an earlier one's.
+    // A sync error is reported to only one call, so the last sync would not repeat an earlier one.
     await this.#keeping;
     await this.#file.sync();
     return this.#reread.toTheEnd();
@@ -193,7 +192,7 @@ async function write(file: OpenFile, bytes: Uint8Array): Promise<void> {
   }
 }
 
-/** Writes a text, and gives its file the name of another one, which is gone then. */
+/** Writes `text` to the temporary file, and renames it over `to`. */
 export async function replaceBy(
   { file, path }: Temporary,
   text: string,
@@ -238,7 +237,7 @@ async function giveName(from: string, to: string, link: Link): Promise<'linked' 
     await link(from, to);
     return 'linked';
   } catch (error) {
-    // NFS repeats a request whose reply was lost, and then finds the link that it has just made.
+    // NFS retries a request whose reply was lost, and then finds the link that it just created.
     if (codeOf(error) === 'EEXIST' && (await lstat(from)).nlink > 1) return 'linked';
     if (!/^(EPERM|ENOTSUP|EOPNOTSUPP|ENOSYS|EMLINK)$/.test(codeOf(error))) throw error;
     await renameUnderClaim(from, to);
@@ -247,9 +246,9 @@ async function giveName(from: string, to: string, link: Link): Promise<'linked' 
 }
 
 /**
- * Names a file on a file system without links (FAT, some network ones). A rename would replace an
- * existing file, so the name is first claimed with a file that only one process can make. The claim
- * of a dead process goes with the other temporary files.
+ * Publishes a file on a file system without hard links (FAT, some network file systems). A rename
+ * would replace an existing file, so the name is first claimed with an exclusively created file. A
+ * dead process's claim is cleaned up with the other temporary files.
  */
 async function renameUnderClaim(from: string, to: string): Promise<void> {
   const claim = join(dirname(to), `${TEMPORARY}claim-${basename(to)}`);
@@ -259,7 +258,7 @@ async function renameUnderClaim(from: string, to: string): Promise<void> {
       throw Object.assign(new Error(`${to} is there already`), { code: 'EEXIST' });
     await rename(from, to);
   } finally {
-    // Left there it does no harm beside the object, and goes with the left-overs.
+    // A leftover claim is harmless, and is cleaned up later.
     await unlink(claim).catch(() => undefined);
   }
 }

@@ -17,19 +17,19 @@ import type { Answer } from './whole-object.ts';
 const scopes = 'https://www.googleapis.com/auth/devstorage.read_write';
 const credentialsRemedy =
   "Give credentials by GOOGLE_APPLICATION_CREDENTIALS, or the machine's service account.";
-/** The metadata by which a writer knows its own object: the answer to it may be lost. */
+/** The metadata key by which a writer recognizes its own object after a lost response. */
 const writerName = 'e2d-writer';
-/** The answer to a part that is not the last. */
+/** The HTTP status for an accepted part that is not the last. */
 const goOn = 308;
 
 /**
- * Opens a bucket of Google without asking the service. Its library for storage brings ninety
- * packages for seven requests; so only that for credentials is used. The first e2d kept nothing
- * there.
+ * Opens a Google Cloud Storage bucket without contacting the service. Only Google's auth library is
+ * used, because its storage library would add ninety packages for seven requests. The original e2d
+ * did not support this service.
  */
 export async function openGoogleStore(location: CloudLocation): Promise<OpenStore> {
   const library = await import('google-auth-library');
-  // Where no project is named, it would be looked for in the network; nothing here needs it.
+  // Without a project ID the library would look one up over the network. Nothing here needs it.
   const options = { scopes, projectId: 'any' };
   const bucket = new GoogleBucket(location.bucket, () => new library.GoogleAuth(options));
   return { objects: new CloudObjects(bucket, location), single: async () => null };
@@ -44,7 +44,7 @@ interface GoogleRequest extends Bounds {
   readonly responseType?: 'stream';
 }
 
-/** Nobody gives credentials, or those that are given are refused. */
+/** No credentials are available, or they were rejected. */
 class NoCredentials extends Error {}
 
 const pageSchema = z.object({
@@ -68,7 +68,7 @@ class GoogleBucket implements CloudService {
     this.#openAuth = openAuth;
   }
 
-  /** The path of an object, or of all of them. */
+  /** Returns the path of an object, or of the object collection. */
   pathOf(key?: string): string {
     const objects = `/storage/v1/b/${this.#name}/o`;
     return key === undefined ? objects : `${objects}/${encodeURIComponent(key)}`;
@@ -80,7 +80,7 @@ class GoogleBucket implements CloudService {
     ...request
   }: GoogleRequest): Promise<gaxios.GaxiosResponse<T>> {
     const client = await this.#client();
-    // Google's own variable for another address.
+    // Google's standard variable for overriding the endpoint.
     const base = process.env['STORAGE_EMULATOR_HOST'] || `https://storage.${client.universeDomain}`;
     const url = new URL(path, base);
     for (const [name, value] of Object.entries(params)) {
@@ -90,7 +90,7 @@ class GoogleBucket implements CloudService {
     return client.request<T>({ url, redirect: 'manual', retry: false, validateStatus, ...request });
   }
 
-  /** Credentials that were refused are looked for anew the next time: they may be replaced. */
+  /** Rejected credentials are reloaded next time, because they may have been replaced. */
   async #client() {
     this.#auth ??= this.#openAuth();
     try {
@@ -172,7 +172,7 @@ class GoogleBucket implements CloudService {
   }
 }
 
-/** What an error of the library has, when an answer came. */
+/** The fields of a library error that came with a response. */
 const failureSchema = z.object({
   status: z.number().nullable().catch(null),
   code: z.union([z.string(), z.number()]).catch(''),
@@ -189,7 +189,7 @@ interface Begun {
   readonly session: string;
 }
 
-/** A resumable upload. What is left of one is gone after a week. */
+/** A resumable upload. Google deletes an unfinished one after a week. */
 class NewGoogleObject implements NewObject {
   readonly #bucket: GoogleBucket;
   readonly #begun: Begun;
@@ -197,7 +197,7 @@ class NewGoogleObject implements NewObject {
   #hashedParts = 0;
   /** The bytes of all parts before the one that is being sent. */
   #sentBytes = 0;
-  /** True while it is not known what the service has kept. */
+  /** True while it is unknown how many bytes the service has stored. */
   #isUnsure = false;
   #isDamaged = false;
 
@@ -225,7 +225,7 @@ class NewGoogleObject implements NewObject {
     this.#sentBytes = end;
   }
 
-  /** Returns how many bytes the service has; null when the object is whole. */
+  /** Returns how many bytes the service has stored, or null if the object is complete. */
   async #put(data: Buffer, range: string, signal: AbortSignal): Promise<number | null> {
     const headers = { 'content-range': range, 'content-type': 'application/octet-stream' };
     const { session: path } = this.#begun;

@@ -2,17 +2,17 @@ import type { Stats } from 'node:fs';
 import * as files from 'node:fs/promises';
 import { CallLimits } from './call-limits.ts';
 
-/** One for all stores, as the threads that their calls may block are those of the process. */
+/** Shared by all backup stores, because their calls block the same process-wide thread pool. */
 const limits = new CallLimits();
 
 type FileCall = (...given: never[]) => Promise<unknown>;
 
-/** Makes a function on files one that answers in time, or rejects with `NoAnswer`. */
+/** Wraps a file system function so that it returns in time, or rejects with `NoAnswer`. */
 export function limited<Call extends FileCall>(call: Call): Call {
   return ((...given: never[]) => limits.make(() => call(...given))) as Call;
 }
 
-// What a store on disk uses of `node:fs/promises`: nothing there may call that module directly.
+// The `node:fs/promises` functions for file stores, which must never call that module directly.
 export const chown = limited(files.chown);
 export const link = limited(files.link);
 export const lstat = limited(files.lstat);
@@ -25,12 +25,12 @@ export const rmdir = limited(files.rmdir);
 export const stat = limited(files.stat);
 export const unlink = limited(files.unlink);
 
-/** Removes a file at once, or as soon as there are answers again. */
+/** Removes a file now, or as soon as the file system responds again. */
 export function unlinkInAnyCase(path: string): Promise<void> {
   return limits.owe(() => files.unlink(path));
 }
 
-/** The part of a `FileHandle` that a store uses. */
+/** The part of `FileHandle` that a file store uses. */
 export interface OpenFile {
   read(
     buffer: Buffer,
@@ -46,7 +46,7 @@ export interface OpenFile {
   close(): Promise<void>;
 }
 
-/** Opens a file whose calls are limited, too. One that opens too late is closed again. */
+/** Opens a file whose methods are also limited. A file that opens after the timeout is closed. */
 export async function open(path: string, flags: string | number, mode?: number): Promise<OpenFile> {
   const close = (file: files.FileHandle) => limits.owe(() => file.close());
   const file = await limits.make(

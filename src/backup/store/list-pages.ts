@@ -1,7 +1,7 @@
 import type { ListBounds, StoredObject } from './object-store.ts';
 import { storeError } from './store-error.ts';
 
-/** A service that sends pages without end is no store. */
+/** Guards against a service that returns pages forever. */
 const mostPages = 1_000;
 /** Sorts after every other character, also by its bytes in UTF-8. */
 const lastCharacter = '\u{10ffff}';

@@ -1,12 +1,12 @@
 import type { Readable } from 'node:stream';
 
-/** An object as a listing shows it. `key` is relative to the store's root, with `/` in it. */
+/** An object in a listing. `key` is a `/`-separated path relative to the backup store's root. */
 export interface StoredObject {
   readonly key: string;
   readonly sizeBytes: number;
   /**
-   * The reason why the content below this key is unknown; the key then ends with `/`. So one folder
-   * that may not be read leaves all others usable.
+   * Why the content under this key is unknown. The key then ends with `/`. This lets the rest of
+   * the listing stay usable when one directory is unreadable.
    */
   readonly problem?: string;
 }
@@ -16,16 +16,16 @@ export interface Bounds {
 }
 
 export interface ListBounds extends Bounds {
-  /** Objects whose key begins so are left out, and cost nothing. */
+  /** Objects with this key prefix are skipped at no cost. */
   readonly except?: string;
-  /** Only objects whose key sorts behind this one are listed; others cost nothing. */
+  /** Only keys that sort after this one are listed. The others cost nothing. */
   readonly after?: string;
   /** The most keys to request at once, so that a test can reach a second page. */
   readonly pageSize?: number;
 }
 
 export interface CreateBounds extends Bounds {
-  /** About the most bytes that the body can have. Needed for an object of more than 48 GiB. */
+  /** An approximate upper bound on the body's size. Required for objects over 48 GiB. */
   readonly expectedBytes?: number;
 }
 
@@ -38,24 +38,24 @@ export interface CreateBounds extends Bounds {
  * `E2D_STORE_EXISTS`, `E2D_STORE_FULL`, `E2D_STORE_LOCKED` or `E2D_STORE_FAILED`.
  */
 export interface ObjectStore {
-  /** The location of the store, to show to people; never with a secret in it. */
+  /** The backup store's location for display. It never contains a secret. */
   readonly place: string;
-  /** All objects whose key begins with `prefix`, sorted by key. Rejects rather than list a part. */
+  /** Lists all objects under `prefix`, sorted by key. Never returns a partial listing. */
   list(prefix: string, bounds: ListBounds): Promise<readonly StoredObject[]>;
-  /** The object's bytes. Errors in mid-read come through the stream, as `E2dError` too. */
+  /** Streams an object. Errors during the read are emitted by the stream, also as `E2dError`. */
   read(key: string, bounds: Bounds): Promise<Readable>;
   /**
    * Writes a new object, which is durable when this resolves. Each chunk of the body must stay
-   * valid until the one after the next is requested. Resolves to true when what is stored was
-   * compared with the body, by a checksum; to false when only `read` can show that it is the same.
+   * valid until two more have been requested. Resolves to true if the stored data was verified by
+   * checksum, and to false if only `read` can verify it.
    */
   create(key: string, body: AsyncIterable<Uint8Array>, bounds: CreateBounds): Promise<boolean>;
   /**
-   * Writes a small object, in the place of one that is there. Only what other tools share may be
-   * written over (S6): rejects with `E2D_STORE_EXISTS` for a key that is not below `control/`.
+   * Writes a small object, overwriting any existing one. Only files shared with other tools may be
+   * overwritten (S6), so this rejects with `E2D_STORE_EXISTS` for keys outside `control/`.
    */
   replace(key: string, text: string, bounds: Bounds): Promise<void>;
-  /** Removes an object. It is no error when the object is gone already. */
+  /** Removes an object. Removing a missing object is not an error. */
   remove(key: string, bounds: Bounds): Promise<void>;
   /**
    * For probes only: sends the service a small conditional write, without checking first whether
@@ -73,24 +73,24 @@ export interface ObjectStore {
 /** `refused` means that the key exists; `unsupported`, that the service rejects the condition. */
 export type ConditionOutcome = 'written' | 'refused' | 'unsupported';
 
-/** The store that a URL leads to. */
+/** The backup store at a URL. */
 export interface OpenStore {
-  /** The root of e2d's layout, with one folder per snapshot. */
+  /** The root of e2d's layout, with one directory per snapshot. */
   readonly objects: ObjectStore;
   /**
-   * Finds the one object that the URL itself names, as the first e2d kept its snapshot; null when
-   * there is none. The object is only read, never written.
+   * Finds the object that the URL itself names, which is where the original e2d kept its snapshot.
+   * Returns null if there is none. The object is never written.
    */
   readonly single: (bounds: Bounds) => Promise<SingleObject | null>;
   /**
-   * Removes the unfinished uploads that dead processes left in the service more than a day ago; no
-   * listing shows them. Resolves to their number. Absent for a store that cannot have any.
+   * Removes unfinished uploads that dead processes left more than a day ago, which listings do not
+   * show. Resolves to their count. Absent if the backup store cannot have any.
    */
   readonly cleanUp?: (nowMs: number, bounds: Bounds) => Promise<number>;
 }
 
 export interface SingleObject {
-  /** The name to show to people: the object's key or path. */
+  /** The object's key or path, for display. */
   readonly name: string;
   readonly sizeBytes: number;
   readonly modifiedAt: string;

@@ -4,14 +4,13 @@ import type { StoreSettings } from './store-settings.ts';
 import { parseStoreUrl } from './store-url.ts';
 
 /**
- * Opens the store at a URL. Rejects with `E2D_BAD_CONFIG` for a URL that leads to no store. Does
- * not check that the store is there: that shows only when it is used, so that a store that is down
- * can be waited for.
+ * Opens the backup store at a URL. Rejects with `E2D_BAD_CONFIG` if the URL is invalid. It does not
+ * check that the backup store is reachable, so that callers can wait for one that is down.
  */
 export async function openStore(url: string, settings: StoreSettings): Promise<OpenStore> {
   const location = parseStoreUrl(url);
   if (location.kind === 'file') return openFileStore(location.path);
-  // The libraries of the services are large: each is loaded by those who need it.
+  // The cloud libraries are large, so each is loaded on demand.
   if (location.kind === 'azblob') {
     const { openAzureStore } = await import('./azure-store.ts');
     return openAzureStore(location, settings);

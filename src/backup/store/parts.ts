@@ -6,9 +6,9 @@ const FIRST_BUFFER_BYTES = 64 * 1024;
 const PLANNED_PARTS = 9_500;
 
 export interface Part {
-  /** From 1 on. */
+  /** Starts at 1. */
   readonly number: number;
-  /** Valid until the part after the next is asked for: two buffers take turns. */
+  /** Valid until two more parts have been requested, because two buffers alternate. */
   readonly bytes: Buffer;
   readonly isLast: boolean;
 }
@@ -27,9 +27,8 @@ interface Filling {
 }
 
 /**
- * Returns a buffer with room for `neededBytes`. The first part grows as needed, so that a small
- * body takes little memory. Later parts get their full size at once, because all but the last are
- * full.
+ * Returns a buffer of at least `neededBytes`. The first part grows as needed, so that a small body
+ * takes little memory. Later parts are allocated at full size, because all but the last are full.
  */
 function withRoom(buffer: Buffer, neededBytes: number, { number, partBytes }: Filling): Buffer {
   if (buffer.length >= neededBytes) return buffer;
@@ -40,7 +39,7 @@ function withRoom(buffer: Buffer, neededBytes: number, { number, partBytes }: Fi
   return larger;
 }
 
-/** Cuts a body into parts; there is always one, which may be empty. */
+/** Splits a body into parts. There is always at least one, which may be empty. */
 export async function* cutIntoParts(
   body: AsyncIterable<Uint8Array>,
   expectedBytes?: number,
@@ -84,7 +83,7 @@ export async function* abortable(
       yield piece.value;
     }
   } finally {
-    // One that waits ends when it can. Nobody is left to tell of an error: there was one before.
+    // Do not wait for a stalled body to close. Its errors are ignored, because one came before.
     if (!isDone) pieces.return?.()?.then(undefined, () => {});
   }
 }

@@ -5,51 +5,52 @@ import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { failureOf } from './s3-errors.ts';
 
-/** Whoever gives credentials when the SDK asks. */
+/** A credentials provider for the SDK. */
 export type CredentialSource = Extract<
   NonNullable<S3ClientConfig['credentials']>,
   (...given: never) => unknown
 >;
 type Credentials = Awaited<ReturnType<CredentialSource>>;
 
-/** The time after which credentials without an expiry are asked for anew: they may be replaced. */
+/** How often to reload credentials that have no expiry, because they may be replaced. */
 const lastingMs = 5 * 60_000;
-/** The time before their expiry from which on others are asked for. */
+/** How long before their expiry credentials are renewed. */
 const marginMs = 5 * 60_000;
-/** The least time between two questions, also where the wall clock says that all have expired. */
+/** The minimum interval between renewals, even if the wall clock says that credentials expired. */
 const leastMs = 60_000;
-/** The longest time that a question is waited for: it may start a program, and that may hang. */
+/** The timeout for a renewal. The provider may run an external process, which can hang. */
 const answerWithinMs = 30_000;
 
-/** The errors by which S3 refuses credentials with the status 400 instead of 401 or 403. */
+/** The errors with which S3 rejects credentials using status 400 instead of 401 or 403. */
 const refusals = new Set(['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired']);
 
 interface Held {
   readonly credentials: Credentials;
-  /** The monotonic time from which on others are asked for. */
+  /** The monotonic time at which renewal starts. */
   readonly untilMs: number;
-  /** The monotonic time up to which these go on serving meanwhile. */
+  /** The monotonic time until which these credentials are still used during a renewal. */
   readonly goodUntilMs: number;
 }
 
 /**
- * Credentials that are replaced while the process runs. The SDK itself keeps those without an
- * expiry for good, and the others for as long as the wall clock says: once that was ahead, maybe
- * for years. Here a source serves for a while, on the monotonic clock, or until the store refuses
- * what it gave; then it is opened anew, without what it remembers.
+ * Renews credentials while the process runs. The SDK caches credentials without an expiry forever,
+ * and others until their expiry by the wall clock, which could be years if that clock was ahead.
+ * This class uses credentials for a limited time on the monotonic clock, or until the backup store
+ * rejects them. It then creates a new provider, with no cache.
  *
- * New credentials are on trial until the store accepts them. Where a file cannot be read for a
- * moment, AWS's chain gives those of the machine instead, which may not be allowed anything.
+ * New credentials are provisional until the backup store accepts them. If a file is briefly
+ * unreadable, AWS's provider chain falls back to the machine's credentials, which may have no
+ * permissions.
  */
 export class RenewedCredentials {
   readonly #open: () => Promise<CredentialSource>;
   readonly #clock: Clock;
   #held: Held | null = null;
-  /** The last ones that the store accepted; null once it refuses them. */
+  /** The last credentials that the backup store accepted. Null once it rejects them. */
   #accepted: Held | null = null;
   #asking: Promise<Credentials> | null = null;
   #askedMs = 0;
-  /** The number of questions without an answer, those that nobody waits for any more included. */
+  /** The number of pending provider calls, including those that timed out. */
   #unanswered = 0;
 
   constructor(open: () => Promise<CredentialSource>, clock: Clock = systemClock) {
@@ -57,13 +58,13 @@ export class RenewedCredentials {
     this.#clock = clock;
   }
 
-  /** The source for the SDK, which asks it before each request: `memoized` says that it may. */
+  /** The provider for the SDK. `memoized` tells the SDK to call it before every request. */
   get source(): CredentialSource & { readonly memoized: true } {
     const source: CredentialSource = (given) => this.#current(given);
     return Object.assign(source, { memoized: true } as const);
   }
 
-  /** Learns from the answers of the store which credentials it accepts. */
+  /** Tracks from the backup store's responses which credentials it accepts. */
   watch(s3: S3): void {
     s3.middlewareStack.add(
       (next) => async (args) => {
@@ -75,7 +76,7 @@ export class RenewedCredentials {
         } catch (error) {
           const { name, status } = failureOf(error);
           const isRefusal = status === 401 || status === 403 || refusals.has(name);
-          // The SDK tries again what has this property, and signs it anew.
+          // The SDK re-signs and retries a request whose error has this property.
           if (isRefusal && this.refuse(keyId)) Object.assign(Object(error), { $retryable: {} });
           throw error;
         }
@@ -84,14 +85,14 @@ export class RenewedCredentials {
     );
   }
 
-  /** Notes that the store did what was signed with this key. */
+  /** Records that a request signed with this key succeeded. */
   accept(keyId: string | null): void {
     if (this.#held?.credentials.accessKeyId === keyId) this.#accepted = this.#held;
   }
 
   /**
-   * Notes that the store refused what was signed with this key. Returns true when the next request
-   * may be signed with another one.
+   * Records that a request signed with this key was rejected. Returns true if the next request may
+   * use a different key.
    */
   refuse(keyId: string | null): boolean {
     const held = this.#held;
@@ -119,12 +120,12 @@ export class RenewedCredentials {
     return held !== null && nowMs < held.goodUntilMs ? held.credentials : this.#asking;
   }
 
-  /** Rejects only where no credentials are held. */
+  /** Rejects only if there are no current credentials. */
   async #renew(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
     try {
       this.#held = this.#lasting(await this.#ask(given));
     } catch (problem) {
-      // Where nobody gives others at the moment, these may still do.
+      // No new credentials are available now, but the current ones may still work.
       if (this.#held === null) throw problem;
       this.#held = { ...this.#held, untilMs: this.#clock.nowMs() + leastMs };
     }
@@ -133,7 +134,7 @@ export class RenewedCredentials {
 
   async #ask(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
     const nowMs = this.#clock.nowMs();
-    // Each question that hangs may have left a program behind, so they become rarer.
+    // Back off, because each hung call may have left a process running.
     const pauseMs = this.#unanswered === 0 ? 0 : leastMs * 2 ** Math.min(this.#unanswered, 4);
     if (nowMs < this.#askedMs + pauseMs) throw noAnswer();
     this.#askedMs = nowMs;
@@ -145,7 +146,7 @@ export class RenewedCredentials {
       });
     const ending = new AbortController();
     const limit = pause(answerWithinMs, this.#clock, ending.signal).then(() => {
-      // A slow answer serves the requests that come after it.
+      // A late result is still used for subsequent requests.
       answer.then(
         (late) => {
           if (this.#askedMs === nowMs) this.#held = this.#lasting(late);
@@ -174,7 +175,7 @@ export class RenewedCredentials {
 
 const signedSchema = z.object({ headers: z.object({ authorization: z.string() }) });
 
-/** Returns the id of the key that a request was signed with; null when it does not tell. */
+/** Returns the ID of the key that signed a request, or null if it is unknown. */
 function signerOf(request: unknown): string | null {
   const signed = signedSchema.safeParse(request);
   return /Credential=([^/]+)/.exec(signed.data?.headers.authorization ?? '')?.[1] ?? null;

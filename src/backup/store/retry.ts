@@ -3,19 +3,19 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { ExponentialBackoff, type IBackoffFactory } from 'cockatiel';
 
 export interface Retrying {
-  /** Ends the waiting at once, with its reason. */
+  /** Cancels the retries immediately, with the signal's reason. */
   readonly signal: AbortSignal;
-  /** Tells whether a failure may pass by itself. */
+  /** Checks whether a failure is transient. */
   readonly mayPass: (error: unknown) => boolean;
-  /** The most attempts, including the first one. */
+  /** The maximum number of attempts, including the first. */
   readonly attempts?: number;
   readonly minMs?: number;
   readonly maxMs?: number;
 }
 
 /**
- * Does `work` again while its failures may pass, after delays that grow with decorrelated jitter:
- * nodes whose store came back do not all ask it in the same moment. Rejects with the last failure.
+ * Retries `work` after transient failures, using exponential backoff with decorrelated jitter so
+ * that nodes do not all hit a recovered backup store at once. Rejects with the last failure.
  */
 export async function retrying<T>(work: () => Promise<T>, options: Retrying): Promise<T> {
   const { signal, mayPass, attempts = 5, minMs = 200, maxMs = 5_000 } = options;
@@ -37,7 +37,7 @@ export async function retrying<T>(work: () => Promise<T>, options: Retrying): Pr
   }
 }
 
-/** Not the policy of cockatiel: that waits its delay to the end although the signal has aborted. */
+/** cockatiel's retry policy is not used, because it finishes its delay even after an abort. */
 async function waitOut(ms: number, signal: AbortSignal): Promise<void> {
   try {
     await pause(ms, undefined, { signal });
@@ -47,10 +47,7 @@ async function waitOut(ms: number, signal: AbortSignal): Promise<void> {
   }
 }
 
-/**
- * Settles as `work` does, or rejects with the reason of `signal` as soon as it aborts: `work` is
- * then no longer waited for.
- */
+/** Settles like `work`, or rejects as soon as `signal` aborts, without waiting for `work`. */
 export function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   // Parallel reads share one signal, and Node.js would warn of a leak at the eleventh listener.
   setMaxListeners(0, signal);

@@ -11,13 +11,13 @@ interface Agents {
   readonly httpsAgent?: Agent | AgentOptions;
 }
 
-/** Makes what leads to the service, where that takes an authority or a proxy of its own. */
+/** Creates the HTTP agents for a service that needs its own CA or proxy. */
 export async function agentsFor({ caCertFile, proxy }: S3Settings): Promise<Agents> {
   const trust = caCertFile === undefined ? {} : { ca: await authorities(caCertFile) };
   if (proxy === undefined) return caCertFile === undefined ? {} : { httpsAgent: trust };
   const { HttpsProxyAgent } = await import('https-proxy-agent');
   const agent = new HttpsProxyAgent(proxy, { keepAlive: true, ...trust });
-  // What it was given is for the way to the proxy; this is for what lies behind.
+  // The constructor's options apply to the proxy connection. These apply to the service behind it.
   Object.assign(agent.options, trust);
   return { httpAgent: agent, httpsAgent: agent };
 }

@@ -2,15 +2,12 @@ import { Readable } from 'node:stream';
 import type { S3 } from '@aws-sdk/client-s3';
 import { z } from 'zod';
 
-/**
- * The longest answer that is accepted. A page of a listing has a thousand keys of at most 1 KiB,
- * and some text around them.
- */
+/** The maximum response size. A listing page has 1,000 keys of at most 1 KiB, plus some markup. */
 const MOST_BYTES = 16 * 1024 * 1024;
 
 /**
- * Ends answers that are far longer than any that a service gives, because the SDK keeps a whole
- * answer in memory. This does not apply to the bytes of an object: their reader has its own limit.
+ * Aborts responses that are far larger than any valid one, because the SDK buffers a whole response
+ * in memory. Object bodies are exempt, because their reader has its own limit.
  */
 export function limitAnswers(s3: S3): void {
   s3.middlewareStack.add(
@@ -39,7 +36,7 @@ export function watchServerHeader(s3: S3, onServer: (server: string) => void): v
   );
 }
 
-/** Has the body of an answer to the SDK end with an error where it is too long. */
+/** Makes a response body fail if it is too large. */
 export function limitAnswer(response: unknown): void {
   if (hasBody(response)) response.body = limited(response.body);
 }

@@ -27,7 +27,7 @@ export class S3Bucket {
   readonly s3: S3;
   readonly name: string;
   readonly place: string;
-  /** What each new object asks of the service. */
+  /** The server-side encryption to request for each new object. */
   readonly encryption: ServerSideEncryption;
   /**
    * The checksum that writes carry. CRC-32 is faster and the service confirms it, but only MD5
@@ -52,16 +52,16 @@ export class S3Bucket {
   }
 
   /**
-   * Sends a request. An abort ends it at once with the reason of `signal`: the SDK itself would
-   * first wait out its back-off.
+   * Sends a request. On abort it rejects immediately with the signal's reason, whereas the SDK
+   * would first finish its backoff.
    */
   send<T>(request: (options: CallOptions) => Promise<T>, signal: AbortSignal): Promise<T> {
     return untilAborted(request({ abortSignal: signal }), signal);
   }
 
   /**
-   * Sends a request. Rejects with an `E2dError`, or with the reason of `signal`. `doing` is the end
-   * of "cannot ...".
+   * Sends a request. Rejects with an `E2dError`, or with the signal's reason. `doing` completes
+   * "cannot ..." in the error message.
    */
   async call<T>(
     doing: string,
@@ -77,7 +77,7 @@ export class S3Bucket {
   }
 }
 
-/** Loads the SDK. The standard mode retries what may pass, with back-off and jitter. */
+/** Loads the SDK. Its standard mode retries transient errors with backoff and jitter. */
 export async function openBucket(location: S3Location, settings: S3Settings): Promise<S3Bucket> {
   const { S3 } = await import('@aws-sdk/client-s3');
   const region = await regionOf(location, settings);
@@ -93,11 +93,11 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
     followRegionRedirects: endpoint === null,
     retryMode: 'standard',
     maxAttempts: ATTEMPTS,
-    // Other services than AWS may not know its headers: there `S3Bucket.checksum` decides.
+    // Other services may not support AWS's checksum headers. For them, `S3Bucket.checksum` decides.
     requestChecksumCalculation: endpoint === null ? 'WHEN_SUPPORTED' : 'WHEN_REQUIRED',
-    // Readers compare size and SHA-256 with the record; a range has no checksum anyway.
+    // Readers check the size and SHA-256 against the record, and a range has no checksum anyway.
     responseChecksumValidation: 'WHEN_REQUIRED',
-    // It would open a connection of its own for every part.
+    // `Expect: 100-continue` would open a new connection for every part.
     expectContinueHeader: false,
     requestHandler: {
       connectionTimeout: CONNECT_TIMEOUT_MS,
@@ -112,8 +112,8 @@ export async function openBucket(location: S3Location, settings: S3Settings): Pr
 }
 
 /**
- * Leaves the bytes of an object out of the signature where TLS guards them and a CRC-32 goes with
- * them: to sign them, all of them would be hashed once more.
+ * Leaves the body out of the signature if it is protected by both TLS and a CRC-32. Signing it
+ * would require hashing all of it again.
  */
 function signWithoutBody(s3: S3): void {
   s3.middlewareStack.add(

@@ -6,15 +6,14 @@ import type { AccessKey, S3Settings } from './store-settings.ts';
 import type { S3Location } from './store-url.ts';
 
 /**
- * The duration of an assumed role: the shortest that STS allows, as in the first e2d. It is renewed
- * in time.
+ * The duration of an assumed role: the STS minimum, as in the original e2d. It is renewed in time.
  */
 const SESSION_SECONDS = 15 * 60;
 const METADATA_TIMEOUT_MS = 1_000;
 
 /**
- * Asks the metadata service for the instance's role, and returns its ARN. The service does not tell
- * the path of a role.
+ * Builds the ARN of the instance's role from the metadata service, which does not report role
+ * paths.
  */
 async function roleArn(): Promise<string> {
   const { MetadataService } = await import('@aws-sdk/ec2-metadata-service');
@@ -39,9 +38,9 @@ function noRole(why: string, cause?: unknown): E2dError {
 }
 
 /**
- * Returns credentials for the role of the instance profile. The role assumes itself under a session
- * name, so that the service's audit log tells the nodes apart. A role that may not assume itself is
- * used as it is.
+ * Returns credentials for the instance profile's role. The role assumes itself under a session
+ * name, so that the audit log can tell the nodes apart. If that is not allowed, the role is used
+ * directly.
  */
 async function assumedRole(sessionName: string, region: string): Promise<CredentialSource> {
   const { fromInstanceMetadata, fromTemporaryCredentials } = await import(
@@ -69,8 +68,8 @@ async function assumedRole(sessionName: string, region: string): Promise<Credent
 }
 
 /**
- * Opens AWS's own chain: environment, profile, web identity, container, instance. Each one
- * remembers what it was given.
+ * Creates AWS's default provider chain: environment, profile, web identity, container, instance.
+ * Each chain caches its credentials.
  */
 async function chain(): Promise<CredentialSource> {
   const { fromNodeProviderChain } = await import('@aws-sdk/credential-providers');
@@ -78,7 +77,7 @@ async function chain(): Promise<CredentialSource> {
   return fromNodeProviderChain();
 }
 
-/** Returns the credentials to use: a static key, or others that are renewed. */
+/** Returns a static key if one is configured, and automatically renewed credentials otherwise. */
 export function credentialsOf(
   location: S3Location,
   settings: S3Settings,

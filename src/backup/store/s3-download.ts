@@ -29,10 +29,7 @@ function answerOf(output: GetObjectCommandOutput, download: Download): Answer {
   };
 }
 
-/**
- * Starts a download. Resolves when the service has begun to answer, which shows that the object
- * exists.
- */
+/** Starts a download. Resolves when the response begins, which shows that the object exists. */
 export async function download(target: Download): Promise<Readable> {
   const { bucket, key, signal } = target;
   const output = await bucket.call(
@@ -49,7 +46,7 @@ export async function download(target: Download): Promise<Readable> {
   return wholeObject(answerOf(output, target), { ...act(target), signal, resume });
 }
 
-/** Requests the rest of the same object. If another one has taken its place, the ETag differs. */
+/** Requests the rest of the object. The ETag detects whether it was replaced. */
 async function resumed(target: Download, offset: number, etag: string): Promise<Readable> {
   const { bucket, key, signal } = target;
   const rest = { Bucket: bucket.name, Key: key, Range: `bytes=${offset}-`, IfMatch: etag };

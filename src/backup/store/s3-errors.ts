@@ -1,11 +1,11 @@
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { type StoreProblem, storeError } from './store-error.ts';
 
-/** The details of an SDK failure that say what happened; all of them are optional in the SDK. */
+/** The relevant details of an SDK error. All of them are optional in the SDK. */
 interface S3Failure {
-  /** The code of the service, e.g. `NoSuchKey`, or of the SDK itself. */
+  /** The error code from the service, e.g. `NoSuchKey`, or from the SDK itself. */
   readonly name: string;
-  /** null when no answer came. */
+  /** Null if there was no response. */
   readonly status: number | null;
   readonly attempts: number;
 }
@@ -29,7 +29,7 @@ export function failureOf(error: unknown): S3Failure {
 
 /** The error names that services use for a full disk or an exhausted quota. */
 const FULL = new Set(['XMinioStorageFull', 'QuotaExceeded', 'InsufficientStorage']);
-/** The errors that the SDK throws before it asks the service, when it finds no credentials. */
+/** The errors that the SDK throws before sending a request, if it finds no credentials. */
 const NO_CREDENTIALS = new Set(['CredentialsProviderError', 'TokenProviderError']);
 
 function problemOf({ name, status }: S3Failure): StoreProblem {
@@ -41,9 +41,9 @@ function problemOf({ name, status }: S3Failure): StoreProblem {
 }
 
 /**
- * Tells whether the service does not know the condition "only if there is none". Most services
- * answer 501; some take the header for a mistake and answer 400. A 400 can also mean something
- * else: then the request fails again without the condition.
+ * Checks whether the service does not support `If-None-Match`. Most such services return 501, but
+ * some treat the header as invalid and return 400. If a 400 has another cause, the request fails
+ * again without the condition.
  */
 export function refusesCondition(error: unknown): boolean {
   const { name, status } = failureOf(error);
@@ -57,22 +57,19 @@ export function isConflict(error: unknown): boolean {
   return status === 409 && ['ConditionalRequestConflict', 'OperationAborted'].includes(name);
 }
 
-/**
- * Tells whether a write may have been done although it seems to have failed, because an answer was
- * lost.
- */
+/** Checks whether a failed write may actually have succeeded, because a response was lost. */
 export function isUnsettled(error: unknown): boolean {
   const { status, attempts } = failureOf(error);
   return status === null || status >= 500 || attempts > 1;
 }
 
 /**
- * Returns what may be told of a failure of the SDK: status and code. What the service writes beside
- * them, or a program that is asked for credentials, may hold anything (S20).
+ * Returns the parts of an SDK error that are safe to report: status and code. Text from the service
+ * or from a credentials process could contain anything (S20).
  */
 export function reasonOf(error: unknown): string {
   const { name, status } = failureOf(error);
-  // Errors of Node.js itself, as those of the network, have a code and tell addresses alone.
+  // Node.js errors, such as network errors, have a code and reveal only addresses.
   const isOwn = typeof propertyOf(error, 'code') === 'string' && !NO_CREDENTIALS.has(name);
   if (status === null && isOwn) return textOf(error);
   const isNamed = /^\w{1,64}$/.test(name) && !['Error', 'UnknownError'].includes(name);
@@ -82,11 +79,11 @@ export function reasonOf(error: unknown): string {
 
 export interface S3Act {
   readonly place: string;
-  /** The end of "cannot ...". */
+  /** Completes "cannot ..." in the error message. */
   readonly doing: string;
 }
 
-/** Returns the `E2dError` for a failure of the SDK. An error that is one already stays as it is. */
+/** Converts an SDK error to an `E2dError`. An `E2dError` is returned unchanged. */
 export function s3Error(error: unknown, act: S3Act): E2dError {
   if (error instanceof E2dError) return error;
   const failure = failureOf(error);

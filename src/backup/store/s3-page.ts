@@ -15,7 +15,8 @@ export async function listS3Page(
   const start = token === undefined ? { StartAfter: from } : { ContinuationToken: token };
   const request = { Bucket: bucket.name, Prefix: prefix, MaxKeys: pageSize, ...start };
   const page = await bucket.call(doing, (to) => bucket.s3.listObjectsV2(request, to), signal);
-  // The page of a portal or of another service has neither field. It is not an empty store (S1).
+  // S1: a response from a captive portal or another service has neither field, and must not count
+  // as an empty listing.
   if (!page.Name || page.IsTruncated === undefined) throw failure(noListing);
   const objects = (page.Contents ?? []).map(({ Key, Size = -1 }) => {
     if (Key === undefined || !Number.isSafeInteger(Size) || Size < 0) throw failure(incomplete);

@@ -13,7 +13,7 @@ async function fromChain(): Promise<string | null> {
   try {
     return await client.config.region();
   } catch {
-    // It says only that neither the environment nor a profile names a region.
+    // This only means that neither the environment nor a profile sets a region.
     return null;
   } finally {
     client.destroy();
@@ -39,9 +39,9 @@ async function fromInstance(place: string): Promise<string> {
 }
 
 /**
- * Finds the region to sign for: in the settings, the environment or profile, the URL, and last on
- * this instance. The instance is not asked when the service has its own endpoint: such a service is
- * seldom AWS and accepts any region, so the customary us-east-1 is used.
+ * Finds the signing region from the settings, the environment or profile, the URL, and finally the
+ * instance metadata. For a custom endpoint the last step is replaced by the customary us-east-1,
+ * because such a service is rarely AWS and accepts any region.
  */
 export async function regionOf(location: S3Location, settings: S3Settings): Promise<string> {
   const known = settings.region ?? (await fromChain()) ?? location.regionHint;

@@ -25,22 +25,20 @@ import { refuseReplacing, storeError } from './store-error.ts';
 import type { S3Settings } from './store-settings.ts';
 import type { S3Location } from './store-url.ts';
 
-/**
- * The age from which on a multipart upload counts as left behind, by a crash or a lost connection.
- */
+/** A multipart upload older than this was abandoned after a crash or a lost connection. */
 const STALE_UPLOAD_MS = 24 * 3_600_000;
 /** The most pages of unfinished uploads that one clean-up reads. */
 const MOST_PAGES = 1_000;
 
 export interface S3Store extends OpenStore {
   /**
-   * Aborts the multipart uploads of snapshots that began more than a day before `nowMs` (of the
-   * epoch): they cost money, and no listing shows them. Resolves to their number.
+   * Aborts multipart snapshot uploads that started more than a day before `nowMs` (Unix time). They
+   * cost money, and listings do not show them. Resolves to their count.
    */
   cleanUp(nowMs: number, bounds: Bounds): Promise<number>;
 }
 
-/** Opens without asking the service. Rejects when the region to sign for cannot be found. */
+/** Opens the bucket without contacting the service. Rejects if the signing region is unknown. */
 export async function openS3Store(location: S3Location, settings: S3Settings): Promise<S3Store> {
   const bucket = await openBucket(location, settings);
   const objects = new S3Objects(bucket, location.prefix);
@@ -171,7 +169,7 @@ class S3Objects implements ObjectStore {
         (options) => s3.listMultipartUploads(request, options),
         signal,
       );
-      // By the clock of the service, as the SDK knows it from each answer: ours may be years off.
+      // Use the service's clock, which the SDK tracks from responses. Ours may be years off.
       const serviceNowMs = nowMs + s3.config.systemClockOffset;
       for (const { Key, UploadId, Initiated } of page.Uploads ?? []) {
         if (Initiated === undefined || !this.#isOfSnapshot(Key)) continue;
@@ -189,7 +187,7 @@ class S3Objects implements ObjectStore {
     return takenBack;
   }
 
-  /** Others may use the bucket as well, and take days for an upload. */
+  /** Other tools may share the bucket, and their uploads may take days. */
   #isOfSnapshot(key = ''): boolean {
     const [folder = ''] = key.slice(this.#root.length).split('/');
     return folder === chainFolder || parseSnapshotId(folder) !== null;
@@ -200,7 +198,7 @@ class S3Objects implements ObjectStore {
       await this.#bucket.s3.deleteObject({ Bucket: this.#bucket.name, Key }, options);
     } catch (error) {
       const { name, status } = failureOf(error);
-      // S3 itself does not mind; other services do.
+      // AWS S3 ignores a missing key, but other services report it.
       if (name === 'NoSuchKey') return;
       if (status === 403 && (await this.#isLocked(Key, options))) {
         const doing = `remove "${this.#nameOf(Key)}"`;

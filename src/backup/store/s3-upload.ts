@@ -13,10 +13,10 @@ import { type FinalRequest, type NewS3Object, writeOnce, writerTag } from './s3-
 const AFTERMATH_MS = 10_000;
 
 /**
- * Uploads a body; one that fits into a single part takes a single request. While one part is sent,
- * the next is filled, and nothing else is held in memory. This does not use the SDK's own `Upload`,
- * which lets requests in flight run on after an abort, and rejects before it has taken the upload
- * back. Resolves to whether the service has compared all of it with its checksums.
+ * Uploads a body, in a single request if it fits in one part. The next part is filled while one is
+ * being sent, and no other data is held in memory. The SDK's own `Upload` is not used, because it
+ * leaves requests running after an abort, and rejects before it has cleaned up. Resolves to whether
+ * the service verified all of the data by checksum.
  */
 export async function upload(
   body: AsyncIterable<Uint8Array>,
@@ -40,7 +40,7 @@ export async function upload(
 }
 
 interface PartsTarget extends NewS3Object {
-  /** Aborted when a part cannot be sent, so that nobody waits for the body. */
+  /** Aborted when a part fails, to stop waiting for the body. */
   readonly failed: AbortController;
 }
 
@@ -124,10 +124,7 @@ async function begin(
   }
 }
 
-/**
- * Aborts a multipart upload. One that cannot be aborted now is stale in a day, and is removed then:
- * see `S3Store.cleanUp`.
- */
+/** Aborts a multipart upload. If that fails, `S3Store.cleanUp` removes it after a day. */
 async function takeBack(bucket: S3Bucket, Key: string, UploadId: string): Promise<void> {
   const upload = { Bucket: bucket.name, Key, UploadId };
   const options = { abortSignal: deadline(AFTERMATH_MS) };

@@ -1,4 +1,4 @@
-/** A body that remembers its own failure, so that the store is not blamed for it. */
+/** A body that records its own failure, so that it is not reported as a backup store error. */
 export class Source implements AsyncIterable<Uint8Array> {
   readonly #body: AsyncIterable<Uint8Array>;
   #failure: { readonly error: unknown } | null = null;

@@ -1,7 +1,7 @@
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { harmless, shortened } from '../../errors/shown.ts';
 
-/** The kinds of problem with a store, each with an error code of its own. */
+/** The kinds of backup store problem. Each has its own error code. */
 export type StoreProblem =
   | 'unreachable'
   | 'denied'
@@ -12,12 +12,12 @@ export type StoreProblem =
   | 'failed';
 
 export interface StoreFault {
-  /** The location of the store, to show to people; without a secret. */
+  /** The backup store's location for display, without secrets. */
   readonly place: string;
   /** The action that failed, as the end of "cannot ...": `list "a/"`. */
   readonly doing: string;
   readonly cause?: unknown;
-  /** Instead of the text of `cause`. */
+  /** Replaces the text of `cause`. */
   readonly detail?: string;
   readonly remedy?: string;
 }
@@ -66,11 +66,13 @@ const problems: Readonly<Record<StoreProblem, Meaning>> = {
   },
 };
 
-/** An `E2dError` with the code of `problem`: one sentence with the place, the act and the cause. */
+/**
+ * Creates an `E2dError` for `problem`. Its message gives the location, the action and the cause.
+ */
 export function storeError(problem: StoreProblem, fault: StoreFault): E2dError {
   const { code, is, remedy } = problems[problem];
   const told = fault.detail ?? (fault.cause === undefined ? '' : textOf(fault.cause));
-  // Services and listings write what they like into their answers.
+  // Text from services and listings is untrusted.
   const detail = harmless(shortened(told, 500));
   const doing = harmless(shortened(fault.doing, 1200));
   const reason = detail === '' ? is : `${is} (${detail.replace(/\.$/, '')})`;
@@ -81,7 +83,7 @@ export function storeError(problem: StoreProblem, fault: StoreFault): E2dError {
   });
 }
 
-/** S6: refuses to write over anything but what other tools share, and so over every snapshot. */
+/** S6: only files shared with other tools may be overwritten, so snapshots never are. */
 export function refuseReplacing(key: string, place: string): void {
   if (!key.startsWith('control/')) throw storeError('exists', { place, doing: `replace "${key}"` });
 }

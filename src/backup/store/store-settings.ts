@@ -14,22 +14,22 @@ export interface S3Settings {
   /** The name of the session when a role is assumed. */
   readonly roleSessionName: string | null;
   readonly accessKey: AccessKey | null;
-  /** The key of DigitalOcean, used for Spaces only. */
+  /** The DigitalOcean key, used only for Spaces. */
   readonly spacesKey: AccessKey | null;
   readonly region: string | null;
-  /** The key of AWS KMS that the service itself encrypts with; absent for the bucket's default. */
+  /** The AWS KMS key for server-side encryption. If absent, the bucket's default applies. */
   readonly kmsKeyId?: string;
-  /** The PEM file of an authority that is trusted for this service, beside the usual ones. */
+  /** A PEM file with an additional CA to trust for this service. */
   readonly caCertFile?: string;
-  /** The proxy on the way to this service alone; its URL may hold a password. */
+  /** A proxy for this service only. Its URL may contain a password. */
   readonly proxy?: string;
-  /** True to put the bucket's name before the host of `endpoint`, and not into the path. */
+  /** True for virtual-hosted-style addressing at `endpoint`, instead of path style. */
   readonly isHostStyle?: boolean;
 }
 
-/** The settings of every kind of store. */
+/** The settings for all kinds of backup store. */
 export interface StoreSettings {
   readonly s3: S3Settings;
-  /** The storage account of an `azblob://` URL; absent for that of Azure's own variables. */
+  /** The storage account for an `azblob://` URL. If absent, Azure's environment variables apply. */
   readonly azureAccount?: string;
 }

@@ -2,7 +2,7 @@ import { normalize } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { shortened } from '../../errors/shown.ts';
 
-/** A folder, or the one file of the first e2d. */
+/** A directory, or the original e2d's single snapshot file. */
 export interface FileLocation {
   readonly kind: 'file';
   /** The path in the URL; a relative one starts at the working directory. */
@@ -15,25 +15,25 @@ export interface S3Location {
   readonly bucket: string;
   /** The prefix of all keys in e2d's layout: '' or 'a/b', without slashes at the ends. */
   readonly prefix: string;
-  /** The key of the one object that the first e2d keeps for the same URL. */
+  /** The key at which the original e2d stores its snapshot for the same URL. */
   readonly singleKey: string;
   /** The endpoint of the service, when the URL names one; implies path style. */
   readonly endpoint: string | null;
-  /** The region to sign for when nothing else says one. */
+  /** The signing region, if none is configured. */
   readonly regionHint: string | null;
-  /** True for DigitalOcean's Spaces, which have keys of their own. */
+  /** True for DigitalOcean Spaces, which has its own keys. */
   readonly isSpaces: boolean;
-  /** The URL in its plain form, to show to people. */
+  /** The normalized URL, for display. */
   readonly place: string;
 }
 
-/** A container of Azure, or a bucket of Google. */
+/** An Azure container or a Google Cloud Storage bucket. */
 export interface CloudLocation<Kind extends 'azblob' | 'gs' = 'azblob' | 'gs'> {
   readonly kind: Kind;
   readonly bucket: string;
-  /** As that of an `S3Location`. */
+  /** The same format as in `S3Location`. */
   readonly prefix: string;
-  /** The URL in its plain form, to show to people. */
+  /** The normalized URL, for display. */
   readonly place: string;
 }
 
@@ -48,7 +48,7 @@ interface BucketNames {
   readonly remedy: string;
 }
 
-/** What a bucket can be called, by the scheme of its URL. */
+/** The valid bucket names for each URL scheme. */
 const bucketNames = {
   s3: {
     pattern: /^(?!.*\.\.)(?!\d+\.\d+\.\d+\.\d+$)(?!xn--|sthree-)[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/,
@@ -64,16 +64,16 @@ const bucketNames = {
   },
 } satisfies Record<string, BucketNames>;
 
-/** The key under which the first e2d keeps its snapshot when the URL names only a bucket. */
+/** The original e2d's snapshot key when the URL names only a bucket. */
 const DEFAULT_KEY = 'etcd.snapshot';
 const SPACES_HOST = /^[a-z0-9-]+\.digitaloceanspaces\.com$/;
 const SPACES_BUCKET_HOST = /^(.+)\.([a-z0-9-]+\.digitaloceanspaces\.com)$/;
-/** Spaces take signatures for this region, wherever they are. */
+/** Spaces accepts signatures for this region in every location. */
 const SPACES_REGION = 'us-east-1';
 
 /**
- * Parses `--snapshot-backup-url`, or another URL of a store. Throws `E2D_BAD_CONFIG` (exit 2). Its
- * sentence shows the URL without user and query, because either may hold a secret.
+ * Parses a backup store URL such as `--snapshot-backup-url`. Throws `E2D_BAD_CONFIG` (exit 2). The
+ * message omits the URL's user and query, because either may contain a secret.
  */
 export function parseStoreUrl(text: string): StoreLocation {
   const parts = /^([a-z0-9]+):\/\/([^/?#]*)([^?#]*)(.*)$/s.exec(text);

@@ -1,22 +1,22 @@
 import { Readable } from 'node:stream';
 import { storeError } from './store-error.ts';
 
-/** The number of times that one download is resumed after its connection broke. */
+/** The maximum number of times that a download is resumed after a broken connection. */
 const mostResumes = 8;
-/** The longest time in which nothing comes of an object. */
+/** The idle timeout of a download. */
 const silenceMs = 60_000;
 
-/** An answer with the bytes of an object. */
+/** A response with an object's content. */
 export interface Answer {
   readonly body: Readable;
-  /** Another object in its place has another one. Null where the service cannot tell. */
+  /** Changes if the object is replaced. Null if the service does not report it. */
   readonly version: string | null;
   readonly sizeBytes: number | null;
 }
 
 export interface Resuming {
   readonly place: string;
-  /** The end of "cannot ...". */
+  /** Completes "cannot ..." in the error message. */
   readonly doing: string;
   readonly signal: AbortSignal;
   /** Requests the rest of the same version. */
@@ -54,7 +54,7 @@ async function* piecesOf(first: Answer, resuming: Resuming): AsyncGenerator<Uint
   }
 }
 
-/** Ends a body from which nothing comes any more. A slow reader does not count. */
+/** Destroys a body that has stalled. Time spent waiting for a slow consumer does not count. */
 async function* steady(body: Readable): AsyncGenerator<Uint8Array> {
   const watch = () => setTimeout(() => body.destroy(new Error('nothing came')), silenceMs);
   let timer = watch();

@@ -4,29 +4,30 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
 
 const lookEveryMs = 5_000;
-/** One look that nobody answers may be a slow disk. */
+/** A single unanswered probe may just be a slow disk. */
 const silentLooks = 2;
 /**
- * The least that a store has to take in ten minutes. A line that is slower than a modem's would
- * take a day for a few GiB, and all that time etcd cannot use again what becomes free: its database
- * grows. Every line that is of use for backups is far above it.
+ * The minimum that a backup store must accept in ten minutes. A link slower than a modem would need
+ * a day for a few GiB. Meanwhile etcd cannot reuse freed pages, so its database grows. Any link
+ * that is useful for backups is far faster.
  */
 const leastBytes = 16 * 1024 * 1024;
 const spanMs = 10 * 60_000;
 
 export interface HoldUp {
   readonly source: Pick<SnapshotSource, 'isSilent'>;
-  /** The store or file that takes the chunks, to show to people. */
+  /** The destination backup store or file, for display. */
   readonly place: string;
   readonly signal: AbortSignal;
-  /** Ends the snapshot, and with it the stream of etcd. */
+  /** Cancels the snapshot, which closes the stream from etcd. */
   readonly giveUp: (reason: E2dError) => void;
 }
 
 /**
- * S19: passes the stream of a database on, and gives the snapshot up when a slow store holds etcd
- * up by it. To give space back, as it must when it is full, etcd waits for the end of the stream,
- * and answers nobody meanwhile. It is looked at from now on: the store may not even begin to read.
+ * S19: passes a database stream through, and cancels the snapshot if a slow backup store is
+ * blocking etcd. To release disk space, which it must do when full, etcd waits for the stream to
+ * end and serves no requests meanwhile. Monitoring starts immediately, because the backup store may
+ * never start reading.
  */
 export function endingHoldUps(
   chunks: AsyncIterable<Uint8Array>,

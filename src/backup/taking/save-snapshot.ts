@@ -31,7 +31,7 @@ export type SnapshotDescription = Pick<
   | 'retention'
   | 'trigger'
 > & {
-  /** The ids of machines in their cloud, by the peer URLs there; empty where one does not say. */
+  /** Cloud machine IDs by peer URL. An ID is empty if the node does not report one. */
   readonly machines?: Readonly<Record<string, string>>;
 };
 
@@ -40,8 +40,8 @@ export interface SaveSnapshotOptions {
   readonly store: OpenStore;
   readonly describe: SnapshotDescription;
   /**
-   * The past of the lineage, from a listing of the store that was made before the source gave a
-   * linearizable answer. It shows whether the cluster was rolled back.
+   * The lineage's history, used to detect a rollback. It must come from a listing made before a
+   * linearizable read from the source.
    */
   readonly past: Past;
   /** Ignored for an encrypted snapshot, which is never compressed. */
@@ -49,8 +49,8 @@ export interface SaveSnapshotOptions {
   /** Null for a snapshot that is not encrypted. */
   readonly key: SnapshotKey | null;
   /**
-   * True to record the hash of all keys, by which a restore can be proven. For it, etcd has to read
-   * all its keys. Where it does not succeed, the snapshot is taken without.
+   * Records a hash of all keys, which a restore test can verify. etcd must read all keys to compute
+   * it. If hashing fails, the snapshot is taken without it.
    */
   readonly withHashKv: boolean;
   /** Called once the ID and the revision are fixed, before anything slow begins. */
@@ -59,8 +59,8 @@ export interface SaveSnapshotOptions {
   readonly signal: AbortSignal;
   readonly onProgress?: OnProgress;
   /**
-   * Called with each object that could not be removed after a failure. Such objects take space, and
-   * show as a snapshot only when it is complete. `e2d.begun.json` tells their lineage.
+   * Called for each object that could not be removed after a failure. Such objects use space, but
+   * are listed as a snapshot only if complete. `e2d.begun.json` records their lineage.
    */
   readonly onLeftBehind?: (key: string, problem: unknown) => void;
   readonly wallTime: () => Date;
@@ -71,13 +71,13 @@ export interface SaveSnapshotOptions {
 const cleanUpMs = 15_000;
 
 /**
- * Takes a snapshot into the store. It shows there only when all of it is written, read back and
- * compared; after any failure nothing shows, and what was written is removed as far as the store
- * lets it. Rejects with the error of the store or the source as it is, with `E2D_SNAPSHOT_CORRUPT`
- * when what was stored reads differently, or with the reason of the signal.
+ * Takes a snapshot and uploads it. It becomes visible only after it is fully written and verified.
+ * After a failure it stays invisible, and its objects are removed if possible. Rejects with the
+ * error of the backup store or the source, with `E2D_SNAPSHOT_CORRUPT` if the stored data reads
+ * back differently, or with the signal's reason.
  */
 export async function saveSnapshot(options: SaveSnapshotOptions): Promise<SnapshotRecord> {
-  // Also ends the stream of etcd when the store fails before it reads the first byte.
+  // Also closes etcd's stream if the backup store fails before reading the first byte.
   const ending = new AbortController();
   const bounds = { signal: anySignal([options.signal, ending.signal]) };
   const giveUp = (reason: E2dError) => ending.abort(reason);
@@ -100,7 +100,7 @@ export async function saveSnapshot(options: SaveSnapshotOptions): Promise<Snapsh
 
 type Facts = Awaited<ReturnType<typeof gatherFacts>>;
 
-/** Asks the source before the stream begins: what it reports is then certainly in the snapshot. */
+/** Queries the source before streaming, so that everything it reports is in the snapshot. */
 async function gatherFacts(options: SaveSnapshotOptions, bounds: Bounds) {
   const { source, wallTime, drawSuffix, withHashKv } = options;
   const takenAtMs = wallTime().getTime();
@@ -130,7 +130,7 @@ async function hashAt(
 interface Work {
   readonly options: SaveSnapshotOptions;
   readonly bounds: Bounds;
-  /** Ends the work with this reason. */
+  /** Cancels the snapshot with this reason. */
   readonly giveUp: (reason: E2dError) => void;
 }
 
@@ -174,7 +174,7 @@ async function uploadData(upload: Upload, id: string, work: Work): Promise<PackS
   return summary;
 }
 
-/** Throws `E2D_SNAPSHOT_CORRUPT` when what is stored is not what was written. */
+/** Throws `E2D_SNAPSHOT_CORRUPT` if the stored data differs from what was written. */
 async function readBack(
   id: string,
   { storedBytes, storedSha256 }: PackSummary,
@@ -230,9 +230,12 @@ function recordOf(
   };
 }
 
-/** Gossip forgets the machine of a dead member long before the cluster does; the store knows it. */
+/**
+ * Gossip forgets a dead member's machine long before the member is removed, so fall back to the
+ * previous snapshot.
+ */
 function machineOf({ id, peerUrls }: Member, { machines }: SnapshotDescription, { newest }: Past) {
-  // Where no node says, the members may all have moved to other machines.
+  // If no node reports a machine, all members may have moved to other machines.
   if (machines === undefined) return {};
   const before = newest?.record.members.find((member) => member.id === id)?.machine;
   const [machine = before] = peerUrls.flatMap((url) => machines[url] ?? []);
@@ -244,8 +247,8 @@ class Upload {
   readonly #objects: ObjectStore;
   readonly #onLeftBehind: SaveSnapshotOptions['onLeftBehind'];
   /**
-   * The keys of all attempted writes, the latest first. Failed ones are among them, because their
-   * objects may exist all the same.
+   * The keys of all attempted writes, newest first. A failed write may still have created its
+   * object.
    */
   readonly #attempted: string[] = [];
   readonly #begunKey: string;
@@ -280,8 +283,7 @@ class Upload {
   }
 
   /**
-   * Tells whether the folder belongs to another upload, which drew the same digits in the same
-   * second.
+   * Checks whether the directory belongs to another upload with the same time and random suffix.
    */
   #isAnothers(problem: unknown): boolean {
     const [latest] = this.#attempted;

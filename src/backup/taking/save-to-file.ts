@@ -13,7 +13,9 @@ export interface SaveToFileOptions {
   readonly source: SnapshotSource;
   /** The path of the file. An existing file is replaced only by a complete snapshot. */
   readonly path: string;
-  /** With `none` it is what `etcdctl snapshot save` writes, for etcdutl to restore. */
+  /**
+   * With `none`, the file is the same as from `etcdctl snapshot save`, and etcdutl can restore it.
+   */
   readonly compression: 'gzip' | 'none';
   readonly signal: AbortSignal;
   readonly onProgress?: OnProgress;
@@ -21,7 +23,7 @@ export interface SaveToFileOptions {
 
 export interface SavedFile {
   readonly path: string;
-  /** The revision of etcd's store that is certainly in the snapshot. */
+  /** A revision that the snapshot is guaranteed to contain. */
   readonly revision: number;
   readonly etcdVersion: string;
   /** The size of the file, which may be compressed. */
@@ -30,9 +32,9 @@ export interface SavedFile {
 }
 
 /**
- * Takes a snapshot into a file of this machine: written under another name, made durable, read back
- * and compared, and only then named `path`. After any failure nothing is left of it. Rejects as
- * `saveSnapshot` does, and with `E2D_OUTPUT_FILE` when the file cannot be written.
+ * Saves a snapshot to a local file. It is written under a temporary name, read back and synced
+ * before it is renamed to `path`. A failure leaves nothing behind. Rejects like `saveSnapshot`, and
+ * with `E2D_OUTPUT_FILE` if the file cannot be written.
  */
 export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile> {
   const ending = new AbortController();
@@ -61,7 +63,7 @@ export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile>
 }
 
 interface Written extends Pick<SavedFile, 'sizeBytes' | 'sha256'> {
-  /** By this the file is compared with what was written. */
+  /** Used to verify the file when it is read back. */
   readonly checksum: Checksum;
 }
 

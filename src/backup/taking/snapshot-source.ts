@@ -1,7 +1,7 @@
 import type { Member, MemberStatus } from '../../../machines/facts.ts';
 import type { Bounds } from '../store/object-store.ts';
 
-/** The etcd member that a snapshot is taken of. */
+/** The etcd member to take a snapshot from. */
 export interface SnapshotSource {
   status(bounds: Bounds): Promise<SourceStatus>;
   members(bounds: Bounds): Promise<readonly Member[]>;
@@ -9,7 +9,7 @@ export interface SnapshotSource {
   hashKv(revision: number, bounds: Bounds): Promise<SourceHash>;
   /** Streams the member's database. It contains everything that an earlier `status` reported. */
   stream(bounds: Bounds): Promise<SourceStream>;
-  /** Tells whether the member leaves reads without an answer. Never rejects. */
+  /** Checks whether reads from the member time out. Never rejects. */
   isSilent(bounds: Bounds): Promise<boolean>;
 }
 
@@ -26,16 +26,15 @@ export interface SourceHash {
 
 export interface SourceStream {
   readonly totalBytes: number;
-  /** Throws when the stream is cut short. Ends when the signal aborts with which it was opened. */
+  /** Throws if the stream is truncated. Ends when the signal passed to `stream` aborts. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-/** The progress of taking a snapshot. */
 export interface SaveProgress {
-  /** `hashing` the live keys, `streaming` them into the store, `checking` what was stored. */
+  /** `hashing` the live keys, `streaming` the database, or `checking` the stored data. */
   readonly phase: 'hashing' | 'streaming' | 'checking';
   readonly doneBytes: number;
-  /** Null while it is not known: etcd does not tell how far its hash is. */
+  /** Null if unknown. etcd does not report the progress of hashing. */
   readonly totalBytes: number | null;
 }
 
