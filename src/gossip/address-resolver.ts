@@ -13,10 +13,7 @@ export const systemResolveHost: ResolveHost = async (host) => {
   return found.map(({ address }) => address);
 };
 
-/**
- * Resolves addresses as people write them to socket addresses. Looks names up each time, because
- * they can move.
- */
+/** Resolves configured addresses to socket addresses. It does not cache, because DNS can change. */
 export class AddressResolver {
   readonly #resolveHost: ResolveHost;
   readonly #defaultPort: number;

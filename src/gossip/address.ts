@@ -30,8 +30,8 @@ function groupsToBytes(groups: string): number[] {
 }
 
 /**
- * The address in text, to dial or to show; undefined for anything but 4 or 16 bytes. An IPv4
- * address in its IPv6 form comes out as IPv4: nodes that bind 0.0.0.0 announce that form.
+ * Formats 4 or 16 bytes as an IP address; undefined for other lengths. An IPv4-mapped address is
+ * formatted as IPv4, because nodes that bind 0.0.0.0 announce that form.
  */
 export function bytesToIp(bytes: Uint8Array): string | undefined {
   if (bytes.length === 4) return bytes.join('.');
@@ -50,7 +50,7 @@ export function bytesToIp(bytes: Uint8Array): string | undefined {
  * not an IP address.
  */
 export function canonicalIp(text: string): string | undefined {
-  // It has only one form. Every packet comes by here.
+  // A fast path, as this runs for every packet. An IPv4 address has only one form.
   if (isIPv4(text)) return text;
   const bytes = ipToBytes(text);
   return bytes && bytesToIp(bytes);
@@ -64,7 +64,7 @@ export function isUnspecified(addr: string): boolean {
   return addr === '0.0.0.0' || canonicalIp(addr) === '::';
 }
 
-/** A host (name or IP address) and a port, as people write them. */
+/** A host (name or IP address) and a port. */
 export interface HostPort {
   readonly host: string;
   readonly port: number;

@@ -1,13 +1,13 @@
 import type { Timers } from '../clock/clock.ts';
 
 export interface AllowanceLimits {
-  /** The full allowance: the most that is ever available at once. */
+  /** The most that is available at once. */
   readonly burst: number;
-  /** The amount that comes back per second. */
+  /** The refill rate. */
   readonly perSecond: number;
 }
 
-/** A budget of work: it is spent, and refills with time. */
+/** A token bucket: a budget of work that refills over time. */
 export class Allowance {
   readonly #clock: Pick<Timers, 'nowMs'>;
   readonly #limits: AllowanceLimits;
@@ -25,7 +25,7 @@ export class Allowance {
     return this.#count() <= 0;
   }
 
-  /** Spends `amount`. It may be more than is left: the difference is then owed. */
+  /** Spends `amount`. The balance may become negative. */
   spend(amount: number): void {
     this.#left = this.#count() - amount;
   }
@@ -39,7 +39,7 @@ export class Allowance {
   }
 }
 
-/** A map that forgets its oldest entry rather than grow beyond its size. */
+/** A map that evicts its oldest entry when it is full. */
 export class BoundedMap<V> {
   readonly #entries = new Map<string, V>();
   readonly #maxSize: number;

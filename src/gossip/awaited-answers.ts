@@ -8,9 +8,8 @@ export interface AnswerHandlers {
 const SEQ_NO_SPACE = 2 ** 32;
 
 /**
- * The sequence numbers that still wait for an ack. An answer to any other number is dropped. The
- * numbers are random, not counted up: an old ack that somebody sends again matches no current
- * question.
+ * The sequence numbers that await an ack. Answers to other numbers are dropped. The numbers are
+ * random, so that a replayed ack matches no current ping.
  */
 export class AwaitedAnswers {
   readonly #waiting = new Map<number, AnswerHandlers>();

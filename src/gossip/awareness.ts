@@ -1,15 +1,13 @@
 /**
- * Returns Lifeguard's local health score after a change by `delta`. 0 is healthy; each point above
- * it stretches our probes by one interval, because a node that is slow itself should be slow to
- * accuse.
+ * Returns Lifeguard's local health score after a change by `delta`. 0 is healthy. Each point above
+ * it lengthens our probes by one interval, because a slow node should be slow to suspect others.
  */
 export function adjustedScore(score: number, delta: number, maxMultiplier: number): number {
   return Math.min(Math.max(score + delta, 0), maxMultiplier - 1);
 }
 
 /**
- * Returns the change of our own health score after a probe. A missing nack points at us, not at the
- * target.
+ * Returns the change in our health score after a probe. A missing nack suggests a local problem.
  */
 export function probeVerdictDelta(probe: {
   readonly acknowledged: boolean;
@@ -56,15 +54,12 @@ export class Awareness {
     this.#delayMs = delayMs;
   }
 
-  /**
-   * True while our event loop is slow. We then accuse nobody: the silence of others may be our own
-   * delay.
-   */
+  /** True while our event loop is slow. We then suspect no node, because the delay may be ours. */
   isSlow(): boolean {
     return this.#delayMs >= this.#slowLoopMs;
   }
 
-  /** True when a timer due at `dueMs` runs so late at `nowMs` that answers may lie unread. */
+  /** True if a timer fires so late that answers may still be waiting unread. */
   isLate(dueMs: number, nowMs: number): boolean {
     return nowMs - dueMs >= this.#slowLoopMs;
   }

@@ -14,8 +14,8 @@ import type { StateExchange, Told } from './state-exchange.ts';
 
 const JITTER_SHARE = 0.2;
 /**
- * The number of failed attempts after which a silent address is reported. They take six seconds
- * while no other node is known, and most of a minute otherwise.
+ * An unresponsive address is reported after this many failed attempts. They take six seconds while
+ * no other node is known, and almost a minute otherwise.
  */
 const PATIENT_ATTEMPTS = 7;
 
@@ -30,39 +30,38 @@ export interface BootstrapperDeps {
   readonly problems: Problems;
 }
 
-/** One address, tried again and again on its own schedule. */
+/** One address, which is retried on its own schedule. */
 interface Contact {
   readonly text: string;
   /**
-   * The number of attempts in a row after which we were still alone, or a node behind the address
-   * was still missing.
+   * Consecutive attempts after which this node was still alone, or a node there was still missing.
    */
   failures: number;
   timer: unknown;
   busy: boolean;
   /**
-   * The outcome of the latest attempt at each address behind the text. Null before the first
-   * attempt, and when the latest one found no address.
+   * The latest result for each address that `text` resolves to. Null before the first attempt, and
+   * if it did not resolve.
    */
   attempts: readonly Attempt[] | null;
-  /** True when the address was found to lead to this node itself, and to no other. */
+  /** True if the address resolves only to this node. */
   isOwn: boolean;
 }
 
 interface Attempt {
   readonly address: SocketAddress;
   /**
-   * The living nodes that whoever answered there knows, itself among them. Null when nobody
-   * answered; empty when a living peer was known there, and nobody had to be asked.
+   * The live nodes that the responder knows, including itself. Null if nothing answered. Empty if
+   * no request was needed because a live peer is already known there.
    */
   readonly told: Told;
 }
 
 /**
- * Keeps a node in touch with its bootstrap addresses, and with those given to `seek`, for as long
- * as it runs. While no other node is known to be alive, it tries all of them urgently. Later it
- * tries only those without an alive member, and more slowly: so a pool that was cut in two, and
- * whose halves forgot each other, becomes one again.
+ * Keeps contacting the bootstrap addresses, and those given to `seek`, for as long as the node
+ * runs. While no other node is alive, it tries all of them quickly. Later it tries only those
+ * without a live member, and more slowly. This merges a partitioned pool whose halves forgot each
+ * other.
  */
 export class Bootstrapper {
   readonly #deps: BootstrapperDeps;
@@ -101,9 +100,9 @@ export class Bootstrapper {
   }
 
   /**
-   * Returns the addresses behind which no living peer is heard, as they were given or found. An
-   * answer alone is not enough: whoever gave it may have the name of another peer, or be deaf to
-   * packets, and then this node does not see it.
+   * Returns the addresses, as given or discovered, at which no live peer is known. An answer alone
+   * is not enough: the responder may have another peer's name or receive no packets, and is then
+   * invisible to this node.
    */
   silent(): readonly string[] {
     return this.#contacts
@@ -111,16 +110,12 @@ export class Bootstrapper {
       .map(({ text }) => text);
   }
 
-  /**
-   * Tells whether all addresses are known to lead to this node itself. Also true without addresses.
-   */
+  /** Returns true if all addresses are known to lead to this node, or if there are none. */
   seeksNobody(): boolean {
     return this.#contacts.every(({ isOwn }) => isOwn);
   }
 
-  /**
-   * Must be called when a node was lost: missing nodes are then looked for at a quick pace again.
-   */
+  /** Must be called when a node is lost, to resume the fast search for missing nodes. */
   memberLost(): void {
     for (const contact of this.#contacts) {
       contact.failures = 1;
@@ -141,8 +136,8 @@ export class Bootstrapper {
   }
 
   /**
-   * Tries to join all missing nodes behind the address. Resolves to true when none is missing any
-   * more. Never rejects.
+   * Tries to join all missing nodes at the address. Resolves to true if none is left. Never
+   * rejects.
    */
   async #reachMissing(contact: Contact): Promise<boolean> {
     const { resolver } = this.#deps;
@@ -160,8 +155,8 @@ export class Bootstrapper {
   }
 
   /**
-   * Reports an address that stays silent, and clears the report when it answers. Does not report at
-   * once, because nodes are started one after the other.
+   * Reports an address that stays unresponsive, and clears the report when it answers. The report
+   * is delayed, because nodes are started one after another.
    */
   #tell(contact: Contact): void {
     if (!this.#given.includes(contact)) return;
@@ -184,8 +179,8 @@ export class Bootstrapper {
   }
 
   /**
-   * Tells whether a living peer, or this node itself, is behind the address. A peer may be known by
-   * another one, as behind NAT: then all that it told of are peers.
+   * Returns true if a live peer or this node is at the address. A peer may be known by another
+   * address, as with NAT. It then counts if all nodes that it reported are known peers.
    */
   #isHeard({ address, told }: Attempt): boolean {
     const { table } = this.#deps;

@@ -1,14 +1,11 @@
 import { retransmitLimit } from './spreading.ts';
 
 interface Broadcast {
-  /**
-   * Newer news replaces older news with the same key: only the latest about a node is worth
-   * sending.
-   */
+  /** A newer update replaces an older one with the same key. Only a node's latest state matters. */
   readonly key: string;
   readonly bytes: Uint8Array;
   readonly order: number;
-  /** Undefined once it was called. */
+  /** Undefined once it has been called. */
   onSpread: (() => void) | undefined;
   transmits: number;
 }
@@ -21,8 +18,7 @@ export interface PacketRoom {
 }
 
 /**
- * The news that has not been sent often enough yet. The least sent goes first, then the larger,
- * then the newer.
+ * Updates that have not been sent often enough yet. The order is least sent, largest, then newest.
  */
 export class BroadcastQueue {
   readonly #retransmitMult: number;
@@ -31,7 +27,7 @@ export class BroadcastQueue {
   #order = 0;
 
   /**
-   * `extraTransmits` is the number of sends beyond those that the protocol asks for. `onSpread`
+   * `extraTransmits` is the number of sends beyond those that the protocol requires. `onSpread`
    * does not wait for them.
    */
   constructor(retransmitMult: number, extraTransmits = 0) {
@@ -44,8 +40,8 @@ export class BroadcastQueue {
   }
 
   /**
-   * Adds news. `onSpread` runs once: when the news was sent often enough, was replaced, or the
-   * queue is cleared.
+   * Adds an update. `onSpread` runs once, when the update has been sent often enough or is
+   * replaced, or when the queue is cleared.
    */
   add(key: string, bytes: Uint8Array, onSpread?: () => void): void {
     const replaced = this.#waiting.get(key);

@@ -15,9 +15,9 @@ export interface DisseminationDeps {
 }
 
 /**
- * Spreads news: on the next packets that go out anyway, and in rounds to a few random nodes. The
- * first round after news comes at once, so that a change crosses a pool in milliseconds; without
- * news there is no timer at all.
+ * Spreads updates by piggybacking them on outgoing packets, and in rounds to a few random nodes.
+ * The first round starts immediately, so a change crosses the pool in milliseconds. No timer runs
+ * while there are no updates.
  */
 export class Dissemination {
   readonly #deps: DisseminationDeps;
@@ -31,18 +31,18 @@ export class Dissemination {
 
   constructor(deps: DisseminationDeps) {
     this.#deps = deps;
-    // The early round comes on top: the regular ones stay as many, and as far apart, as they were.
+    // The immediate round is extra. It does not reduce the number or spacing of the regular rounds.
     const { retransmitMult, gossipNodes } = deps.settings;
     this.#news = new BroadcastQueue(retransmitMult, gossipNodes);
   }
 
-  /** Spreads encoded news about a node. It replaces older news about the same node. */
+  /** Spreads an encoded update about a node. It replaces older updates about the same node. */
   spread(about: string, news: Uint8Array, onSpread?: () => void): void {
     this.#news.add(about, news, onSpread);
     this.#scheduleEagerly();
   }
 
-  /** Takes the news that fits into `room`. */
+  /** Takes the updates that fit into `room`. */
   takeFor(room: PacketRoom): Uint8Array[] {
     return this.#news.take(room, this.#deps.table.size);
   }
@@ -72,7 +72,7 @@ export class Dissemination {
     this.#timer = undefined;
     this.#dueMs = Number.POSITIVE_INFINITY;
     const nowMs = clock.nowMs();
-    // After a pause the news is new, and whom old news went to says nothing.
+    // After an idle period the updates are new, so earlier recipients no longer matter.
     if (nowMs - this.#lastRoundMs > 2 * settings.gossipIntervalMs) this.#lastToldRound.clear();
     this.#lastRoundMs = nowMs;
     const targets = this.#nextTargets();
@@ -87,8 +87,8 @@ export class Dissemination {
   }
 
   /**
-   * Chooses random nodes, but first those that were told longest ago. So news reaches as many
-   * different nodes as it is sent times; in a small pool, these are all nodes.
+   * Chooses random nodes, preferring those contacted longest ago. Each send of an update thus
+   * reaches a different node, which covers all nodes of a small pool.
    */
   #nextTargets(): MemberRecord[] {
     const { settings, table, random } = this.#deps;

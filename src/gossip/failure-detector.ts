@@ -3,10 +3,7 @@ import { isGone } from './member-record.ts';
 import { Probe, type ProbeDeps, type ProbeVerdict } from './probe.ts';
 import { ProbeOrder } from './probe-order.ts';
 
-/**
- * Probes the other nodes one after the other, for as long as it runs, and suspects those that are
- * silent.
- */
+/** Probes the other nodes in turn, and suspects those that do not answer. */
 export class FailureDetector {
   readonly #deps: ProbeDeps;
   readonly #order: ProbeOrder;
@@ -19,7 +16,7 @@ export class FailureDetector {
     this.#order = new ProbeOrder(deps.random);
   }
 
-  /** The first probe comes at a random moment, so that a pool does not probe in step. */
+  /** The first probe starts at a random time, so that the nodes do not probe in lockstep. */
   start(): void {
     const { settings, random } = this.#deps;
     this.#schedule(random.next() * settings.probeIntervalMs);

@@ -4,8 +4,8 @@ import { Allowance, BoundedMap } from './allowance.ts';
 import type { Problems } from './problems.ts';
 
 /**
- * The allowance for unreadable packets of one KiB. To read that many in vain costs about a
- * hundredth of a core.
+ * The budget for unreadable packets, in packets of 1 KiB. Reading that many costs about 1% of a
+ * core.
  */
 const UNREADABLE = { burst: 200, perSecond: 200 };
 const BYTES_PER_UNIT = 1024;
@@ -18,10 +18,9 @@ export interface FloodGuardDeps {
 }
 
 /**
- * Limits the cost of packets from outside the pool. Each source that has proved to belong to the
- * pool has its own allowance of unreadable packets; all other sources share one. Packets beyond the
- * allowance are dropped unread. Dropping is cheap enough to keep the socket's buffer empty, so that
- * the packets of members get through.
+ * Limits the cost of packets from outside the pool. Each known pool member has its own budget for
+ * unreadable packets, and all other sources share one. Packets over budget are dropped unread. That
+ * is cheap enough to keep the socket buffer empty, so that members' packets get through.
  */
 export class FloodGuard {
   readonly #deps: FloodGuardDeps;
@@ -41,10 +40,7 @@ export class FloodGuard {
     return false;
   }
 
-  /**
-   * Gives a source its own allowance: a packet from it could be read, or the pool named it as a
-   * member.
-   */
+  /** Gives a source its own budget, after it sent a readable packet or was named as a member. */
   know(source: SocketAddress): void {
     const key = keyOf(source);
     if (this.#known.get(key) !== undefined) return;

@@ -5,45 +5,37 @@ import type { GossipEvent, GossipView } from './view.ts';
 
 /** A node of a gossip pool. Create, subscribe, then `start`; it can be started once. */
 export interface Gossip {
-  /** Every change of membership, in order, with the whole view beside it. Ends with `stop`. */
+  /** Every membership change, in order, each with the full view. Completes on `stop`. */
   readonly events$: Observable<GossipEvent>;
   /** The problems that an operator should know of, each once. */
   readonly problems$: Observable<GossipProblem>;
-  /**
-   * Starts to listen, and to look for the bootstrap addresses. Resolves to the address that others
-   * use.
-   */
+  /** Starts listening and contacts the bootstrap addresses. Resolves to the advertised address. */
   start(): Promise<SocketAddress>;
   /**
-   * Also looks for the pool at these `host:port` addresses, because bootstrap addresses grow old.
+   * Also looks for the pool at these `host:port` addresses, because bootstrap addresses go stale.
    * They replace the addresses of the previous call.
    */
   seek(addresses: readonly string[]): void;
   view(): GossipView;
   /**
-   * Announces new metadata of this node to the others, if it changed. Does nothing once the node is
-   * leaving or stopped. @throws GossipError above 512 bytes, or before `start`.
+   * Announces this node's metadata if it changed. Does nothing once the node is leaving or stopped.
+   * @throws GossipError above 512 bytes, or before `start`.
    */
   setMetadata(meta: Uint8Array): void;
   /**
-   * Sets the delay of our own event loop, which stands until it is set again. While it is high, we
-   * accuse nobody.
+   * Sets the current delay of our event loop. While it is high, this node suspects no other node.
    */
   setLocalDelay(delayMs: number): void;
-  /** Returns the wrong keys and floods that were seen in the last minutes, the oldest first. */
+  /** Returns problems of the last few minutes, such as wrong keys and floods, oldest first. */
   standingProblems(): readonly GossipProblem[];
-  /** Returns the bootstrap addresses behind which no living peer is heard, as they were given. */
+  /** Returns the bootstrap addresses, as they were given, at which no live peer is known. */
   silentAddresses(): readonly string[];
-  /**
-   * Tells whether the bootstrap addresses, and those given to `seek`, are known to lead to this
-   * node alone.
-   */
+  /** Returns true if all bootstrap and `seek` addresses are known to lead only to this node. */
   seeksNobody(): boolean;
   /**
-   * Tells the pool that this node leaves. Resolves to true when the pool was told within the time.
-   * Call `stop` afterwards.
+   * Announces that this node leaves. Resolves to true if that finished in time. Call `stop` next.
    */
   leave(timeoutMs: number): Promise<boolean>;
-  /** Ends everything at once, without a good-bye: to the others it looks like a crash. */
+  /** Stops immediately without an announcement, which looks like a crash to the other nodes. */
   stop(): Promise<void>;
 }

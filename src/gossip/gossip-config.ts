@@ -6,7 +6,7 @@ import { MAX_META_BYTES, MAX_NAME_BYTES } from './wire/wire-limits.ts';
 
 /** The configuration of one node of the pool. */
 export interface GossipConfig {
-  /** Unique in the pool, and best the same after every restart. */
+  /** Must be unique in the pool, and should stay the same across restarts. */
   readonly name: string;
   /**
    * The address to listen on, for UDP and TCP. The IP address may be 0.0.0.0 or ::, and port 0
@@ -15,27 +15,30 @@ export interface GossipConfig {
   readonly bind: SocketAddress;
   /** The address at which others reach us, if not `bind`. Required when that is 0.0.0.0 or ::. */
   readonly advertise?: SocketAddress | undefined;
-  /** The `host:port` addresses of possible nodes; our own may be among them. Tried for ever. */
+  /**
+   * The `host:port` addresses of possible nodes, which may include this one. They are retried
+   * forever.
+   */
   readonly bootstrap?: readonly string[] | undefined;
-  /** The metadata that others get about this node from the start, at most 512 bytes. */
+  /** This node's initial metadata, at most 512 bytes. */
   readonly meta?: Uint8Array | undefined;
   /**
-   * The first incarnation of this node; 1 by default. It is best higher than in all earlier runs:
-   * old packets from them, sent again by somebody, are then no news.
+   * This node's first incarnation; 1 by default. It should be higher than in all earlier runs, so
+   * that replayed packets from those runs are ignored.
    */
   readonly incarnation?: number | undefined;
   /**
-   * The name of the pool, at most 255 bytes. Nodes with another one, or none, are not heard.
-   * Without one nothing is sent for it, as nodes before memberlist 0.3 want it.
+   * The pool name, at most 255 bytes. Nodes with a different label, or none, are ignored. Without a
+   * label, no label header is sent, as nodes before memberlist 0.3 require.
    */
   readonly label?: string | undefined;
-  /** Encrypts all traffic; without one everybody who reaches the port is trusted. */
+  /** Encrypts all traffic. Without a keyring, anyone who can reach the port is trusted. */
   readonly keyring?: Keyring | undefined;
   /** The settings that differ from `LAN_SETTINGS`. */
   readonly settings?: Partial<GossipSettings> | undefined;
 }
 
-/** The settings in force. @throws GossipError for a configuration that cannot work. */
+/** Returns the effective settings. Throws a `GossipError` for an invalid configuration. */
 export function checkedSettings(config: GossipConfig): GossipSettings {
   const { name, bind, advertise } = config;
   const nameBytes = Buffer.byteLength(name);
@@ -59,7 +62,7 @@ export function checkedSettings(config: GossipConfig): GossipSettings {
   return { ...LAN_SETTINGS, ...config.settings };
 }
 
-/** A copy of metadata that peers accept. @throws GossipError when it is too long. */
+/** Returns a copy of the metadata. Throws a `GossipError` if it is too long for peers to accept. */
 export function checkedMeta(meta: Uint8Array): Uint8Array {
   if (meta.length > MAX_META_BYTES) {
     throw badConfig(`gossip metadata of ${meta.length} bytes is too long`, {

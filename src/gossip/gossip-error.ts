@@ -1,4 +1,4 @@
-/** The error for a misuse or a failed start: one sentence, and what can be done about it. */
+/** The error for a misuse or a failed start, with a remedy. */
 export class GossipError extends Error {
   override readonly name = 'GossipError';
   readonly code:

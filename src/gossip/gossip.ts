@@ -18,12 +18,12 @@ const STANDING: ReadonlySet<GossipProblemCode> = new Set([
   'flooded',
 ]);
 
-/** @throws GossipError for a configuration that cannot work. */
+/** @throws GossipError for an invalid configuration. */
 export function createGossip(config: GossipConfig, deps: GossipDeps = {}): Gossip {
   return new GossipNode(config, deps);
 }
 
-/** One node's life: starts its parts, speaks for it, ends them. */
+/** Implements one node: starts its parts, delegates to them and stops them. */
 class GossipNode implements Gossip {
   readonly #events = new Subject<GossipEvent>();
   readonly #problems = new Subject<GossipProblem>();

@@ -28,7 +28,7 @@ export class Inbox {
     for (const message of this.#deps.packets.open(bytes, from)) this.#deliver(message, from);
   }
 
-  /** Returns the answer to the one question of a stream; undefined when it gets none. */
+  /** Returns the response to a stream's single request, or undefined if there is none. */
   question(message: StreamMessage, from: SocketAddress): StreamMessage | undefined {
     const { responder, exchange } = this.#deps;
     switch (message.type) {
@@ -71,7 +71,7 @@ export class Inbox {
         membership.heardDead(message);
         break;
       case 'user':
-        // Other programs of the pool send these to one another; e2d has no use for them.
+        // Other memberlist applications send these to each other. e2d does not use them.
         break;
     }
   }

@@ -10,7 +10,7 @@ export type RecordState = 'alive' | 'suspect' | 'dead' | 'left';
 /** The latest known state of one node. Replaced as a whole, never changed in place. */
 export interface MemberRecord {
   readonly name: string;
-  /** As announced, and passed on unchanged: peers compare these bytes. */
+  /** Forwarded exactly as announced, because peers compare these bytes. */
   readonly addr: Uint8Array;
   readonly port: number;
   readonly meta: Uint8Array;
@@ -30,10 +30,7 @@ export type Verdict =
 
 const IGNORED: Verdict = { kind: 'ignored' };
 
-/**
- * Returns the reason why a node with these properties must not be passed on to others; undefined
- * when all is well.
- */
+/** Returns why a node with these properties must not be gossiped, or undefined if it is valid. */
 export function malformation(alive: Omit<Alive, 'type' | 'incarnation'>): string | undefined {
   if (alive.node === '') return 'its name is empty';
   if (Buffer.byteLength(alive.node) > MAX_NAME_BYTES) {
@@ -55,7 +52,7 @@ export interface AliveContext
   readonly nowMs: number;
 }
 
-/** Judges an alive message about a node other than ourselves. */
+/** Evaluates an alive message about another node. */
 export function judgeAlive(
   known: MemberRecord | undefined,
   alive: Alive,
@@ -79,8 +76,8 @@ export function sameAddress(a: Place, b: Place): boolean {
 }
 
 /**
- * Tells whether a name may move to another address: once its owner has left, has been dead for long
- * enough, or gives it up.
+ * A name may move to another address once its owner has left, has been dead long enough, or yields
+ * it.
  */
 function mayMove(known: MemberRecord, { meta }: Alive, context: AliveContext): boolean {
   if (known.state === 'left') return true;
@@ -89,7 +86,7 @@ function mayMove(known: MemberRecord, { meta }: Alive, context: AliveContext): b
   return context.nowMs - known.stateChangedAtMs > context.deadNodeReclaimTimeMs;
 }
 
-/** Copies the bytes: they may be a small window on a large received buffer. */
+/** Copies the bytes, because they may be a small view of a large receive buffer. */
 function aliveRecord(alive: Alive, stateChangedAtMs: number): MemberRecord {
   const { node: name, port, incarnation } = alive;
   const addr = Uint8Array.from(alive.addr);
@@ -98,7 +95,7 @@ function aliveRecord(alive: Alive, stateChangedAtMs: number): MemberRecord {
   return { name, addr, port, meta, vsn, incarnation, state: 'alive', stateChangedAtMs };
 }
 
-/** Judges a suspicion about a node other than ourselves. */
+/** Evaluates a suspect message about another node. */
 export function judgeSuspect(
   known: MemberRecord | undefined,
   suspect: Suspect,
@@ -114,10 +111,7 @@ export function judgeSuspect(
   };
 }
 
-/**
- * Judges a message about the death of a node other than ourselves. When it comes from that node
- * itself, the node left.
- */
+/** Evaluates a dead message about another node. If that node sent it itself, the node has left. */
 export function judgeDead(known: MemberRecord | undefined, dead: Dead, nowMs: number): Verdict {
   if (known === undefined || dead.incarnation < known.incarnation) return IGNORED;
   if (isGone(known)) return IGNORED;

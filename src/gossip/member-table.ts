@@ -10,7 +10,7 @@ import {
   memberOf,
 } from './view.ts';
 
-/** Every remembered node, ourselves included, and the one place where changes become events. */
+/** All known nodes, including this one. This is the only place where changes become events. */
 export class MemberTable {
   readonly #records = new Map<string, MemberRecord>();
   readonly #publish: (event: GossipEvent) => void;
@@ -30,7 +30,9 @@ export class MemberTable {
     return this.#self;
   }
 
-  /** Known nodes, ourselves and the dead included: the `n` of the protocol's formulas. */
+  /**
+   * The number of known nodes, including this one and dead ones: `n` in the protocol's formulas.
+   */
   get size(): number {
     return this.#records.size;
   }
@@ -75,10 +77,7 @@ export class MemberTable {
     this.#announce(eventTypeOf(previous, record), member, before);
   }
 
-  /**
-   * Stores our own port once it is known. Publishes no event, because nobody has been told of us
-   * before.
-   */
+  /** Stores our own port once it is known. It needs no event, because we are not yet announced. */
   putOwnPort(port: number): void {
     this.#self = { ...this.#self, port };
     this.#records.set(this.#self.name, this.#self);
@@ -100,7 +99,7 @@ export class MemberTable {
     return { self: member.isSelf ? member : this.#view.self, members };
   }
 
-  /** A subscriber may cause the next event: events still come one after the other, in order. */
+  /** A subscriber may trigger another event. The queue keeps the events sequential and in order. */
   #announce(type: GossipEventType, member: Member, previous: Member | null): void {
     this.#unpublished.push({ type, member, previous, view: this.#view });
     if (this.#publishing) return;

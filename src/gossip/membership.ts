@@ -25,13 +25,12 @@ export interface MembershipDeps {
   readonly problems: Problems;
   readonly table: MemberTable;
   readonly askInPerson: AskInPerson;
-  /** Spreads news to the pool. Newer news about a node replaces older news about it. */
+  /** Spreads an update to the pool. It replaces older updates about the same node. */
   readonly spread: (about: string, news: PacketMessage, onSpread?: () => void) => void;
 }
 
 /**
- * The membership of the pool: applies received messages to the table, passes them on, and speaks
- * for this node.
+ * Applies received messages to the member table, forwards them, and announces this node's state.
  */
 export class Membership {
   readonly #deps: MembershipDeps;
@@ -57,8 +56,7 @@ export class Membership {
   }
 
   /**
-   * Applies an alive message. A node that is new, was gone, or is elsewhere, is accepted only once
-   * it has answered itself.
+   * Applies an alive message. A node that is new, was gone or has moved must first answer a probe.
    */
   #takeAlive(alive: Alive, hasAnswered: boolean): void {
     const { table, clock, settings } = this.#deps;
@@ -114,9 +112,8 @@ export class Membership {
   }
 
   /**
-   * Merges the state of another node into ours. Nodes that it believes dead become only suspects
-   * here, so that they can refute. Returns the reason when the two cannot be one pool; then nothing
-   * is merged.
+   * Merges another node's state into ours. Nodes that it considers dead only become suspects, so
+   * that they can refute. If the two are incompatible, it merges nothing and returns the reason.
    */
   merge(nodes: readonly PushPullNode[]): string | undefined {
     const versioned = [...this.#deps.table.all().map(asPushPullNode), ...nodes].map(
@@ -132,14 +129,14 @@ export class Membership {
   }
 
   /**
-   * True while the pool knows our name at another address. It then does not know this node, and
-   * hears of it only when we ask again.
+   * True while the pool knows our name at another address. The pool then ignores this node until it
+   * joins again.
    */
   isContested(): boolean {
     return this.#contested;
   }
 
-  /** Returns all records in the form that an exchange of whole states sends. */
+  /** Returns all records in the format of a push/pull. */
   ownState(): PushPullNode[] {
     return this.#deps.table.all().map(asPushPullNode);
   }
@@ -160,7 +157,7 @@ export class Membership {
     this.#speak({ ...self, ...changes, incarnation });
   }
 
-  /** Tells the pool that this node leaves. `onSpread` runs when the pool was told often enough. */
+  /** Announces that this node leaves. `onSpread` runs when that has been sent often enough. */
   leave(onSpread: () => void): void {
     this.#leaving = true;
     const { table, clock } = this.#deps;
@@ -169,10 +166,7 @@ export class Membership {
     table.put({ ...table.self, state: 'left', stateChangedAtMs: clock.nowMs() });
   }
 
-  /**
-   * Forgets the nodes that have been gone for so long that nobody needs to be told any more.
-   * Returns their names.
-   */
+  /** Removes nodes that have been gone too long to be gossiped about, and returns their names. */
   forgetTheLongGone(): string[] {
     const { table, clock, settings } = this.#deps;
     const gone = table.others().filter((record) => {

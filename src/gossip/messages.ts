@@ -47,7 +47,7 @@ export interface Dead {
   readonly type: 'dead';
   readonly incarnation: number;
   readonly node: string;
-  /** Equal to `node` when the node left of its own will. */
+  /** Equal to `node` if the node left voluntarily. */
   readonly from: string;
 }
 

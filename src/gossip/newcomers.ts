@@ -1,10 +1,12 @@
 import type { MemberRecord } from './member-record.ts';
 import type { Alive } from './messages.ts';
 
-/** The most nodes that are asked at the same time: a limit for replayed packets with many names. */
+/**
+ * The most nodes that are probed at once. This limits the cost of replayed packets with many names.
+ */
 const MAX_ASKED = 256;
 
-/** Asks a node itself whether it is there. Returns a function that cancels the question. */
+/** Probes a node directly. Returns a function that cancels the probe. */
 export type AskInPerson = (
   record: MemberRecord,
   onDone: (hasAnswered: boolean) => void,
@@ -17,10 +19,9 @@ interface Asked {
 }
 
 /**
- * The nodes that are announced as alive, and were unknown, gone or elsewhere before. A packet
- * proves only that somebody with the key once sent it, not when: whoever recorded it could send it
- * again and so bring back a dead node. So a newcomer becomes a member only once it has answered a
- * new question.
+ * Nodes that are announced as alive, but were unknown, gone or at another address. A packet proves
+ * only that a key holder sent it at some time, and a replayed one could revive a dead node. So a
+ * newcomer becomes a member only after it has answered a fresh probe.
  */
 export class Newcomers {
   readonly #asked = new Map<string, Asked>();
@@ -30,12 +31,10 @@ export class Newcomers {
     this.#askInPerson = askInPerson;
   }
 
-  /**
-   * Asks a newcomer whether it is there. `onAnswered` gets the latest news about the node; it is
-   * not called when the node stays silent.
-   */
+  /** Probes a newcomer. If it answers, `onAnswered` receives the latest alive message about it. */
   meet(record: MemberRecord, news: Alive, onAnswered: (news: Alive) => void): void {
-    // Old news of its former address must not keep the node itself waiting.
+    // The key includes the address, so that a stale message about its old address does not block
+    // it.
     const who = `${record.addr.join('.')} ${record.port} ${record.name}`;
     const known = this.#asked.get(who);
     if (known !== undefined) {

@@ -47,8 +47,7 @@ export interface NodeOutputs {
 export type NodeParts = ReturnType<typeof createParts>;
 
 /**
- * Creates and connects the parts of one node, and starts none. @throws GossipError as
- * `checkedSettings`.
+ * Creates and connects the parts of one node without starting them. Throws like `checkedSettings`.
  */
 export function createParts(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
   const foundation = createFoundation(config, deps, outputs);

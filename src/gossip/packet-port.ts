@@ -23,7 +23,7 @@ export interface PacketPortDeps {
   readonly guard: FloodGuard;
 }
 
-/** Sends and receives packets: does their framing and encryption, and adds news to them. */
+/** Sends and receives packets. It handles framing and encryption, and piggybacks updates. */
 export class PacketPort {
   readonly #deps: PacketPortDeps;
   #takeNews: (room: PacketRoom) => Uint8Array[] = () => [];
@@ -32,18 +32,18 @@ export class PacketPort {
     this.#deps = deps;
   }
 
-  /** Sets the source of the news that `send` adds. */
+  /** Sets the source of the updates that `send` piggybacks. */
   takeNewsFrom(takeNews: (room: PacketRoom) => Uint8Array[]): void {
     this.#takeNews = takeNews;
   }
 
-  /** Sends one message, with as much news as fits beside it. */
+  /** Sends one message, with as many piggybacked updates as fit. */
   send(to: SocketAddress, message: PacketMessage, onError?: (error: Error) => void): void {
     const encoded = encodeMessage(message);
     this.#send(to, [encoded, ...this.#takeNews(this.#room(encoded.length, 1))], onError);
   }
 
-  /** Sends exactly these messages, without news. */
+  /** Sends exactly these messages, without piggybacked updates. */
   sendAlone(
     to: SocketAddress,
     messages: readonly PacketMessage[],
@@ -57,7 +57,7 @@ export class PacketPort {
     if (target !== undefined) this.#send(target, parts);
   }
 
-  /** Returns the space in a packet that carries only news. */
+  /** Returns the space in a packet that carries only updates. */
   emptyRoom(): PacketRoom {
     return this.#room(0, 0);
   }
@@ -112,10 +112,7 @@ export function socketAddressOf(record: {
   return addr === undefined ? undefined : { addr, port: record.port };
 }
 
-/**
- * Reports received data that could not be read. A peer that encrypts differently counts as one
- * problem per host, with a sentence of its own.
- */
+/** Reports unreadable data. An encryption mismatch gets a specific message, once per host. */
 export function reportWireProblem(
   problems: Problems,
   code: 'malformedPacket' | 'malformedStream',

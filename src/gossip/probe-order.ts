@@ -1,8 +1,8 @@
 import { type Random, randomIndex, shuffled } from './random.ts';
 
 /**
- * The round-robin in which other nodes are probed: everyone once per round, newcomers at a random
- * place, a new order each round. So the wait until a node is probed is bounded by two rounds.
+ * The round-robin order of probes. Each node is probed once per round, newcomers are inserted at
+ * random, and every round is reshuffled. A node therefore waits at most two rounds for a probe.
  */
 export class ProbeOrder {
   readonly #random: Random;

@@ -26,7 +26,6 @@ export interface ProbeDeps {
   readonly answers: AwaitedAnswers;
 }
 
-/** The result of a probe. */
 export interface ProbeVerdict {
   readonly acknowledged: boolean;
   readonly nacksExpected: number;
@@ -34,8 +33,8 @@ export interface ProbeVerdict {
 }
 
 /**
- * One probe of one node: a ping; without an ack in time, pings through others and over TCP, until
- * the deadline. `onDone` runs exactly once, unless the probe is cancelled.
+ * One probe of one node. It sends a ping, and without a timely ack, indirect pings and a TCP ping
+ * until the deadline. `onDone` runs exactly once, unless the probe is cancelled.
  */
 export class Probe {
   readonly #deps: ProbeDeps;
@@ -80,7 +79,7 @@ export class Probe {
     const ping = this.#pingMessage();
     const onError = () => this.#askOthers();
     if (this.#target.state !== 'suspect') packets.send(this.#address, ping, onError);
-    // A suspect is told so in the same packet: it can refute without waiting for gossip.
+    // Include the suspicion in the packet, so that the node can refute without waiting for gossip.
     else packets.sendAlone(this.#address, [ping, membership.suspicionOf(this.#target)], onError);
   }
 
@@ -149,7 +148,7 @@ export class Probe {
   #conclude(): void {
     const { clock, awareness, settings, problems } = this.#deps;
     const nowMs = clock.nowMs();
-    // We were stalled ourselves: acks may lie unread behind this very timer.
+    // This process was stalled, so acks may have arrived that are still unread.
     if (awareness.isLate(this.#deadlineMs, nowMs) && !this.#graceGiven) {
       this.#graceGiven = true;
       this.#timer = clock.setTimeout(() => this.#conclude(), settings.probeTimeoutMs);

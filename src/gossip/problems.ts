@@ -17,7 +17,7 @@ export type GossipProblemCode =
   | 'refusedByPeer'
   | 'transport';
 
-/** A problem that an operator should know of, as a sentence. Gossip itself goes on. */
+/** A problem to report to the operator. Gossip keeps running. */
 export interface GossipProblem {
   readonly code: GossipProblemCode;
   /** The node or address it is about. */
@@ -29,20 +29,20 @@ const REPEAT_AFTER_MS = 60 * 60_000;
 const MAX_REMEMBERED = 1024;
 const MAX_PER_MINUTE = 20;
 const MINUTE_MS = 60_000;
-/** The problems that are reported again only after they were over in between. */
+/** Problems that are reported again only after they have been cleared. */
 const TOLD_ONCE: ReadonlySet<GossipProblemCode> = new Set(['wrongKey']);
-/** The time for which a problem stands after it was last seen. */
+/** How long a problem stays active after it was last seen. */
 const STANDS_FOR_MS = 5 * MINUTE_MS;
 
 /**
- * The problems that stand only once they last: a new machine may get the address of a dead one, and
- * a node that was killed may come back at another address before the pool knows that it was.
+ * Problems that count as active only if they persist. A new machine may get a dead one's address,
+ * and a killed node may return at another address before the pool has noticed its death.
  */
 const MAY_PASS: ReadonlySet<GossipProblemCode> = new Set(['misaddressedPing', 'nameConflict']);
 
 interface Known {
   readonly problem: GossipProblem;
-  /** The start of the time in which it was seen again and again. */
+  /** When the current series of occurrences began. */
   sinceMs: number;
   readonly reportedAtMs: number;
   seenAtMs: number;
@@ -50,8 +50,8 @@ interface Known {
 
 /**
  * Reports each problem once per code and subject, because peers repeat themselves every second. A
- * problem is reported again once it was cleared, or an hour has passed; a wrong key only once it
- * was cleared. Memory and reports per minute are limited, because anybody can send us garbage.
+ * problem is reported again after it was cleared or, except for a wrong key, after an hour. Memory
+ * and reports per minute are limited, because anyone can send garbage.
  */
 export class Problems {
   readonly #clock: Timers;
@@ -80,15 +80,14 @@ export class Problems {
     this.#publish(problem);
   }
 
-  /** Marks a problem as over: if it comes back, it is reported again. */
+  /** Clears a problem, so that it is reported again if it returns. */
   clear(code: GossipProblemCode, subject: string): void {
     if (this.#known.size > 0) this.#known.delete(`${code} ${subject}`);
   }
 
   /**
-   * Must be called when the subject is seen without the problem. The problem is then over, unless
-   * it was seen within the last minute: one host may have a node that is right and one that is
-   * wrong.
+   * Must be called when the subject is seen without the problem. This clears the problem unless it
+   * occurred in the last minute, because one host may run both a correct and a misconfigured node.
    */
   isRight(code: GossipProblemCode, subject: string): void {
     if (this.#known.size === 0) return;
@@ -98,7 +97,7 @@ export class Problems {
     if (this.#clock.nowMs() - known.seenAtMs >= MINUTE_MS) this.#known.delete(key);
   }
 
-  /** The problems of these kinds that were seen in the last minutes, the oldest first. */
+  /** Returns the problems with these codes that were seen in the last few minutes, oldest first. */
   standing(codes: ReadonlySet<GossipProblemCode>): readonly GossipProblem[] {
     const sinceMs = this.#clock.nowMs() - STANDS_FOR_MS;
     return [...this.#known.values()]

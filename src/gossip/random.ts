@@ -22,7 +22,7 @@ export function shuffled<T>(items: readonly T[], random: Random): T[] {
   return result;
 }
 
-/** `ms` spread evenly over plus or minus `share` of itself. */
+/** Returns a uniformly random value within plus or minus `share` of `ms`. */
 export function jittered(ms: number, share: number, random: Random): number {
   return ms * (1 - share + 2 * share * random.next());
 }

@@ -8,11 +8,11 @@ import type { Problems } from './problems.ts';
 import type { GossipSettings } from './settings.ts';
 
 /**
- * The share of our time-out after which we send a nack. It must reach the prober before the
- * prober's own deadline, which is as far away as our time-out.
+ * The fraction of our timeout after which we send a nack. It must reach the prober before the
+ * prober's deadline, which is as far away as our timeout.
  */
 const NACK_SHARE = 0.8;
-/** The most pings relayed at the same time: a limit on what strangers can make us send. */
+/** The most pings relayed at once. This limits the traffic that an outsider can make us send. */
 const MAX_RELAYS = 256;
 
 export interface ResponderDeps {

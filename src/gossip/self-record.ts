@@ -10,17 +10,16 @@ export function refutingIncarnation(own: number, accused: number): number {
 }
 
 /**
- * Tells whether we must refute a suspicion or death of ourselves: only if it is not older than our
- * own latest announcement.
+ * We must refute a suspect or dead message about this node, unless it predates our last
+ * announcement.
  */
 export function mustRefuteAccusation(self: MemberRecord, accusedIncarnation: number): boolean {
   return accusedIncarnation >= self.incarnation;
 }
 
 /**
- * Judges an alive message about ourselves. Returns `conflict` when another node has our name,
- * `refute` when the pool remembers an earlier life of ours (as after a crash), and `ignored`
- * otherwise.
+ * Evaluates an alive message about this node. Returns `conflict` if another node has our name,
+ * `refute` if the pool remembers an earlier run (as after a crash), and otherwise `ignored`.
  */
 export function judgeAliveAboutSelf(
   self: MemberRecord,

@@ -14,57 +14,60 @@ export interface GossipSettings {
    */
   readonly probeTimeoutMs: number;
   /**
-   * The number of other nodes that are asked to probe a silent one. More of them tolerate more
-   * lossy links, and cost as many packets.
+   * How many other nodes are asked to probe an unresponsive one. More tolerate more lossy links, at
+   * one packet each.
    */
   readonly indirectChecks: number;
-  /** True when a silent node is also pinged over TCP, which hides a network that drops only UDP. */
+  /**
+   * Whether to also ping an unresponsive node over TCP, which tolerates a network that drops UDP.
+   */
   readonly tcpFallbackPing: boolean;
   /**
    * A suspect is declared dead after `suspicionMult × max(1, log10(nodes)) × probeIntervalMs` at
    * the earliest. Higher gives a slow node more time to refute, and finds real failures later.
    */
   readonly suspicionMult: number;
-  /** The longest suspicion, as a multiple of the shortest, while nobody else confirms it. */
+  /**
+   * The longest suspicion timeout, as a multiple of the shortest. It applies without confirmations.
+   */
   readonly suspicionMaxTimeoutMult: number;
   /**
-   * The highest factor by which our own bad health stretches our probes. Higher accuses less and
-   * detects later.
+   * The highest factor by which our own bad health lengthens probes. A higher value causes fewer
+   * suspicions and slower detection.
    */
   readonly awarenessMaxMultiplier: number;
-  /** The delay of our own event loop from which on we count as slow and accuse nobody. */
+  /** The event loop delay at which this node counts as slow and stops suspecting others. */
   readonly slowLoopMs: number;
   /**
-   * Pause between two rounds of gossip while there is news. Shorter spreads faster in more packets.
+   * The gossip interval while there are updates. A shorter one spreads them faster, in more
+   * packets.
    */
   readonly gossipIntervalMs: number;
-  /** The number of nodes told per round. More spread faster, at one packet each. */
+  /** The number of nodes contacted per round. More spread updates faster, at one packet each. */
   readonly gossipNodes: number;
   /**
-   * Fresh news is sent at once unless a round was sent less than this long ago. Shorter spreads
-   * bursts faster; it is the bound on rounds per second while news keeps coming.
+   * A new update is sent immediately, unless the last round was less than this long ago. This caps
+   * the rounds per second during a burst. A shorter time spreads bursts faster.
    */
   readonly eagerGossipMs: number;
   /**
-   * News is sent `retransmitMult × ceil(log10(nodes + 1))` times, and once more to `gossipNodes`.
-   * Higher survives more loss, in more packets.
+   * An update is sent `retransmitMult × ceil(log10(nodes + 1))` times, and once more to
+   * `gossipNodes`. A higher value survives more packet loss, at the cost of more packets.
    */
   readonly retransmitMult: number;
   /**
-   * The time for which dead nodes are remembered, and still get news so that they can refute.
-   * Longer lets longer partitions heal by themselves, and blocks the name for other addresses for
-   * longer.
+   * How long dead nodes are remembered and still receive updates, so that they can refute. A longer
+   * time lets longer partitions heal automatically, but blocks the name for other addresses longer.
    */
   readonly gossipToTheDeadTimeMs: number;
   /**
-   * The time after which another address may take the name of a dead node; 0 means only once the
-   * node was forgotten. Lower lets a replacement in sooner, and also a node with the same name by
-   * mistake.
+   * How long until another address may take a dead node's name. 0 means only after the node has
+   * been forgotten. A lower value admits a replacement sooner, but also an accidental duplicate.
    */
   readonly deadNodeReclaimTimeMs: number;
   /**
-   * Tells by their metadata whether a node that lives gives up its name to one at another address.
-   * By default none does.
+   * Decides from their metadata whether a live node yields its name to a node at another address.
+   * By default, it never does.
    */
   readonly givesNameUp: (holder: Uint8Array, claimant: Uint8Array) => boolean;
   /**
@@ -78,25 +81,25 @@ export interface GossipSettings {
   /** Largest datagram we send. Above the path's MTU packets are fragmented and lost more easily. */
   readonly udpBufferBytes: number;
   /**
-   * True when what we send is compressed; packets only when that makes them shorter. Costs CPU,
-   * saves bytes.
+   * Whether to compress outgoing data, which trades CPU for bytes. Packets are compressed only if
+   * that makes them shorter.
    */
   readonly compress: boolean;
   /**
-   * The use of plaintext by a node that has keys, while a pool changes over to encryption. Set it
-   * on every node to `sent` (and accepted), then to `accepted`, then to `refused`.
+   * How a node with keys treats plaintext while a pool migrates to encryption. Set it on every node
+   * to `sent` (which also accepts it), then to `accepted`, then to `refused`.
    */
   readonly plaintext: 'refused' | 'accepted' | 'sent';
   /**
-   * Delays between attempts to reach a bootstrap address while nobody else is known. Whoever comes
-   * last, or is a cluster of one that grows, has all others wait for so long.
+   * The delays between attempts to reach a bootstrap address while no other node is known. The last
+   * node to start, or a single-node cluster that grows, keeps the others waiting this long.
    */
   readonly bootstrapMinDelayMs: number;
   readonly bootstrapMaxDelayMs: number;
   /**
-   * The delays between attempts to reach bootstrap addresses without an alive member, while other
+   * The delays between attempts to reach bootstrap addresses without a live member, while other
    * nodes are alive. These attempts merge two halves of a pool that have forgotten each other.
-   * Longer costs less while a bootstrap address is really gone, and merges later.
+   * Longer delays cost less if an address is really gone, but merge later.
    */
   readonly mergeMinDelayMs: number;
   readonly mergeMaxDelayMs: number;

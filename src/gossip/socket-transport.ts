@@ -4,17 +4,11 @@ import { canonicalIp, formatAddress, type SocketAddress } from './address.ts';
 import { GossipError } from './gossip-error.ts';
 import type { ByteStream, StreamHandlers, Transport, TransportHandlers } from './transport.ts';
 
-/** Room for bursts while our event loop is busy elsewhere. */
+/** Absorbs bursts while the event loop is busy. */
 const RECEIVE_BUFFER_BYTES = 2 * 1024 * 1024;
-/**
- * The most connections that wait to be accepted. They are accepted all at once, and hold up
- * everything else meanwhile.
- */
+/** The most pending connections. They are all accepted at once, which blocks other work. */
 const BACKLOG = 64;
-/**
- * The number of attempts to find a free port for port 0: a free TCP port may be taken for UDP, and
- * then another one is tried.
- */
+/** The attempts to find a free port for port 0, because a free TCP port may be in use for UDP. */
 const FREE_PORT_ATTEMPTS = 10;
 
 /** UDP and TCP on one port, IPv4 or IPv6 as the bind address is; `::` takes both. */
@@ -137,7 +131,7 @@ function listenUdp({ addr, port }: SocketAddress): Promise<UdpSocket> {
   return new Promise((resolve, reject) => {
     const socket = createSocket({
       type: isIPv6(addr) ? 'udp6' : 'udp4',
-      // Only addresses are ever sent to: no look-up, no detour.
+      // The destination is always an IP address, so skip the DNS lookup.
       lookup: (host, _options, done) => done(null, host, isIPv6(host) ? 6 : 4),
     });
     socket.once('error', (error) => {
@@ -152,7 +146,7 @@ function listenUdp({ addr, port }: SocketAddress): Promise<UdpSocket> {
   });
 }
 
-/** A smaller buffer works too: the system's limit is not ours to change. */
+/** If the system limit is lower, a smaller buffer works too. */
 function growReceiveBuffer(socket: UdpSocket): void {
   try {
     socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);

@@ -1,7 +1,4 @@
-/**
- * Returns the number of times that one piece of news is sent, so that it reaches a whole pool of
- * `nodes`.
- */
+/** Returns how many times an update must be sent to reach a pool of `nodes`. */
 export function retransmitLimit(retransmitMult: number, nodes: number): number {
   return retransmitMult * Math.ceil(Math.log10(nodes + 1));
 }

@@ -20,10 +20,10 @@ export interface StateExchangeDeps {
   readonly streams: StreamClient;
 }
 
-/** The state that other programs of a pool exchange beside the nodes: e2d has none. */
+/** The user state of a push/pull. Other memberlist applications send one, but e2d does not. */
 const NO_STATE = new Uint8Array(0);
 
-/** The nodes that whoever answered believes alive, itself among them; null for no exchange. */
+/** The nodes that the responder considers alive, including itself. Null if the exchange failed. */
 export type Told = readonly PushPullNode[] | null;
 
 /**
@@ -66,8 +66,7 @@ export class StateExchange {
   }
 
   /**
-   * Returns our state from before the question is merged: so a restarted node learns what we knew
-   * about it.
+   * Returns our state from before the merge, so that a restarted node learns what we knew about it.
    */
   answer(question: PushPull, from: SocketAddress): PushPull {
     const own = this.#ownState(question.join);

@@ -28,7 +28,7 @@ export interface StreamClientDeps {
   readonly problems: Problems;
 }
 
-/** Asks one question per connection. */
+/** Sends one request per connection. */
 export class StreamClient {
   readonly #deps: StreamClientDeps;
   readonly #open = new Set<() => void>();

@@ -10,13 +10,11 @@ import { StreamDecoder, type StreamResult } from './wire/stream-decode.ts';
 import { encodeStream } from './wire/stream-encode.ts';
 
 export interface StreamServerDeps extends Omit<StreamClientDeps, 'transport'> {
-  /** Gives the answer; undefined closes the connection without one. */
+  /** Returns the response. Undefined closes the connection without one. */
   readonly answer: (question: StreamMessage, from: SocketAddress) => StreamMessage | undefined;
 }
 
-/**
- * Answers one question per connection. The time for it and the number of connections are limited.
- */
+/** Answers one request per connection, with a timeout and a limit on concurrent connections. */
 export class StreamServer {
   readonly #deps: StreamServerDeps;
   readonly #slots: StreamSlots;
@@ -91,7 +89,7 @@ export class StreamServer {
       return answer(result.message, from);
     }
     reportWireProblem(problems, 'malformedStream', result.problem, from);
-    // Another pool could not read it: even an answer is encrypted with the label.
+    // Another pool could not read a response, because the encryption covers the label.
     if (result.problem.code === 'label-mismatch') return undefined;
     return { type: 'error', message: result.problem.detail };
   }

@@ -1,12 +1,9 @@
 import type { Timers } from '../clock/clock.ts';
 import { Allowance, BoundedMap } from './allowance.ts';
 
-/**
- * The allowance of one address for streams without a readable question. A good question costs
- * nothing.
- */
+/** Each address's budget for streams without a readable request. A valid request costs nothing. */
 const FRUITLESS = { burst: 128, perSecond: 32 };
-/** The number of bytes for which a stream without a readable question costs one unit more. */
+/** A stream without a readable request costs one more unit per this many bytes. */
 const BYTES_PER_UNIT = 64 * 1024;
 const MAX_ADDRESSES = 1024;
 /** The divisor for the share of one address: it may hold a quarter of all slots. */
@@ -14,18 +11,17 @@ const ADDRESS_SHARE = 4;
 /** The most bytes that all open streams together can make us hold. */
 const MAX_HELD_BYTES = 32 * 1024 * 1024;
 
-/** One accepted stream that has not asked its question yet. */
+/** An accepted stream that has not sent its request yet. */
 export interface Slot {
   readonly addr: string;
-  /** Ends the stream, and gives its slot back. */
+  /** Closes the stream and frees its slot. */
   readonly close: () => void;
   heldBytes: number;
 }
 
 /**
- * The streams that are served at the same time. When there are too many, the address with the most
- * streams loses its oldest one: members are done within milliseconds, so only a silent stream gets
- * old.
+ * The streams that are being served. If there are too many, the address with the most streams loses
+ * its oldest one. Members finish within milliseconds, so only an idle stream gets old.
  */
 export class StreamSlots {
   readonly #clock: Pick<Timers, 'nowMs'>;
@@ -45,8 +41,7 @@ export class StreamSlots {
   }
 
   /**
-   * Takes a slot, if necessary that of an older stream. Returns false when this address has wasted
-   * too many streams lately.
+   * Takes a slot, evicting an older stream if needed. False if this address has used up its budget.
    */
   take(slot: Slot): boolean {
     if (this.#fruitless.get(slot.addr)?.isSpent === true) return false;
@@ -58,7 +53,7 @@ export class StreamSlots {
     return true;
   }
 
-  /** Gives a slot back. Returns false when it was given back before. */
+  /** Frees a slot. Returns false if it was already free. */
   giveBack(slot: Slot): boolean {
     if (!this.#open.delete(slot)) return false;
     this.#heldBytes -= slot.heldBytes;
@@ -76,7 +71,7 @@ export class StreamSlots {
     [...this.#open].reduce((most, one) => (one.heldBytes > most.heldBytes ? one : most)).close();
   }
 
-  /** Charges the address of a stream that asked no readable question. */
+  /** Charges the address of a stream that sent no readable request. */
   wasted({ addr, heldBytes }: Slot): void {
     let allowance = this.#fruitless.get(addr);
     if (allowance === undefined) {

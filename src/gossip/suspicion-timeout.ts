@@ -5,13 +5,12 @@ export interface SuspicionRules {
   readonly probeIntervalMs: number;
 }
 
-/** The terms of one suspicion, fixed for its whole life. */
+/** The parameters of one suspicion, which are fixed when it starts. */
 export interface SuspicionTerms {
   readonly minMs: number;
   readonly maxMs: number;
   /**
-   * The number of independent confirmations after which the shortest time-out holds. 0: it holds at
-   * once.
+   * The independent confirmations needed to reach the shortest timeout. With 0, it applies at once.
    */
   readonly confirmationsWanted: number;
 }

@@ -48,7 +48,7 @@ export class Suspicions {
     });
   }
 
-  /** Counts an accusation by somebody else. True when it was new and shortens the time-out. */
+  /** Counts another node's accusation. Returns true if it is new and shortens the timeout. */
   confirm(name: string, accuser: string): boolean {
     const suspicion = this.#running.get(name);
     if (suspicion === undefined || suspicion.accusers.has(accuser)) return false;
@@ -80,8 +80,8 @@ export class Suspicions {
   }
 
   /**
-   * Ends a suspicion that was not refuted. After a stall of this process it waits longer: a
-   * refutation may have arrived that is not read yet.
+   * Expires a suspicion that was not refuted. After a stall of this process it waits longer,
+   * because a refutation may still be unread.
    */
   #fire(name: string): void {
     const suspicion = this.#running.get(name);

@@ -22,15 +22,15 @@ export interface TransportHandlers {
   onPacket(bytes: Uint8Array, from: SocketAddress): void;
   /** Called when a peer opened a stream. Returns the handlers for it. */
   onStream(stream: ByteStream, from: SocketAddress): StreamHandlers;
-  /** Called when the transport itself has a problem. It goes on as well as it can. */
+  /** Called when the transport has a problem. It keeps running as well as it can. */
   onProblem(message: string): void;
 }
 
 /** Datagrams and streams between addresses: sockets in production, a simulated network in tests. */
 export interface Transport {
   /**
-   * Starts to listen. Resolves to the address, which is the same for packets and streams. Rejects
-   * when it is taken.
+   * Starts listening. Resolves to the address for both packets and streams. Rejects if it is in
+   * use.
    */
   start(handlers: TransportHandlers): Promise<SocketAddress>;
   /** Sends from the listening address. `onError` runs when the packet could not even be sent. */

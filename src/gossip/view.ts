@@ -1,7 +1,7 @@
 import { bytesToIp } from './address.ts';
 import type { MemberRecord, RecordState } from './member-record.ts';
 
-/** `failed`: declared dead by the pool. `left`: said good-bye itself. */
+/** `failed`: declared dead by the pool. `left`: announced its own departure. */
 type MemberState = 'alive' | 'suspect' | 'failed' | 'left';
 
 /** One node as this node sees it. */

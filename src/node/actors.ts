@@ -3,7 +3,7 @@ import type { NodeResources } from '../runtime/resources.ts';
 import { createEffects } from './effects.ts';
 import { createObservers } from './observers.ts';
 
-/** Returns the actors of a node that acts. */
+/** Returns the actors of a normal node, as opposed to one that only observes. */
 export function actingActors(
   resources: NodeResources,
 ): Pick<DriverOptions, 'effects' | 'observers'> {

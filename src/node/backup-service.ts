@@ -10,23 +10,23 @@ import type { RemoteCaller } from '../control/roles.ts';
 import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
 import { written } from './http-text.ts';
 
-/** The store of a node, and how a snapshot is taken into it. */
+/** A node's backup store, and how to take a snapshot into it. */
 export interface BackupParts {
   readonly open: () => Promise<OpenSnapshots>;
   readonly take: (signal: AbortSignal) => Promise<TakenSnapshot>;
-  /** Called with who has ordered a snapshot. */
+  /** Called with the name of the caller that requested a snapshot. */
   readonly onOrder: (by: string) => void;
 }
 
 const path = '/api/v1/backup';
-/** A snapshot of a large database takes minutes before there is a byte to tell of. */
+/** A snapshot of a large database takes minutes before the response has its first byte. */
 const idleMs = 10 * 60_000;
 const json = { type: 'application/json' };
 
 /**
- * Answers the requests of CKE's backup service: `GET` lists, `GET` with a name fetches, `POST`
- * takes. Null for any other request. A backup is all that is in etcd: whoever wants one, or has one
- * taken, shows the certificate of an operator.
+ * Implements CKE's backup service: `GET` lists backups, `GET` with a name downloads one, and `POST`
+ * takes one. Returns null for any other request. A backup contains all of etcd's data, so every
+ * request needs an operator certificate.
  */
 export function answerBackups(
   line: string,
@@ -35,7 +35,7 @@ export function answerBackups(
 ): string | LongAnswer | null {
   const [, method = '', asked = ''] = /^(\S+) (\/[^\s?]*)/.exec(line) ?? [];
   if (asked !== path && !asked.startsWith(`${path}/`)) return null;
-  // Strangers get no more time than for any other question.
+  // Unauthorized callers do not get the longer timeout.
   const caller = callerOf(socket);
   if (typeof caller === 'string') return written(403, `${caller}\n`);
   if (parts === null) return written(404, 'this node keeps no snapshots\n');
@@ -47,7 +47,7 @@ export function answerBackups(
 
 interface Asking {
   readonly method: string;
-  /** Empty for all of them. */
+  /** Empty if the request names no backup. */
   readonly name: string;
   readonly caller: RemoteCaller;
   readonly parts: BackupParts;
@@ -69,7 +69,7 @@ async function* answer(asking: Asking): AsyncGenerator<string | Uint8Array> {
     return;
   }
   yield found.head;
-  // Where the store fails from here on the connection ends, short of the length that was told.
+  // If the backup store fails from here on, the connection closes short of the announced length.
   yield* found.chunks;
 }
 
@@ -85,7 +85,7 @@ async function answerTo({
   return written(405, `GET ${path}, GET ${path}/NAME or POST ${path}\n`);
 }
 
-/** Returns who asks, or a sentence on why he gets no answer. */
+/** Returns the caller, or a message that says why it is refused. */
 function callerOf(socket: Socket): RemoteCaller | string {
   if (!(socket instanceof TLSSocket)) {
     return 'backups are served over TLS alone: start the node with certificates';

@@ -1,7 +1,7 @@
 import { definitionHash } from '../visualize/definition-hash.ts';
 import { ownCharts } from '../visualize/own-charts.ts';
 
-/** Put in by `build.js`; not there when the sources run as they are. */
+/** Injected by `build.js`. It is undefined when running from source. */
 declare const chartHashOfBuild: string;
 
 let hash = typeof chartHashOfBuild === 'undefined' ? undefined : chartHashOfBuild;

@@ -22,7 +22,7 @@ import type { EtcdProcess, Host, HostSight } from '../runtime/host.ts';
 import { hostOf } from '../runtime/host-of.ts';
 import type { NodeResources, NodeSight } from '../runtime/resources.ts';
 
-/** The parts of a node. Its host and its network may be real or simulated. */
+/** The parts of a node. The host and the network may be real or simulated. */
 export interface NodeParts<Reached extends HostSight = Host>
   extends Pick<
     NodeResources<Reached>,
@@ -39,7 +39,9 @@ export interface NodeParts<Reached extends HostSight = Host>
   > {
   readonly settings: NodeSettings;
   readonly endpoints: EndpointPool;
-  /** What carries out the chart's effects, and feeds it: here a node acts, or only observes. */
+  /**
+   * Creates the chart's effects and observers. This decides whether the node acts or only observes.
+   */
   readonly actors: (
     resources: NodeResources<Reached>,
   ) => Pick<DriverOptions, 'effects' | 'observers'>;
@@ -50,11 +52,11 @@ export interface NodeParts<Reached extends HostSight = Host>
 export interface ComposedNode<Reached extends HostSight = Host> {
   readonly driver: Driver;
   readonly resources: NodeResources<Reached>;
-  /** Releases all that the node holds. etcd runs on, unless the chart has ended it. */
+  /** Releases all of the node's resources. etcd keeps running, unless the chart has stopped it. */
   release(): Promise<void>;
 }
 
-/** Puts a node together: the chart, the streams that feed it, and what its effects reach. */
+/** Assembles a node: the chart, its input streams, and the resources that its effects use. */
 export function composeNode<Reached extends HostSight>(
   parts: NodeParts<Reached>,
 ): ComposedNode<Reached> {
@@ -139,7 +141,7 @@ function ownerReader(host: HostSight): (etcd: EtcdProcess | null) => Promise<Dat
   };
 }
 
-/** Returns a function that announces the state of this node to the others whenever it changes. */
+/** Returns a function that gossips this node's state whenever it changes. */
 function announcer(resources: NodeSight): (snapshot: NodeSnapshot) => void {
   let told = '';
   return (snapshot) => {
@@ -154,11 +156,11 @@ function announcer(resources: NodeSight): (snapshot: NodeSnapshot) => void {
 }
 
 /**
- * Returns a function that follows the member list. It closes the connections to members that have
- * left, and has gossip also look for the others at the hosts named there: they are newer than
- * `--bootstrap-addrs` and than what this node remembers. Members of the cluster that ours was
- * restored from are looked for as well, should they come back. It assumes that all use the same
- * gossip port as this node, as they nearly always do.
+ * Returns a function that tracks the member list. It closes connections to members that have left,
+ * and makes gossip also look for peers on the listed hosts, which are newer than
+ * `--bootstrap-addrs` and the remembered peers. It also looks for members of the cluster that this
+ * one was restored from, in case they return. It assumes that all nodes use this node's gossip
+ * port, which is nearly always true.
  */
 function memberFollower(resources: NodeSight): {
   readonly follow: (snapshot: NodeSnapshot) => void;
@@ -170,7 +172,7 @@ function memberFollower(resources: NodeSight): {
   const seek = () => {
     const listed = (members ?? []).flatMap(({ peerUrls }) => peerUrls).map(hostOf);
     const hosts = new Set([...listed, ...former.hosts]);
-    // There is none before the host was read.
+    // Gossip does not exist until the host has been read.
     resources.gossip?.seek([...hosts].map((host) => hostPort(host, port)));
   };
   const former = new FormerMembers(resources, seek);

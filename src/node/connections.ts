@@ -18,11 +18,11 @@ import { ownVoter } from '../member/own-voter.ts';
 
 export interface ConnectionParts {
   readonly log: Log;
-  /** Returns the present state of the chart, once the node is put together. */
+  /** Returns the chart's current state. It may be called only after the node is assembled. */
   readonly snapshot: () => NodeSnapshot;
 }
 
-/** The connections of this node's e2d to etcd, and what looks after its certificates. */
+/** e2d's connections to etcd, and the components that manage its certificates. */
 export interface Connections {
   readonly endpoints: EndpointPool;
   /** These are null without TLS. */
@@ -34,9 +34,7 @@ export interface Connections {
 
 const nothing = { watch: null, certificates: null, distrust: null } as const;
 
-/**
- * Opens the connections. Rejects with `E2D_TLS_FILE` when a file of certificates cannot be read.
- */
+/** Opens the connections. Rejects with `E2D_TLS_FILE` if a certificate file cannot be read. */
 export async function openConnections(
   config: NodeConfig,
   { log, snapshot }: ConnectionParts,
@@ -62,7 +60,7 @@ export async function openConnections(
     trustOfEtcd: () => certificates.inEtcd,
     takeUp: () => watch.look(),
   });
-  // By plain HTTP no certificate is shown, and nobody is a user by its CN.
+  // Over plain HTTP there is no client certificate, so no CN identifies a user.
   const isShown = isSecure(config.urls.clientAdvertise);
   const serverKey = () => readTlsFile(tls.server.keyFile);
   const user = isShown ? { ...parts, shown, serverKey, own } : null;
@@ -90,7 +88,7 @@ export async function openConnections(
   };
 }
 
-/** The members by etcd's list; while that is not known, the nodes that gossip shows. */
+/** Returns the members from etcd's list or, while that is unknown, the nodes from gossip. */
 function knownMembers({ urls }: NodeConfig, { context }: NodeSnapshot): KnownMembers {
   const { identity, observation, peers } = context;
   const voters = votersOf(observation?.members ?? []);

@@ -21,9 +21,9 @@ import type { HttpNode, HttpServer } from './http-server.ts';
 import { keepOpen } from './keep-open.ts';
 import { clearLastEnd, writeLastEnd } from './last-end.ts';
 
-/** What a node can be asked: always for its status. */
+/** A node's admin methods, which always include `status`. */
 type OwnMethods = ControlMethods & { readonly status: () => StatusReport };
-/** What is asked over HTTP, besides the status. */
+/** What the HTTP server needs besides the status. */
 type HttpAsked = Pick<HttpNode, 'standsNow' | 'backups'>;
 
 /** Something that a node needs before it can run. */
@@ -37,10 +37,10 @@ interface Server {
 }
 
 /**
- * The ways to a node: the socket in its state dir, mutual TLS with `--control-addr`, and with
- * `--http-addr` HTTP, which only answers. Socket and HTTP are there while the node still waits for
- * what it needs to run: they say so, and the node takes them over as they are. It holds the lock of
- * the state dir, without which there may be no socket.
+ * The node's admin listeners: the socket in its state dir, mutual TLS with `--control-addr`, and
+ * HTTP with `--http-addr`, which only answers queries. The socket and HTTP already open while the
+ * node waits for its prerequisites, and report that wait until the node takes them over. This class
+ * also holds the state dir lock, which is required before the socket may exist.
  */
 export class NodeControl {
   readonly #log: Log;
@@ -59,12 +59,11 @@ export class NodeControl {
     this.#log = log;
   }
 
-  /** How the node is; an error while it cannot run yet. */
+  /** Returns the node's status, or an error while it cannot run yet. */
   status(): StatusReport | E2dError {
     return this.#node?.status() ?? this.#notYet();
   }
 
-  /** Notes a step of the chart. */
   noteStep({ atMs }: { readonly atMs: number }): void {
     this.#steppedAtMs = atMs;
   }
@@ -74,19 +73,19 @@ export class NodeControl {
     return systemClock.nowMs() - this.#steppedAtMs;
   }
 
-  /** Tells whoever asks what the node waits for, by the ways that can be opened by now. */
+  /** Records what the node is waiting for, and opens the listeners that can already be opened. */
   async waitFor(wait: EarlyWait, ways: Ways): Promise<void> {
     if (wait.sentence !== this.#wait.sentence) {
       this.#wait = { ...wait, sinceMs: systemClock.nowMs() };
     }
     await this.#settleOn(ways);
-    // What is in the way of these is told by the node itself, once it comes to need them.
+    // The node reports these errors later, once it needs the listeners.
     await this.#openHttp(ways).catch(() => undefined);
     await this.#openEarlySocket(ways).catch(() => undefined);
   }
 
   /**
-   * Takes the state dir for this process, and anew where it has it: another disk may have been
+   * Locks the state dir. An existing lock is taken again, because another disk may have been
    * mounted there. Throws `E2D_ALREADY_RUNNING`.
    */
   async takeStateDir(stateDir: string): Promise<void> {
@@ -96,7 +95,7 @@ export class NodeControl {
     await clearLastEnd(stateDir);
   }
 
-  /** Leaves word in the state dir of why the node ends; `thrown` is null where it was told to. */
+  /** Records in the state dir why the node exits. `thrown` is null for a requested stop. */
   async leaveWord(thrown: unknown): Promise<void> {
     if (this.#lock === null) return;
     const stateDir = dirname(this.#lock.path);
@@ -106,8 +105,8 @@ export class NodeControl {
   }
 
   /**
-   * Has the node itself answer from now on. The log names who gave each order. Throws
-   * `E2D_CONTROL_SOCKET` and `E2D_TLS_FILE`.
+   * Routes requests to the running node from now on. The log names the caller of each command.
+   * Throws `E2D_CONTROL_SOCKET` and `E2D_TLS_FILE`.
    */
   async serve(config: NodeConfig, methods: OwnMethods, asked: HttpAsked): Promise<void> {
     await this.#settleOn(config);
@@ -124,14 +123,14 @@ export class NodeControl {
     await this.#openHttp(config);
   }
 
-  /** Ends all ways to the node. */
+  /** Closes all listeners. */
   async hangUp(): Promise<void> {
     const open = [this.#socket, this.#http, this.#remote];
     [this.#socket, this.#http, this.#remote] = [null, null, null];
     await Promise.all(open.map((one) => one?.close()));
   }
 
-  /** Hangs up, and gives the state dir back. */
+  /** Closes all listeners and releases the state dir. */
   async close(): Promise<void> {
     const lock = this.#lock;
     this.#lock = null;
@@ -139,7 +138,7 @@ export class NodeControl {
     await lock?.release();
   }
 
-  /** Hangs up where the configuration has come to name other ways. */
+  /** Closes the listeners if their configuration has changed. */
   async #settleOn({ dataDir, stateDir, http, tls, observes }: Ways): Promise<void> {
     const ways = { dataDir, stateDir, http, tls, observes };
     if (this.#ways !== null && !isDeepStrictEqual(ways, this.#ways)) await this.hangUp();
@@ -148,7 +147,7 @@ export class NodeControl {
 
   async #openEarlySocket({ dataDir, stateDir }: Ways): Promise<void> {
     if (this.#socket !== null) return;
-    // Nothing is put where a disk will hide it (S1).
+    // Create nothing in a directory that a disk will later be mounted over (S1).
     if ((await findMissingDisk(stateDir, { dataDir, env: process.env })) !== null) return;
     await ensureDataDir(dataDir);
     if (this.#lock === null) await this.takeStateDir(stateDir);
@@ -183,14 +182,14 @@ export class NodeControl {
   }
 
   readonly #onAsked = (asked: Asked): void => {
-    // Whoever asks a node that waits is told so, again and again: nothing to warn of.
+    // Requests to a waiting node are refused repeatedly, which is not worth a warning.
     if (this.#node !== null) tellAsked(asked, this.#log);
   };
 }
 
 const lookEveryMs = 2_000;
 
-/** Serves the socket, and makes it anew where somebody removed the folder that it is in. */
+/** Serves the socket, and recreates it if its directory is removed. */
 async function keepSocket(
   path: string,
   methods: ControlMethods,
@@ -203,7 +202,7 @@ async function keepSocket(
       () => false,
     );
     if (isThere) return lookEveryMs;
-    // To close a server removes its socket, which must not be the new one.
+    // Close the old server first, because closing removes the socket file.
     await served.close();
     await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch(() => undefined);
     const anew = await serveControl(path, methods, service).catch(() => null);
@@ -224,7 +223,7 @@ async function keepSocket(
 async function openHttp({ http, tls }: Ways, node: HttpNode, log: Log): Promise<HttpServer | null> {
   if (http === null) return null;
   const { serveHttp } = await import('./http-server.ts');
-  // As etcd's own clients: over TLS as soon as those are told to use it.
+  // Follows etcd's client URLs: TLS is used as soon as they advertise it.
   const secured =
     tls === null || schemesOf(tls).told === 'http'
       ? null
@@ -257,15 +256,13 @@ async function openRemote(
   return remote;
 }
 
-/**
- * Logs a request: a refused one as a warning, an order as information, and mere looking as a trace.
- */
+/** Logs a request: a refusal at warn level, a command at info, and a read-only query at trace. */
 export function tellAsked({ caller, method, parameters, isOrder, refusal }: Asked, log: Log): void {
   const by =
     caller.kind === 'local'
       ? 'a user of this machine'
       : `${caller.name} (${caller.role}, ${caller.address})`;
-  // For people `caller` would be written as text into the sentence.
+  // The text log format would write a field named `caller` into the message.
   const facts = { askedBy: caller, method: method?.slice(0, 40), order: parameters.order };
   if (refusal !== null) log.warn(facts, `A request of ${by} was refused: ${refusal}.`);
   else if (isOrder) log.info(facts, `${by} ordered: ${method}.`);

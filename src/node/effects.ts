@@ -14,7 +14,6 @@ import { shutdownEffects } from '../shutdown/effects.ts';
 import { tlsMigrationEffects } from '../tls-migration/effects.ts';
 import { prepareNode } from './prepare.ts';
 
-/** Collects the effects of all subjects. */
 export function createEffects(resources: NodeResources): Effects {
   return {
     prepare: (_, signal) => trackUnderWay(resources, prepareNode(resources, signal)),

@@ -4,8 +4,8 @@ import { adoptEtcd } from '../etcd/process/adopt.ts';
 import { stopGraceMs } from './node-settings.ts';
 
 /**
- * Ends the etcd that an earlier e2d left running, for a node that is stopped before it came to
- * adopt it: an orderly stop ends etcd (S16), unless it is to go on.
+ * Stops the etcd that an earlier e2d left running, if this node is stopped before it adopts it. A
+ * clean shutdown stops etcd (S16), unless `onExit` is `keep-etcd`.
  */
 export async function endLeftOver(
   config: Pick<NodeConfig, 'stateDir' | 'dataDir' | 'name' | 'onExit'>,

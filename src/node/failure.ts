@@ -2,8 +2,8 @@ import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 
 /**
- * Returns the error that a failed node ends with: the refusal with its rule, else what was thrown
- * last (null for nothing), else the fault in the chart.
+ * Returns the error that a failed node exits with: the refusal and its rule, or else the last
+ * thrown value (null if none), or else the error in the chart's context.
  */
 export function failureOf({ context }: NodeSnapshot, thrown: unknown): unknown {
   const { decision } = context;

@@ -13,27 +13,27 @@ import { clusterRecordKey, ordersKey } from './keys.ts';
 
 const told = z.string().min(1).regex(namePattern);
 
-/** Fields of a later e2d stay when the orders are written anew. */
+/** A loose schema, so that a rewrite keeps fields that a newer e2d wrote. */
 const orderSchema = z.looseObject({
   by: told,
   at: z.iso.datetime(),
-  /** What was ordered, as `from 3 to 5 members`. */
+  /** A description of the request, such as `from 3 to 5 members`. */
   what: told,
-  /** Absent for the size, and for what is not waited for. */
+  /** Absent for a resize, and for requests whose completion is not tracked. */
   about: z.literal('settings').exactOptional(),
-  /** Whether it was reached; absent for what is not waited for. */
+  /** Absent for requests whose completion is not tracked. */
   outcome: z.enum(['under way', 'reached', 'replaced', 'forgotten']).exactOptional(),
   endedAt: z.iso.datetime().exactOptional(),
 });
 
-/** An operator's order on what the cluster is to be, and what came of it. */
+/** An operator's request to change the cluster, and its outcome. */
 export type ClusterOrder = Readonly<z.infer<typeof orderSchema>>;
 
-/** The orders that are remembered. */
+/** How many requests the history keeps. */
 const mostOrders = 20;
 const mostLeaving = 16;
 
-/** The cluster's record, and the latest orders, oldest first. */
+/** The cluster record and the latest requests, oldest first. */
 export interface OrderedMembers {
   readonly record: ClusterRecord;
   readonly orders: readonly ClusterOrder[];
@@ -47,8 +47,8 @@ interface Found extends OrderedMembers {
 const keys = [clusterRecordKey, ordersKey] as const;
 
 /**
- * Reads through the quorum what the cluster is, what it is to be, and the latest orders.
- * @throws EtcdFault `not-found` while the cluster has no record.
+ * Reads the cluster's current state, desired state and latest requests through the quorum.
+ * @throws EtcdFault `not-found` if the cluster has no record yet.
  */
 export async function readOrders(
   endpoint: EtcdEndpoint,
@@ -87,8 +87,8 @@ function latestRequest({ record, orders }: OrderedMembers): string {
 }
 
 /**
- * Orders another size, in the place of an earlier order that was not reached. Throws
- * `E2D_SUPERSEDED` if another request was made after `seen`.
+ * Requests a new size, replacing any unfinished resize. Throws `E2D_SUPERSEDED` if another request
+ * was made after `seen`.
  */
 export function orderSize(
   endpoint: EtcdEndpoint,
@@ -101,14 +101,14 @@ export function orderSize(
     const what = `from ${from} to ${size} members`;
     const order = { by, at: at.toISOString(), what, outcome: 'under way' } as const;
     return {
-      // Also where that is the old size: some members may have joined or left meanwhile.
+      // Set even if it equals the old size, because members may have joined or left meanwhile.
       record: { ...record, ...withFormer(from, record), wantedSize: size },
       orders: [...ended(orders, { at, how: 'replaced' }), order],
     };
   });
 }
 
-/** Writes down that the cluster has reached the size that was ordered, unless that has changed. */
+/** Records that the cluster has reached the desired size, unless the desired size has changed. */
 export function writeSizeReached(
   endpoint: EtcdEndpoint,
   { size, at }: { readonly size: number; readonly at: Date },
@@ -125,8 +125,8 @@ export function writeSizeReached(
 }
 
 /**
- * Orders settings that the etcd of every member is to run with, in the place of an earlier order
- * that was not reached. `changed` makes them of those that were ordered last.
+ * Requests etcd settings for all members, replacing any unfinished settings request. `changed`
+ * derives them from the last requested settings.
  */
 export function orderSettings(
   endpoint: EtcdEndpoint,
@@ -135,7 +135,7 @@ export function orderSettings(
 ): Promise<OrderedMembers> {
   return change(endpoint, bounds, ({ record, orders }) => {
     const { settings: known = { flags: {} } } = record;
-    // Whoever cannot run another version must know which one to go back to.
+    // A member that cannot run the new version must know which version to fall back to.
     const settings = since === undefined ? known : { ...known, version: since };
     const { wantedSettings = settings } = record;
     const wanted = changed(wantedSettings, editionAfter(record, '0'));
@@ -146,7 +146,7 @@ export function orderSettings(
       about: 'settings',
       outcome: 'under way',
     } as const;
-    // A mere restart leaves what was ordered before as it is.
+    // A plain restart does not replace an earlier request.
     const isRestart =
       JSON.stringify(withoutRestarts(wanted)) === JSON.stringify(withoutRestarts(wantedSettings));
     const before = isRestart ? orders : ended(orders, { about: 'settings', at, how: 'replaced' });
@@ -165,13 +165,13 @@ export interface SettingsOrder {
   readonly by: string;
   readonly what: string;
   readonly at: Date;
-  /** The lowest version of etcd that the members run, where another one is ordered. */
+  /** The lowest etcd version that the members run. Set if the request changes the version. */
   readonly since?: string;
-  /** Returns the settings to have; `number` is higher than that of any order before. */
+  /** Returns the desired settings. `number` is higher than that of any earlier request. */
   readonly changed: (before: EtcdSettings, number: number) => EtcdSettings;
 }
 
-/** Writes down that every member runs with these settings: they may be a step to those wanted. */
+/** Records that every member runs with these settings, which may be an intermediate step. */
 export function writeSettingsReached(
   endpoint: EtcdEndpoint,
   { settings, at }: { readonly settings: EtcdSettings; readonly at: Date },
@@ -192,14 +192,16 @@ export function writeSettingsReached(
   });
 }
 
-/** Tells a member to leave, and its node not to join again; or takes that back. */
+/**
+ * Requests that a member leaves and that its node does not rejoin. `isOff` withdraws the request.
+ */
 export async function orderDeparture(
   endpoint: EtcdEndpoint,
   { by, member, at, seen, isOff = false }: Departure,
   bounds: CallOptions,
 ): Promise<OrderedMembers> {
   const { members } = await endpoint.memberList(bounds);
-  // Whose node may join again is of no interest once it has left.
+  // Once a member whose node may rejoin has left, its entry is no longer needed.
   const isOver = ({ id, mayReturn }: LeavingMember) =>
     mayReturn === true && !members.some((one) => one.id === id);
   return change(endpoint, bounds, ({ record: { leaving = [], ...record }, orders }) => {
@@ -221,7 +223,7 @@ export interface Departure extends Asked {
   readonly isOff?: boolean;
 }
 
-/** Returns the orders that a snapshot holds as the restored cluster is to know them. */
+/** Returns a snapshot's request history, with unfinished requests marked `forgotten`. */
 export function ordersAfterRestore(value: string | undefined): readonly ClusterOrder[] {
   return parseOrders(value).map((one) =>
     one.outcome === 'under way' ? { ...one, outcome: 'forgotten' } : one,
@@ -247,7 +249,7 @@ function ended(
   );
 }
 
-/** Somebody else may write at the same time; then it is read and changed again. */
+/** After a concurrent write, the read and the update are retried. */
 const mostAttempts = 5;
 
 async function change(
@@ -278,8 +280,8 @@ async function change(
 }
 
 /**
- * Returns the number of the next order. It grows with etcd's revision, so that the order counts
- * even where a client has just written an old record back.
+ * Returns the number of the next request. It grows with etcd's revision, so that the request counts
+ * even if a client has just written an old record back.
  */
 function editionAfter({ edition = 0 }: ClusterRecord, revision: Revision): number {
   return Math.max(Number(revision), edition + 1);
@@ -294,7 +296,7 @@ async function find(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<Found>
   return { record, orders: parseOrders(pairs[1]?.value), pairs, revision };
 }
 
-/** What else somebody wrote there is as good as nothing: it tells only of the past. */
+/** An invalid value counts as empty, because it is only a history. */
 function parseOrders(value: string | undefined): readonly ClusterOrder[] {
   return z.array(orderSchema).safeParse(jsonOrNull(value ?? '')).data ?? [];
 }

@@ -10,9 +10,7 @@ import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
 import { EtcdFault, faultOf } from '../client/etcd-fault.ts';
 
-/**
- * The answers of the members at their own endpoints, and the faults of those that did not answer.
- */
+/** Each member's status from its own endpoint, or the error if it did not answer. */
 export interface MemberAnswers {
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
   readonly faults: Readonly<Record<MemberId, Fault>>;
@@ -20,7 +18,7 @@ export interface MemberAnswers {
   readonly found: ReadonlyMap<MemberId, EtcdEndpoint>;
 }
 
-/** Asks every member of the list at its own client URLs, all at the same time. Never rejects. */
+/** Queries all members in parallel at their own client URLs. Never rejects. */
 export async function askMembers(
   { clusterId, members }: MemberList,
   endpoints: EndpointPool,
@@ -42,7 +40,7 @@ export async function askMembers(
   return { statuses, faults, found };
 }
 
-/** The first of a member's client URLs that answers as this very member of this very cluster. */
+/** Returns the first client URL's answer that has the expected member id and cluster id. */
 async function askMember(
   member: Member,
   clusterId: ClusterId,
@@ -58,7 +56,7 @@ async function askMember(
     const endpoint = endpoints.at(url);
     const status = await endpoint.status(options);
     const answer = { status, endpoint };
-    // A URL such as localhost reaches whoever runs here, which need not be the member asked for.
+    // A URL such as localhost reaches the local etcd, which may be a different member.
     if (status.memberId === member.id && status.clusterId === clusterId) return answer;
     throw new EtcdFault('wrong-member', `${url} is answered by member ${status.memberId}.`);
   };

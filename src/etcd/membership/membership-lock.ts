@@ -27,8 +27,8 @@ import {
 import { parsePause } from './pause.ts';
 
 /**
- * The time that the lock outlives a holder that died. Work under the lock ends well before that
- * time after the last renewal, so that a holder stops before its lock can pass to another.
+ * How long the lock outlives a holder that died. Work under the lock is aborted well before this
+ * time has passed since the last renewal, so a holder stops before another node can take the lock.
  */
 const lockTtlSeconds = 10;
 export const lockedWorkLimitMs = 8_000;
@@ -40,31 +40,31 @@ const holderSchema = z.object({ node: told, change: told });
 export type LockHolder = Readonly<z.infer<typeof holderSchema>>;
 
 /**
- * The cluster-wide lock on membership, held by this node. Without a lease it is only the proof that
- * nobody holds the lock, nor can: a full database takes neither a lease nor a key.
+ * The cluster-wide membership lock, held by this node. A full database accepts neither leases nor
+ * keys. The lock then has no lease, and only proves that no other node holds or can take it.
  */
 export interface MembershipLock {
-  /** The lease that the lock's key ends with, and must still end with when a change is made. */
+  /** The lease of the lock's key. The key must still have this lease when a change is made. */
   readonly leaseId: LeaseId | null;
   /**
-   * The voters removed within the hour: their keys expire after it by etcd's own clock. One disk
-   * that was lost several times counts once.
+   * The voters removed in the last hour. Their keys expire by etcd's clock. Repeated losses of the
+   * same disk count once.
    */
   readonly removedLastHour: readonly MemberId[];
-  /** Those of them that were replaced at their own address, the latest last. */
+  /** The removed voters that were replaced at the same address, oldest first. */
   readonly replacements: readonly CountedReplacement[];
   readonly unfinishedAdditions: readonly string[];
-  /** The size of the cluster by its record, which is of this revision; null without a record. */
+  /** The size from the cluster record, with the record's revision. Null if there is no record. */
   readonly size: (ClusterOrders & { readonly modRevision: Revision }) | null;
-  /** Set while the cluster is paused: then no member is changed, or restarted, under the lock. */
+  /** Set while the cluster is paused. No member is then changed or restarted under the lock. */
   readonly pause?: Pause;
 }
 
-/** A voter that was replaced where it was, as its disk was lost (S12). */
+/** A voter that was replaced at the same address after it lost its disk (S12). */
 export interface CountedReplacement {
   readonly memberId: MemberId;
   readonly peerUrl: string;
-  /** The lease that counts it for an hour. */
+  /** The one-hour lease of the key that counts this replacement. */
   readonly leaseId: LeaseId;
 }
 
@@ -72,7 +72,7 @@ export type LockAttempt =
   | { readonly kind: 'held'; readonly lock: MembershipLock }
   | { readonly kind: 'busy'; readonly holder: LockHolder };
 
-/** Read as the lock is taken: whoever holds it knows of every pause that began before. */
+/** Read in the transaction that takes the lock, so the holder sees every earlier pause. */
 const read: readonly Operation[] = [
   { kind: 'get', key: removalsPrefix, prefix: true },
   { kind: 'get', key: additionsPrefix, prefix: true },
@@ -80,15 +80,17 @@ const read: readonly Operation[] = [
   { kind: 'get', key: clusterRecordKey },
 ];
 
-/** A key without a lease is nobody's: a client wrote an old lock back, which would never end. */
+/**
+ * A key without a lease counts as free: a client wrote an old lock back, and it would never expire.
+ */
 const unlessHeld = {
   conditions: [{ key: lockKey, leaseId: '0' }],
   failure: [{ kind: 'get', key: lockKey }],
 } as const;
 
 /**
- * Tries once to take the lock. Waits for nobody: the caller plans again from what it then sees.
- * When the database is full, it only proves that nobody holds the lock.
+ * Tries once to take the lock and does not wait, so that the caller plans again from fresh state.
+ * If the database is full, it only proves that no node holds the lock.
  */
 export async function acquireLock(
   endpoint: EtcdEndpoint,
@@ -100,7 +102,7 @@ export async function acquireLock(
     const put: Operation = { kind: 'put', key: lockKey, value: JSON.stringify(holder), leaseId };
     const taken = endpoint.transact({ ...unlessHeld, success: [...read, put] }, options);
     const answer = await taken.catch(async (problem: unknown) => {
-      // It may have come to pass, and would be nobody's until the lease ends.
+      // The transaction may have succeeded, which would block the lock until the lease expires.
       await endpoint.revokeLease(leaseId, { timeoutMs: 2_000 }).catch(() => undefined);
       throw problem;
     });
@@ -146,12 +148,12 @@ function held(
 
 const replacementSchema = z.object({ kind: z.literal('sameAddress'), peerUrl: z.string() });
 
-/** Returns the peer URL in the ground of a removal (S12); null for another ground. */
+/** Returns the peer URL if the reason for a removal is `sameAddress` (S12), or else null. */
 function replacedAt(value: string): string | null {
   return replacementSchema.safeParse(jsonOrNull(value)).data?.peerUrl ?? null;
 }
 
-/** What a client wrote back has no lease: it would count for ever, and not for an hour. */
+/** A key that a client wrote back has no lease, and would count forever instead of for an hour. */
 function ends({ leaseId }: KeyValue): boolean {
   return leaseId !== undefined;
 }
@@ -162,15 +164,15 @@ function busy([pairs]: Found): LockAttempt {
 
 export interface UnderLock {
   readonly writes: readonly Operation[];
-  /** What else must hold; absent: nothing. */
+  /** Additional conditions for the write. */
   readonly only?: readonly Condition[];
   readonly bounds: CallOptions;
 }
 
 /**
- * Writes under the lock, and only while it is ours: the last check before a member change. Without
- * a lease it writes nothing, and only checks that nobody else holds the lock by now.
- * @throws EtcdFault `lock-lost` when the lease expired meanwhile.
+ * Writes only if this node still holds the lock. This is the last check before a membership change.
+ * Without a lease, it writes nothing and only checks that no other node holds the lock.
+ * @throws EtcdFault `lock-lost` if the lease has expired.
  */
 export async function writeUnderLock(
   endpoint: EtcdEndpoint,
@@ -193,12 +195,12 @@ export async function writeUnderLock(
 }
 
 /**
- * Clears the record of the change, then gives the lock back, even where the work was aborted. When
- * this fails the lease ends the lock by itself, and the record stays as a trace of half-done work.
+ * Clears the change record and releases the lock, even if the work was aborted. If this fails, the
+ * lock expires with its lease, and the record remains as a trace of unfinished work.
  */
 export async function releaseLock(endpoint: EtcdEndpoint, lock: MembershipLock): Promise<void> {
   if (lock.leaseId === null) return;
-  // A slow disk may take this long for a write; another node could change nothing meanwhile.
+  // A write can take this long on a slow disk. No other node could make a change meanwhile anyway.
   const options = { timeoutMs: 5_000 };
   await endpoint.transact(
     {
@@ -213,7 +215,6 @@ export async function releaseLock(endpoint: EtcdEndpoint, lock: MembershipLock):
   await endpoint.revokeLease(lock.leaseId, options);
 }
 
-/** Reads who holds the lock from the value of its key. */
 export function parseHolder(value: string | undefined): LockHolder {
   const unknownHolder = { node: 'unknown', change: 'unknown' };
   return holderSchema.safeParse(jsonOrNull(value ?? '')).data ?? unknownHolder;

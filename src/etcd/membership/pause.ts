@@ -11,20 +11,22 @@ import { clusterRecordKey, lockKey, pauseKey } from './keys.ts';
 const told = z.string().min(1).regex(namePattern);
 const pauseSchema = z.object({ by: told, why: told, at: z.iso.datetime().exactOptional() });
 
-/** Reads the value of the pause's key. Whatever else stands there pauses the cluster, too (S1). */
+/** Parses the value of the pause key. An invalid value also pauses the cluster (S1). */
 export function parsePause(value: string): Pause {
   return pauseSchema.safeParse(jsonOrNull(value)).data ?? { by: null, why: null };
 }
 
-/** A new leader gives every lease its whole time again, so the end of a pause is asked for anew. */
+/**
+ * A new leader resets every lease to its full TTL, so the end of a pause is read again this often.
+ */
 const endCountsMs = 60_000;
 
-/** What people want of the cluster, as one read through the quorum tells. */
+/** The operator's desired state for the cluster, from one read through the quorum. */
 export type Wanted = Pick<OwnProbe, 'pause' | 'size'>;
 
 /**
- * Returns a function that reads through the quorum whether the cluster is paused, and how many
- * members it is to have. When the pause ends is asked for now and then only.
+ * Returns a function that reads the pause state and the desired size through the quorum. It reads
+ * the end time of a pause only occasionally.
  */
 export function wantedReader(
   endpoint: EtcdEndpoint,
@@ -56,7 +58,7 @@ const read = [
   { kind: 'get', key: clusterRecordKey },
 ] as const;
 
-/** Returns the time until a key ends with its lease; null where there is none, or nobody tells. */
+/** Returns the time until a key's lease expires. Null if it has no lease or the call fails. */
 async function timeLeftMs(
   endpoint: EtcdEndpoint,
   { leaseId }: KeyValue,
@@ -75,15 +77,15 @@ export interface PauseOrder {
 }
 
 export interface BegunPause {
-  /** The pause that this one took the place of, with the time that it had left. */
+  /** The pause that this one replaced, with its remaining time. */
   readonly replaced: (Pause & { readonly leftMs: number | null }) | null;
-  /** The lock on membership of a change that had begun before; null where there was none. */
+  /** The membership lock of a change that was already in progress, or null. */
   readonly lock: KeyValue | null;
 }
 
 /**
- * Pauses the cluster, in the place of an earlier pause. Its lease ends it, by the clock of etcd
- * alone (S21): a new leader may put the end off, and nothing brings it forward.
+ * Pauses the cluster, replacing any earlier pause. The pause expires with its lease, by etcd's
+ * clock alone (S21). A leader change may extend it, but nothing shortens it.
  */
 export async function beginPause(
   endpoint: EtcdEndpoint,
@@ -104,7 +106,7 @@ export async function beginPause(
     bounds,
   );
   const [[before] = [], locks = []] = found;
-  // One without a lease is nobody's, and would be waited for in vain.
+  // A lock without a lease has no holder and would never be released.
   const lock = locks.find((one) => one.leaseId !== undefined) ?? null;
   if (before === undefined) return { replaced: null, lock };
   const leftMs = await timeLeftMs(endpoint, before, bounds);
@@ -112,7 +114,7 @@ export async function beginPause(
   return { replaced: { ...parsePause(before.value), leftMs }, lock };
 }
 
-/** Ends the pause of the cluster, and returns it; null where there was none. */
+/** Ends the cluster's pause and returns it. Null if it was not paused. */
 export async function endPause(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<Pause | null> {
   const success = [
     { kind: 'get', key: pauseKey },
@@ -126,8 +128,8 @@ export async function endPause(endpoint: EtcdEndpoint, bounds: CallOptions): Pro
 }
 
 /**
- * Ends the lease of a pause that is over: nothing hangs on it any more, and it would end by itself.
- * On that of a key which e2d did not write, there may be keys of others.
+ * Revokes the lease of a finished pause. This is only cleanup, as the lease would expire anyway. If
+ * e2d did not write the key, other keys may share its lease, so the lease is left alone.
  */
 async function endLease(
   endpoint: EtcdEndpoint,

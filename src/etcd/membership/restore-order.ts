@@ -9,8 +9,8 @@ import { restoreOrderKey } from './keys.ts';
 const orderSchema = z.object({ planId: z.string(), lineage: z.string(), snapshotId: z.string() });
 
 /**
- * Writes the order to go back into the cluster itself. So nobody who cannot write to the cluster
- * can have it go back: gossip alone is believed by no node.
+ * Writes the restore request into the cluster itself. No node acts on gossip alone, so only a
+ * client with write access to the cluster can roll it back.
  */
 export async function writeOrder(
   endpoint: EtcdEndpoint,
@@ -34,10 +34,10 @@ export async function writeOrder(
 }
 
 /**
- * Writes the order as a role. A full database takes no keys, and to go back is a way out of just
- * that; nor does a cluster whose clients are shut out. Both take roles, from whoever may write
- * keys: the order is a role without any right that is named after the plan. It ends with the data
- * that the cluster leaves behind. The role of a plan that came to nothing goes with the next order.
+ * Writes the request as a role without permissions, named after the plan. A full database accepts
+ * no keys, although a restore is a way to fix it, and neither does a cluster whose clients are
+ * locked out. Both still accept roles from anyone who may write keys. The role is discarded with
+ * the old data. The role of an abandoned plan is deleted by the next request.
  */
 async function writeOrderAsRole(
   endpoint: EtcdEndpoint,
@@ -51,12 +51,14 @@ async function writeOrderAsRole(
 
 const orderRolePrefix = 'e2d-restore-';
 
-/** Returns the name of the role for a plan, whose id covers its snapshot and its members. */
+/** Returns the role name for a plan. The plan id covers its snapshot and its members. */
 function orderRoleOf({ id }: BootstrapPlan): string {
   return `${orderRolePrefix}${id}`;
 }
 
-/** Rejects with an `EtcdFault` unless the cluster itself holds the order for this very plan. */
+/**
+ * Rejects with an `EtcdFault` unless the cluster holds the restore request for exactly this plan.
+ */
 export async function checkOrder(
   endpoint: EtcdEndpoint,
   plan: BootstrapPlan,

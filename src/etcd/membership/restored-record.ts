@@ -8,15 +8,15 @@ import { clusterRecordKey, ordersKey, snapshotMarkerKey, volatilePrefix } from '
 import { ordersAfterRestore } from './member-orders.ts';
 
 export interface RestoredCluster {
-  /** The record of the new lineage; its parent is filled in from what the snapshot holds. */
+  /** The record of the new lineage. Its parent is filled in from the snapshot. */
   readonly record: ClusterRecord;
   readonly restored: PinnedSnapshot;
 }
 
 /**
- * Clears what e2d itself had written before the snapshot was taken, sets the marker and writes the
- * record of the new lineage, in one transaction of the restored cluster (S5). All of its members
- * may ask for it: one does it, and the others find it done. Returns the record that stands.
+ * In one transaction on the restored cluster, deletes e2d's keys from before the snapshot, sets the
+ * marker and writes the record of the new lineage (S5). All members may call this: one does the
+ * work, and the others find it done. Returns the stored record.
  */
 export async function writeRestoredRecord(
   endpoint: EtcdEndpoint,
@@ -43,7 +43,7 @@ export async function writeRestoredRecord(
     orders.length === 0
       ? []
       : [{ kind: 'put', key: ordersKey, value: JSON.stringify(orders) } as const];
-  // S23: its nodes may run another version by now, which cannot go back to the one of then.
+  // S23: the nodes may run a newer etcd by now, which cannot return to the snapshot's version.
   const renewed: ClusterRecord = {
     lineage: record.lineage,
     requiredSize: record.requiredSize,
@@ -77,12 +77,12 @@ export async function writeRestoredRecord(
   throw new EtcdFault('unavailable', 'Another member writes the restored cluster’s record now.');
 }
 
-/** S15: the disk that the restore was ordered on was of before the latest lineage. */
+/** S15: the restore was requested on a disk that predates the latest lineage. */
 function givenUpWith({ successor }: PinnedSnapshot): Pick<ClusterRecord, 'ancestors'> {
   return successor === undefined ? {} : { ancestors: [{ lineage: successor, isGivenUp: true }] };
 }
 
-/** Deletes all keys of the prefix but these, which must be in order: etcd refuses overlaps. */
+/** Deletes all keys under the prefix except `kept`, which must be sorted: etcd refuses overlaps. */
 function clearedAround(kept: readonly string[]): readonly Operation[] {
   const starts = [volatilePrefix, ...kept.map((key) => `${key}\0`)];
   const ends = [...kept, prefixEnd];

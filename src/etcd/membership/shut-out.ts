@@ -2,13 +2,13 @@ import type { Alarm, CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { isForUsers, toEtcdFault } from '../client/etcd-fault.ts';
 
 /**
- * etcd refuses every write while its alarm `corrupt` is raised, on all members from one entry of
- * the log on. e2d raises it in the name of a member that does not exist, to shut clients out:
- * whatever they were told was written is there to be read after that.
+ * While the `corrupt` alarm is raised, all members reject writes from the same log entry onward.
+ * e2d raises it for a nonexistent member to lock clients out. After that, every acknowledged write
+ * can be read.
  */
 const shutOut: Alarm = { memberId: 'e2dc105ed', kind: 'corrupt' };
 
-/** Returns what an alarm says: what etcd has found, or that clients are shut out. */
+/** Returns the kind of an alarm, or `shut-out` if e2d raised it to lock clients out. */
 export function alarmSeen({ memberId, kind }: Alarm): string {
   return kind === shutOut.kind && memberId === shutOut.memberId ? 'shut-out' : kind;
 }
@@ -22,8 +22,8 @@ export function readmitClients(endpoint: EtcdEndpoint, options?: CallOptions): P
 }
 
 /**
- * Returns why clients must not be shut out now for a copy of all keys, as a clause; null where
- * nothing speaks against it.
+ * Returns why clients must not be locked out now for a copy of all keys, as a clause. Null if there
+ * is no blocker.
  */
 export async function obstacleToCopy(
   endpoint: Pick<EtcdEndpoint, 'status' | 'usersMark'>,
@@ -37,11 +37,11 @@ export async function obstacleToCopy(
     return 'etcd answers its users only, and nobody can copy their passwords: "e2d etcd auth disable" ends that';
   }
   const { alarms } = await endpoint.status(options);
-  // To free space takes alarms back, and etcd 3.5 then forgets that others stand.
+  // Freeing space disarms alarms, and etcd 3.5 then forgets that other alarms are still raised.
   return alarms.some(({ kind }) => kind === 'nospace')
     ? 'the database is full: first there must be room in it'
     : null;
 }
 
-/** The end of a mark of users that are demanded. */
+/** The suffix of `usersMark` when auth is enabled. */
 const demanded = ' on';

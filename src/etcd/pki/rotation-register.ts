@@ -17,10 +17,7 @@ import {
   rotationSchema,
 } from './rotation.ts';
 
-/**
- * The rotation as it was read, with the revision that a change of it must name: `0` where there is
- * no rotation yet.
- */
+/** The stored rotation, and the revision that an update must match (`0` if there is none yet). */
 export interface HeldRotation {
   readonly rotation: Rotation | null;
   readonly revision: Revision;
@@ -44,7 +41,7 @@ const readReports = { kind: 'get', key: pkiNodesPrefix, prefix: true } as const;
 
 /**
  * Reads the part of the register that a node needs for its own work.
- * @throws EtcdFault `unexpected-answer` when something else was written there.
+ * @throws EtcdFault `unexpected-answer` if the stored value is not a rotation.
  */
 export async function readRotationOrders(
   endpoint: EtcdEndpoint,
@@ -55,10 +52,7 @@ export async function readRotationOrders(
   return { ...heldIn(found[0]), reissued: reissuedIn(found[1]) };
 }
 
-/**
- * Reads the whole register.
- * @throws EtcdFault as `readRotationOrders`
- */
+/** Reads the whole register. Throws the same errors as `readRotationOrders`. */
 export async function readRotationRegister(
   endpoint: EtcdEndpoint,
   bounds: CallOptions,
@@ -72,7 +66,7 @@ export async function readRotationRegister(
   return { ...heldIn(found[0]), reissued: reissuedIn(found[1]), reports: new Map(reports) };
 }
 
-/** Reads the report of one member; null when there is none that can be read. */
+/** Reads one member's report. Null if it is missing or invalid. */
 export async function readRotationReport(
   endpoint: EtcdEndpoint,
   memberId: MemberId,
@@ -84,19 +78,19 @@ export async function readRotationReport(
   return pair === undefined ? null : parsed(rotationReportSchema, pair.value);
 }
 
-/** A change that is made only while nobody else has made one since `revision`. */
+/** A change that applies only if the rotation is unchanged since `revision`. */
 export interface RotationChange {
   readonly revision: Revision;
   readonly rotation?: Rotation;
   /** Certificates to add to the reissued ones. */
   readonly reissued?: Reissued;
-  /** Set when the reissued certificates are not needed any more, and are to be deleted. */
+  /** Set to delete the reissued certificates once they are no longer needed. */
   readonly clearReissued?: boolean;
-  /** Members that are gone, and whose reports are to be deleted. */
+  /** Former members whose reports should be deleted. */
   readonly forget?: readonly MemberId[];
 }
 
-/** Tries to make a change, and tells whether it was made. */
+/** Tries to apply a change, and returns true if it succeeded. */
 export async function changeRotation(
   endpoint: EtcdEndpoint,
   change: RotationChange,
@@ -121,7 +115,7 @@ export async function writeRotationReport(
   await endpoint.put(`${pkiNodesPrefix}${memberId}`, JSON.stringify(report), bounds);
 }
 
-/** The first key behind all that begin with the prefix: `0` comes after `/`. */
+/** The end of the prefix's key range: `0` comes after `/`. */
 const reissuedEnd = reissuedPrefix.replace(/\/$/, '0');
 
 function put(key: string, value: string): Operation {

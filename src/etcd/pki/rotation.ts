@@ -4,58 +4,52 @@ import { rotationPhases } from '../../../machines/certificates/progress.ts';
 import { namePattern } from '../../errors/shown.ts';
 import { isWarranted } from './warrant.ts';
 
-/** An authority. Nodes add it to those that they trust, and find it there by its fingerprint. */
+/** A CA. Nodes add it to their trusted CAs, and find it there by its fingerprint. */
 const authoritySchema = z
   .object({
-    /** Its certificate, in PEM, and nothing else. */
+    /** Exactly one certificate, in PEM. */
     certificate: z.string().max(64 * 1024),
-    /** SHA-256 over its DER: upper case, hexadecimal, a colon between bytes; as are all below. */
+    /**
+     * SHA-256 of the DER, in upper-case hex with colons between bytes, like all fingerprints below.
+     */
     fingerprint: z.string(),
   })
   .refine(isAuthority);
 
-/** A field of a later e2d stays when this one writes the next phase. */
+/** A loose schema, so that writing the next phase keeps fields that a newer e2d wrote. */
 export const rotationSchema = z
   .looseObject({
     id: z.string().min(1).regex(namePattern),
     phase: z.enum(rotationPhases),
     old: authoritySchema,
     new: authoritySchema,
-    /** As `warrantFor` gives it. */
+    /** The signature from `warrantFor`. */
     warrant: z.string().max(4_096),
-    /** RFC 3339, as all moments below. */
+    /** RFC 3339, like all timestamps below. */
     beganAt: z.string(),
     phaseBeganAt: z.string(),
   })
   .refine(isWarranted);
-/** A change of authorities, as all nodes know it. No private key is in it. */
+/** A CA rotation, as all nodes see it. It contains no private keys. */
 export type Rotation = Readonly<z.infer<typeof rotationSchema>>;
 
 const fingerprints = z.array(z.string()).readonly();
-/**
- * The most files of a kind in a report: far more than a node has. Each takes time to be looked at.
- */
+/** Limits the files of each kind in a report, as each takes time to check. A node has far fewer. */
 const mostFiles = 8;
 
 export const rotationReportSchema = z.object({
   /** The member's name. */
   node: z.string(),
-  /**
-   * The rotation that the node knew of when it looked, and its phase: the report counts for these
-   * only.
-   */
+  /** The rotation and phase that the node saw. The report is valid only for these. */
   rotation: z.object({ id: z.string(), phase: z.enum(rotationPhases) }).nullable(),
-  /** The node's files of authorities, each with those that are in it. */
+  /** The node's CA files, each with the CAs that it contains. */
   trusted: z
     .array(z.object({ path: z.string(), authorities: fingerprints }).readonly())
     .max(mostFiles)
     .readonly(),
-  /** The authorities that its running etcd was started with. Null when it runs none. */
+  /** The CAs that the running etcd was started with. Null if etcd is not running. */
   etcd: z.object({ clients: fingerprints, peers: fingerprints }).readonly().nullable(),
-  /**
-   * The files of the certificates that the node shows, as a whole, so that intermediate authorities
-   * are there too.
-   */
+  /** The node's certificate files in full, so that they include intermediate CAs. */
   certificates: z
     .array(
       z
@@ -68,11 +62,11 @@ export const rotationReportSchema = z.object({
     )
     .max(mostFiles)
     .readonly(),
-  /** The reasons why the node cannot go on by itself: sentences, each with what to do by hand. */
+  /** Why the node cannot continue automatically. Each message includes the manual fix. */
   problems: z.array(z.string()).readonly(),
   /**
-   * The ID of the latest rotation for which the node's files were rid of the authority that went.
-   * Once that rotation has ended, the node changes them no more for it.
+   * The id of the latest rotation whose retired CA the node has removed from its files. After that
+   * rotation ends, the node makes no more changes for it.
    */
   finished: z.string().exactOptional(),
   reportedAt: z.string(),

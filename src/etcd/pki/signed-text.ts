@@ -15,7 +15,7 @@ export function isSigned(text: string, signature: string, publicKey: KeyObject):
   }
 }
 
-/** Returns the digest to sign with. Ed25519 and Ed448 bring their own. */
+/** Returns the digest to sign with. Ed25519 and Ed448 have a built-in one. */
 function digestFor({ asymmetricKeyType }: KeyObject): 'sha256' | null {
   return asymmetricKeyType?.startsWith('ed') ? null : 'sha256';
 }

@@ -1,9 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isSigned, signed } from './signed-text.ts';
 
-/**
- * The parts of a change of authorities that the old authority signs. Nothing else needs its word.
- */
+/** The parts of a CA rotation that the old CA signs. Nothing else needs its approval. */
 interface Warranted {
   readonly id: string;
   readonly old: { readonly certificate: string; readonly fingerprint: string };
@@ -11,9 +9,9 @@ interface Warranted {
 }
 
 /**
- * Returns the old authority's signature for the new one, in Base64. No node trusts a new authority
- * without it, so the right to write to etcd, or a certificate of the old authority, is not enough.
- * `key` is the private key of the old authority in PEM.
+ * Returns the old CA's signature for the new CA, in Base64. No node trusts a new CA without it, so
+ * write access to etcd or a certificate from the old CA is not enough. `key` is the old CA's
+ * private key in PEM.
  */
 export function warrantFor(change: Warranted, key: string): string {
   return signed(textOf(change), key);

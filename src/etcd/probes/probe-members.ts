@@ -17,19 +17,18 @@ import { abortable$, repeatProbe$ } from './repeat-probe.ts';
 /** The answers of all members at their client endpoints, as seen from this node. */
 export interface MembersProbe {
   readonly atMs: number;
-  /**
-   * The member list from a linearizable read of our own endpoint: a fault here means that we have
-   * no quorum.
-   */
+  /** The member list from a linearizable read of the local endpoint. An error means no quorum. */
   readonly members: MemberList | Fault;
-  /** The members that were asked: without quorum those that the endpoint itself knows of. */
+  /** The members that were queried. Without quorum, these come from the endpoint's local list. */
   readonly asked: readonly Member[];
   /**
-   * The statuses of the members that answered as themselves. `faults` tells why the others did not.
+   * The statuses of members that answered with the right id. `faults` has the errors of the others.
    */
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
   readonly faults: Readonly<Record<MemberId, Fault>>;
-  /** The leader's account, asked for while there is a learner, or somebody does not answer. */
+  /**
+   * The leader's raft progress. It is read only while there is a learner or an unreachable member.
+   */
   readonly progress: RaftProgress | null;
 }
 
@@ -38,15 +37,15 @@ type Lister = Pick<EtcdEndpoint, 'memberList'>;
 export interface MembersProbeOptions extends ProbeTiming {
   readonly endpoint: Lister;
   readonly endpoints: EndpointPool;
-  /** The time between two probes: long while all is quiet, short while anything is suspect. */
+  /** The probe interval: long while all is healthy, and short while anything is suspect. */
   readonly everyMs$: Observable<number>;
-  /** Asks for a probe now. */
+  /** Triggers an immediate probe. */
   readonly now$?: Observable<unknown>;
 }
 
 /**
- * Reads the member list from the first of several endpoints that gives it: one client port may be
- * closed to us while the others are not.
+ * Reads the member list from the first endpoint that answers, because one client port may be
+ * unreachable while the others are not.
  */
 export function firstToList(endpoints: readonly Lister[]): Lister {
   const memberList = async (options?: CallOptions): Promise<MemberList> => {
@@ -65,8 +64,8 @@ export function firstToList(endpoints: readonly Lister[]): Lister {
 const nobody: MemberAnswers = { statuses: {}, faults: {}, found: new Map() };
 
 /**
- * Probes every member of the cluster again and again. While the list cannot be read through the
- * quorum, it asks the members that the endpoint knows of: who is reachable matters most then.
+ * Probes every member repeatedly. Without quorum, it uses the endpoint's local member list, because
+ * that is when it matters most to know who is reachable.
  */
 export function probeMembers$(options: MembersProbeOptions): Observable<MembersProbe> {
   const { endpoint, endpoints, timeoutMs, now } = options;

@@ -6,21 +6,21 @@ import { wantedReader } from '../membership/pause.ts';
 import { alarmSeen } from '../membership/shut-out.ts';
 import { abortable$, repeatProbe$ } from './repeat-probe.ts';
 
-/** The answers, and when they were in, on this node's monotonic clock. */
+/** A probe result, and when it completed on this node's monotonic clock. */
 export interface TimedProbe {
   readonly atMs: number;
   readonly probe: OwnProbe;
 }
 
 export interface ProbeTiming {
-  /** Bounds each question; all are asked at the same time. */
+  /** The timeout of each request. All requests run in parallel. */
   readonly timeoutMs: number;
   readonly scheduler: SchedulerLike;
   /** The node's monotonic clock, in milliseconds. */
   readonly now: () => number;
 }
 
-/** Probes our own etcd again and again; failures are values, and it never overlaps. */
+/** Probes the local etcd repeatedly. Failures are emitted as values, and probes never overlap. */
 export function probeOwn$(
   endpoint: EtcdEndpoint,
   { intervalMs, ...timing }: ProbeTiming & { readonly intervalMs: number },
@@ -56,8 +56,8 @@ async function probeOwn(
 }
 
 /**
- * A read that is refused for lack of rights has passed through the quorum, as any other, but does
- * not tell whether the cluster is paused.
+ * A read that is denied has still passed through the quorum, but does not show whether the cluster
+ * is paused.
  */
 function unlessRefused(problem: unknown): Pick<OwnProbe, 'linearizable' | 'pauseIsHidden'> {
   const fault = toEtcdFault(problem);

@@ -16,16 +16,18 @@ import {
 } from 'rxjs';
 
 export interface Cadence {
-  /** The time between the starts of two probes; a change takes effect with a probe at once. */
+  /** The time between the starts of two probes. A change triggers an immediate probe. */
   readonly everyMs$: Observable<number>;
-  /** Asks for a probe now. When one is under way, another follows it: the first began too early. */
+  /**
+   * Triggers an immediate probe. One that is already running may be stale, so another follows it.
+   */
   readonly now$?: Observable<unknown>;
   readonly scheduler: SchedulerLike;
 }
 
 /**
- * Probes at once, then at a cadence and on demand; one probe at a time. Ends the probe under way
- * when it is unsubscribed. A probe must not end in the call that begins it, or none follows it.
+ * Probes immediately, then at intervals and on demand, one probe at a time. Unsubscribing cancels
+ * the running probe. A probe must not complete synchronously, or no further probe starts.
  */
 export function repeatProbe$<T>(
   { everyMs$, now$ = NEVER, scheduler }: Cadence,
@@ -39,8 +41,8 @@ export function repeatProbe$<T>(
 }
 
 /**
- * Like exhaustMap, except that the latest value that came during the work starts it once more after
- * it. The work must not end in the call that begins it.
+ * Like `exhaustMap`, but if values arrive during the work, it runs once more with the latest one.
+ * The work must not complete synchronously.
  */
 export function exhaustMapThenLatest<V, T>(
   project: (value: V) => Observable<T>,
@@ -56,11 +58,11 @@ export function exhaustMapThenLatest<V, T>(
     });
 }
 
-/** A probe as an observable: its signal is aborted when it is unsubscribed. */
+/** Wraps a probe as an observable that aborts its signal on unsubscribe. */
 export function abortable$<T>(probe: (signal: AbortSignal) => Promise<T>): Observable<T> {
   return new Observable((subscriber) => {
     const abort = new AbortController();
-    // Every member is asked at the same time, and each call listens: no leak, however many.
+    // All members are queried in parallel and each call adds a listener, which is not a leak.
     setMaxListeners(0, abort.signal);
     let isOver = false;
     probe(abort.signal).then(

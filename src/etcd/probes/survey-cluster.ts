@@ -27,7 +27,7 @@ import { abortable$ } from './repeat-probe.ts';
 /** An address at which a node of a cluster may answer. */
 export interface SurveyTarget {
   readonly clientUrl: string;
-  /** The cluster that the node says it is of; null while it says none. */
+  /** The cluster that the node claims to belong to, or null if it claims none. */
   readonly clusterId: ClusterId | null;
   /** The node is alive, and says that its cluster has quorum. */
   readonly serves?: boolean;
@@ -39,10 +39,9 @@ export interface SurveyParts {
 }
 
 /**
- * Asks all client endpoints at the same time, and goes on with the first of each cluster that has a
- * quorum behind it: where there are several clusters, the seeker's own is told apart from the
- * others. Where none has quorum, it may still find the one that took the place of the seeker's.
- * Never rejects.
+ * Queries all client endpoints in parallel, and takes the first answer with quorum from each
+ * cluster. If there are several clusters, it picks out the seeker's own. If none has quorum, it may
+ * still find the cluster that replaced the seeker's. Never rejects.
  */
 export async function surveyCluster(
   targets: readonly SurveyTarget[],
@@ -81,7 +80,7 @@ export async function surveyCluster(
     };
   }
   if (others.length > 0) return { kind: 'several', clusters: chosen.map(sketchOf) };
-  // Whoever refuses this node has answered.
+  // An endpoint that refuses this node does not count as unreachable.
   const unheard = targets.filter(
     ({ clientUrl, serves }) => serves && ![...distrusted, ...refused].includes(clientUrl),
   );
@@ -108,8 +107,8 @@ function distinct(clusters: readonly SeenCluster[]): readonly SeenCluster[] {
 }
 
 /**
- * S15: asks members of other clusters for what they remember, quorum or not: an operator may have
- * given up the seeker's cluster for theirs.
+ * S15: reads the local records of other clusters' members, even without quorum. An operator may
+ * have replaced the seeker's cluster with theirs.
  */
 async function findHeir(
   targets: readonly SurveyTarget[],
@@ -146,11 +145,11 @@ export interface SurveyOptions {
   /** The time from the end of a survey to the start of the next. */
   readonly pauseMs: number;
   readonly scheduler: SchedulerLike;
-  /** One survey, ended by unsubscribing: `surveyOnce$` outside of tests. */
+  /** Runs one survey, which unsubscribing cancels. Outside of tests, this is `surveyOnce$`. */
   readonly survey$: (targets: readonly SurveyTarget[]) => Observable<ClusterAnswer>;
 }
 
-/** Surveys again and again. When the targets change, it begins anew at once. */
+/** Surveys repeatedly, and restarts immediately when the targets change. */
 export function surveyCluster$(options: SurveyOptions): Observable<ClusterAnswer> {
   const { targets$, pauseMs, scheduler, survey$ } = options;
   return targets$.pipe(

@@ -17,10 +17,7 @@ export interface AdoptOptions {
   readonly stateDir: string;
   readonly dataDir: string;
   readonly name: string;
-  /**
-   * The addresses that the etcd must advertise to its peers and to clients; any will do unless
-   * given.
-   */
+  /** The peer and client URLs that the etcd must advertise. If absent, any URL is accepted. */
   readonly peerUrl?: string;
   readonly clientUrl?: string;
   readonly logLimits?: LogLimits;
@@ -34,9 +31,9 @@ export type Adoption =
       /** Its command line. */
       readonly args: readonly string[];
     }
-  /** No etcd runs on this data dir; one may be launched. */
+  /** No etcd runs on this data dir, so one may be launched. */
   | { readonly kind: 'not-running'; readonly reason: string }
-  /** An etcd runs on this data dir that is not the one to adopt. None may be launched beside it. */
+  /** A different etcd runs on this data dir, so none may be launched. */
   | { readonly kind: 'conflict'; readonly pid: number; readonly reason: string };
 
 interface FoundEtcd {
@@ -46,10 +43,10 @@ interface FoundEtcd {
 }
 
 /**
- * Takes over an etcd that an earlier e2d launched (S16): pid, start time and boot id must be those
- * that were written down, its command line must carry our name and data dir. Whether it belongs to
- * the right cluster is for the caller to ask it. An etcd that an e2d launched and died before it
- * could write that down is found by its command line and by its log, which is ours.
+ * Takes over an etcd that an earlier e2d launched (S16). Its pid, start time and boot id must match
+ * the pid file, and its command line must have this node's name and data dir. The caller must check
+ * that it belongs to the right cluster. If e2d died before it wrote the pid file, the etcd is
+ * recognized by its command line and by the fact that it writes to e2d's log file.
  */
 export async function adoptEtcd(options: AdoptOptions): Promise<Adoption> {
   const recorded = await readPidFile(options.stateDir);
@@ -78,8 +75,8 @@ export async function adoptEtcd(options: AdoptOptions): Promise<Adoption> {
 }
 
 /**
- * Returns a reason when an etcd does not advertise the wanted address, else null. An etcd keeps its
- * addresses for as long as it runs: nobody would find it at another one.
+ * Returns a reason if etcd does not advertise the expected address, or else null. A running etcd
+ * cannot change its addresses, so it would be unreachable at the new one.
  */
 function elsewhere({ pid, args }: FoundEtcd, flag: string, wanted?: string): string | null {
   const told = flagValue(args, flag)?.split(',');
@@ -88,12 +85,12 @@ function elsewhere({ pid, args }: FoundEtcd, flag: string, wanted?: string): str
   return `process ${pid} still runs for ${told.join(', ')}, not ${wanted}`;
 }
 
-/** Tells whether an etcd, whoever launched it, runs on this data dir. */
+/** Returns true if any etcd runs on this data dir, whoever launched it. */
 export async function isEtcdOn(dataDir: string): Promise<boolean> {
   return (await pidOfEtcdOn(dataDir)) !== null;
 }
 
-/** Returns the id of the etcd that runs on this data dir, whoever launched it; null for none. */
+/** Returns the pid of the etcd that runs on this data dir, whoever launched it, or null. */
 export async function pidOfEtcdOn(dataDir: string): Promise<number | null> {
   return (await findEtcd(dataDir))?.pid ?? null;
 }
@@ -107,12 +104,12 @@ async function whyNot(recorded: EtcdPidFile | 'damaged' | null): Promise<string>
     : `the recorded process ${recorded.pid} has ended`;
 }
 
-/** The running process whose program is called etcd and whose data dir is this one. */
+/** Finds the running process named etcd that uses this data dir. */
 export async function findEtcd(dataDir: string): Promise<FoundEtcd | null> {
   const wanted = await realpath(dataDir).catch(() => resolve(dataDir));
   for await (const { pid, args } of commandLines()) {
     if (basename(args[0] ?? '') !== 'etcd') continue;
-    // Other managers tell etcd all by variables.
+    // Other managers configure etcd entirely through environment variables.
     const started = (await readStartedFlags(pid).catch(() => null)) ?? startedFlags(args, []);
     const given = started.get('data-dir');
     if (given === undefined || (await identifyProcess(pid)) === null) continue;
@@ -123,9 +120,7 @@ export async function findEtcd(dataDir: string): Promise<FoundEtcd | null> {
   return null;
 }
 
-/**
- * The record of a process found, from the pid file or from the process itself; null if not ours.
- */
+/** Returns the pid file record, or rebuilds it from the process. Null if e2d did not launch it. */
 async function recordFor(
   found: FoundEtcd,
   recorded: EtcdPidFile | 'damaged' | null,

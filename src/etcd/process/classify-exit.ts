@@ -10,11 +10,11 @@ import {
 } from './log-words.ts';
 
 /**
- * The reason why etcd ended, with what its log says of it. There is no kind for data of another
- * cluster: etcd goes on for ever then, refused by its peers.
+ * Why etcd exited, with evidence from its log. There is no kind for data from another cluster,
+ * because etcd then keeps running while its peers reject it.
  */
 export interface LoggedExitReason extends EtcdExitReason {
-  /** The words of etcd's log that say so, shortened; null when the log says nothing. */
+  /** The shortened log line that shows the reason, or null if there is none. */
   readonly evidence: string | null;
 }
 
@@ -23,7 +23,7 @@ interface Rule {
   readonly pattern: RegExp;
   /** `$1`, `$2` stand for the groups of `pattern`. */
   readonly sentence: string;
-  /** Tells whether the log as a whole says otherwise. */
+  /** Returns true if the rest of the log contradicts this rule. */
   readonly isRefuted?: (logTail: string) => boolean;
 }
 
@@ -33,13 +33,13 @@ const diskFull: EtcdExitReason = {
 };
 const noRoom = /no space left on device|disk quota exceeded/;
 /**
- * Words of the system, and of memory whose file could not be read. They say nothing of the data: a
- * database that was cut short leaves them, too, but is found out before the next start.
+ * Errors from the OS, and SIGBUS from an unreadable memory-mapped file. They do not prove that the
+ * data is damaged. A truncated database causes them too, but is detected before the next start.
  */
 const ofSystem =
   /input\/output error|no locks available|too many open files|cannot allocate memory|resource temporarily unavailable|stale (?:NFS )?file handle|transport endpoint|connection timed out|signal SIGBUS/i;
 
-/** First match wins. Each pattern was taken from what etcd 3.4, 3.5 and 3.6 really print. */
+/** The first match wins. Each pattern comes from real output of etcd 3.4, 3.5 and 3.6. */
 const rules: readonly Rule[] = [
   {
     kind: 'bad-flags',
@@ -160,8 +160,8 @@ const rules: readonly Rule[] = [
 const orderlySignals = new Set(['SIGTERM', 'SIGINT']);
 
 /**
- * S2: tells whether etcd found its data to differ from that of another member, while no two of them
- * have the same against it. Then the other one may be the damaged one.
+ * S2: returns true if etcd's data differs from other members', but no two of those agree with each
+ * other. The other member may then be the damaged one.
  */
 function isDisputed(logTail: string): boolean {
   const hashes = differingHashes(logTail);
@@ -169,15 +169,15 @@ function isDisputed(logTail: string): boolean {
 }
 
 /**
- * Finds the reason why etcd ended, from its exit and from the log of this launch alone. etcd ends
- * by the very signal that stopped it, also when it stopped in order. An adopted process leaves
- * neither code nor signal; then only the log can tell.
+ * Finds out why etcd exited, from its exit status and the log of this launch only. etcd exits with
+ * the signal that stopped it, even after a clean shutdown. An adopted process has no exit code or
+ * signal, so only its log is available.
  */
 export function classifyExit(
   exit: {
     readonly code: number | null;
     readonly signal: string | null;
-    /** The way in which it hung, when e2d ended it for that. */
+    /** How etcd was hanging, if e2d stopped it for that reason. */
     readonly hang?: string | null;
   },
   logTail: string,
@@ -213,7 +213,7 @@ function reasonOfExit(
   return { kind: 'crashed', sentence: `etcd crashed${how}. ${quote}`, evidence };
 }
 
-/** Fatal words count before the others: they name what etcd ended by, the others what led there. */
+/** Fatal lines take precedence: they say why etcd exited, and the others only what led to it. */
 function ruledReason(words: readonly LastWord[], logTail: string): LoggedExitReason | null {
   const fatal = words.filter((word) => word.fatal);
   const farewell = [...fatal.map(({ text }) => text), ...faultsIn(logTail)].join('\n');
@@ -222,7 +222,8 @@ function ruledReason(words: readonly LastWord[], logTail: string): LoggedExitRea
       for (const { text } of considered) {
         const match = rule.pattern.exec(text);
         if (match === null || rule.isRefuted?.(logTail)) continue;
-        // On a full disk etcd leaves the end of its log half written, and needs room to repair it.
+        // On a full disk, etcd leaves the end of its WAL half written, and needs space to repair
+        // it.
         const isForRoom = rule.kind === 'corrupt-data' && noRoom.test(logTail);
         const reason = isForRoom ? diskFull : reasonOf(rule, match);
         const mayPass = reason.kind === 'corrupt-data' && ofSystem.test(farewell);

@@ -4,10 +4,7 @@ import { nullIfMissing } from '../../files/missing.ts';
 
 export interface LogLimits {
   readonly maxBytes: number;
-  /**
-   * The number of older files that are kept beside the current one: `etcd.log.1` is the newest of
-   * them.
-   */
+  /** The number of rotated files to keep. `etcd.log.1` is the newest of them. */
   readonly keep: number;
 }
 
@@ -15,11 +12,11 @@ export const defaultLogLimits: LogLimits = { maxBytes: 16 * 1024 * 1024, keep: 4
 const tailBytes = 64 * 1024;
 
 /**
- * The file that etcd writes its log to, through a descriptor it was born with. etcd cannot be told
- * to reopen it, and must not depend on a pipe to e2d. So: before a launch an overlong file is
- * simply renamed; while etcd runs it is copied and truncated. The descriptor appends, hence etcd
- * goes on at the new end. The lines written between copy and truncation are lost: a known price,
- * paid once in `maxBytes`, for an etcd that does not notice whether e2d lives.
+ * The file that etcd logs to, through an inherited descriptor. etcd cannot reopen it, and must not
+ * depend on a pipe to e2d. So an oversized file is renamed before a launch, but copied and
+ * truncated while etcd runs. The descriptor is in append mode, so etcd continues at the new end.
+ * Lines written between the copy and the truncation are lost, once per `maxBytes`. That is the
+ * price of an etcd that does not depend on e2d being alive.
  */
 export class EtcdLog {
   readonly path: string;
@@ -30,7 +27,7 @@ export class EtcdLog {
     this.#limits = limits;
   }
 
-  /** A descriptor to append to, and the size so far. The caller closes it. */
+  /** Returns a descriptor to append to, which the caller must close, and the current size. */
   async openForLaunch(): Promise<{ readonly file: FileHandle; readonly offset: number }> {
     if ((await sizeOf(this.path)) > this.#limits.maxBytes) {
       await this.#shiftOlder();
@@ -40,7 +37,7 @@ export class EtcdLog {
     return { file, offset: (await file.stat()).size };
   }
 
-  /** Rotates under a running etcd if the file has grown too long; says whether it did. */
+  /** Rotates the file while etcd runs, if it is too long. Returns true if it did. */
   async rotateIfLong(): Promise<boolean> {
     if ((await sizeOf(this.path)) <= this.#limits.maxBytes) return false;
     await this.#shiftOlder();
@@ -50,8 +47,8 @@ export class EtcdLog {
   }
 
   /**
-   * Reads the end of the log: 64 KiB at most, and nothing before `offset`. When the file has been
-   * truncated since (it is shorter than `offset`), all of it is younger.
+   * Reads up to 64 KiB from the end of the log, but nothing before `offset`. A file shorter than
+   * `offset` has been truncated since, so all of it is newer.
    */
   async tail(offset: number): Promise<string> {
     const file = await open(this.path, 'r').catch(nullIfMissing);
@@ -67,7 +64,7 @@ export class EtcdLog {
     }
   }
 
-  /** Makes room for a new `etcd.log.1`; what falls off the end was kept long enough. */
+  /** Frees the name `etcd.log.1`, and deletes the oldest file. */
   async #shiftOlder(): Promise<void> {
     await rm(`${this.path}.${this.#limits.keep}`, { force: true });
     for (let number = this.#limits.keep - 1; number >= 1; number -= 1) {

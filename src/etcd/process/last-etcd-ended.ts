@@ -2,10 +2,10 @@ import { readPidFile } from './pid-file.ts';
 import { isSameProcessAlive, readBootId, readMachineId } from './proc.ts';
 
 /**
- * Tells whether the etcd that last ran with this state dir is known to have ended: its record was
- * removed, or is of this very machine, where that process is gone. The copied disk of a member that
- * runs still has the record, which is of another machine (S22). Containers have no machine id:
- * there `hasRunHere` tells whether this machine itself remembers the member.
+ * Returns true if the etcd that last used this state dir is known to have exited: its pid file was
+ * removed, or is from this machine and the process is gone. A copy of a running member's disk still
+ * has the pid file, from another machine (S22). Containers have no machine id, so there
+ * `hasRunHere` says whether this machine remembers the member.
  */
 export async function hasLastEtcdEnded(
   stateDir: string,

@@ -8,19 +8,19 @@ import { identifyProcess, type ProcessIdentity, readMachineId } from './proc.ts'
 import { type RawExit, RunningEtcd } from './running-etcd.ts';
 
 export interface LaunchOptions {
-  /** Path of the etcd program. */
+  /** The path of the etcd binary. */
   readonly exe: string;
   readonly version: string;
-  /** As `etcdArguments` gives them. */
+  /** The result of `etcdArguments`. */
   readonly args: readonly string[];
-  /** As `etcdEnvironment` gives it. */
+  /** The result of `etcdEnvironment`. */
   readonly environment: Readonly<Record<string, string>>;
   readonly name: string;
   readonly dataDir: string;
   readonly stateDir: string;
-  /** The URL at which this member can be asked, for the e2d that adopts it. */
+  /** This member's client URL, for the e2d that later adopts it. */
   readonly clientUrl: string;
-  /** Written down for whoever adopts it: see the pid file. */
+  /** Recorded for the e2d that later adopts it. See the pid file. */
   readonly authorities?: EtcdPidFile['authorities'];
   readonly settings?: EtcdPidFile['settings'];
   readonly fallback?: EtcdPidFile['fallback'];
@@ -36,10 +36,10 @@ interface Spawned {
 }
 
 /**
- * Starts etcd in a session of its own, its log in `<state-dir>/etcd.log`, and writes down who it is
- * in `<state-dir>/etcd.pid`. No pipe, terminal or session joins it to e2d, so that it outlives e2d
- * (S16). Resolves once it runs (not once it serves). Throws `E2D_ETCD_START` when it cannot be
- * started.
+ * Starts etcd in its own session, logs to `<state-dir>/etcd.log`, and records the process in
+ * `<state-dir>/etcd.pid`. It shares no pipe, terminal or session with e2d, so it outlives e2d
+ * (S16). Resolves once the process runs, which is before it serves. Throws `E2D_ETCD_START` on
+ * failure.
  */
 export async function launchEtcd(options: LaunchOptions): Promise<RunningEtcd> {
   await ensureDataDir(options.dataDir);
@@ -98,7 +98,7 @@ async function spawnEtcd(options: LaunchOptions, logFd: number): Promise<Spawned
     stdio: ['ignore', logFd, logFd],
     env: options.environment,
   });
-  // Listened to before anything is awaited: both events may come at once.
+  // Listen before the first await, because both events may fire together.
   const childExit = exitOf(child);
   return { child, childExit, identity: await started(child, options.exe) };
 }
@@ -117,7 +117,7 @@ async function started(child: ChildProcess, exe: string): Promise<ProcessIdentit
   child.on('error', () => undefined);
   const identity = child.pid === undefined ? null : await identifyProcess(child.pid);
   if (identity !== null) return identity;
-  // It has ended already: this record fits no process, and the exit is about to be told.
+  // It has already exited. This record matches no process, and the exit event follows shortly.
   return { pid: child.pid ?? 1, startTime: '0', bootId: 'ended' };
 }
 

@@ -2,9 +2,9 @@ import { z } from 'zod';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { harmless } from '../../errors/shown.ts';
 
-/** One line of etcd's log that bears on why it ended. */
+/** A line of etcd's log that may explain its exit. */
 export interface LastWord {
-  /** Message, error and the other fields, as one line for matching and for a person. */
+  /** The message, error and other fields as one line, for matching and for display. */
   readonly text: string;
   readonly fatal: boolean;
 }
@@ -13,7 +13,7 @@ const logLine = z.looseObject({ level: z.string(), msg: z.string(), error: z.str
 
 const differenceLine = z.object({ 'remote-peer-hash': z.number() });
 
-/** Warnings and errors after which etcd ends; all others are an ordinary day's news. */
+/** Warnings and errors after which etcd exits. All others are routine. */
 const farewells = new Set([
   'bootstrap failed',
   'failed to start',
@@ -22,16 +22,15 @@ const farewells = new Set([
   'server error',
 ]);
 
-/**
- * The beginnings of lines that the Go runtime and the flag parser print; the usage text that
- * follows is left out.
- */
+/** How fatal lines from the Go runtime and the flag parser begin. The usage text is not matched. */
 const plainFarewell =
   /^(?:panic: |fatal error: |unexpected fault |flag |invalid (?:boolean )?value |SIG[A-Z]+: )/;
 const fatalLevels = new Set(['fatal', 'panic', 'dpanic']);
 const maxTextLength = 4000;
 
-/** The last words in a log tail, oldest first; where a panic was raised comes before them all. */
+/**
+ * Returns the lines that may explain an exit, oldest first, preceded by the origin of any panic.
+ */
 export function lastWords(tail: string): readonly LastWord[] {
   const words = tail
     .split('\n')
@@ -43,9 +42,8 @@ export function lastWords(tail: string): readonly LastWord[] {
 }
 
 /**
- * The function that panicked or touched memory that is not there, below the Go runtime's own
- * frames. A database cut short shows in no message: bbolt reads past its end, or stumbles over what
- * it finds.
+ * Returns the function that panicked or faulted, skipping the Go runtime's own frames. No message
+ * reveals a truncated database: bbolt just reads past its end or fails on what it finds.
  */
 function firstFrame(tail: string): string | null {
   const start = tail.search(/^(?:panic: |unexpected fault )/m);
@@ -86,12 +84,12 @@ export function withoutValues(text: string): string {
     .replace(/\/\/[^/\s]*@/g, '//***@');
 }
 
-/** Returns the lines in which the Go runtime names the signal of a fault. */
+/** Returns the lines in which the Go runtime reports the signal that crashed it. */
 export function faultsIn(tail: string): readonly string[] {
   return tail.match(/^\[signal SIG.*$/gm) ?? [];
 }
 
-/** Tells whether etcd was told by a signal to stop and did. */
+/** Returns true if etcd shut down on a signal. */
 export function stoppedBySignal(tail: string): boolean {
   return tail.includes('received signal; shutting down');
 }
@@ -125,10 +123,7 @@ function wordOf(line: string): LastWord | null {
   return { text: harmless(text.slice(0, maxTextLength)), fatal };
 }
 
-/**
- * Returns the value of a field as text. One that nests too deep to be written again becomes `?`: it
- * says nothing that a person would read.
- */
+/** Returns a field's value as text, or `?` if it is nested too deeply to serialize. */
 function valueText(value: unknown): string {
   if (typeof value === 'string') return value;
   try {

@@ -4,7 +4,7 @@ import { flagValue } from './adopt.ts';
 import { allPids, readCommandLine, readOpenSockets } from './proc.ts';
 
 interface Listener {
-  /** In the kernel's hexadecimal digits. */
+  /** In the kernel's hex format. */
   readonly address: string;
   readonly port: number;
   readonly inode: string;
@@ -15,9 +15,9 @@ const everyIpv4 = '00000000';
 const everyIpv6 = '0'.repeat(32);
 
 /**
- * Returns a sentence about the first of these listen URLs that another program has. Null while they
- * are free, or when the kernel does not tell. It looks at the kernel's tables before it tries to
- * listen, because trying takes the port for a moment.
+ * Returns a message about the first of these listen URLs that another process uses. Null if all are
+ * free or the kernel does not say. It checks the kernel's tables before it tries to listen, because
+ * trying occupies the port briefly.
  */
 export async function occupiedAddress(listenUrls: readonly string[]): Promise<string | null> {
   const listeners = await readListeners();
@@ -45,17 +45,14 @@ function listenerIn(line: string): readonly Listener[] {
   return state === listening ? [{ address, port: Number.parseInt(port, 16), inode }] : [];
 }
 
-/**
- * Tells whether a listener is in the way of our own address. A program that listens at every
- * address leaves none to others, and needs all of them itself.
- */
+/** Returns true if a listener conflicts with our address. A wildcard on either side always does. */
 function covers({ address }: Listener, own: string): boolean {
   const every = [everyIpv4, everyIpv6];
   const digits = kernelDigits(own);
   return every.includes(address) || every.includes(digits) || address === digits;
 }
 
-/** An address as the kernel prints it: words of four bytes, each in the order of the machine. */
+/** Formats an address as the kernel prints it: four-byte words in host byte order. */
 function kernelDigits(address: string): string {
   const bytes = isIPv4(address) ? address.split('.').map(Number) : ipv6Bytes(address);
   const words = Array.from({ length: bytes.length / 4 }, (_, at) =>
@@ -75,7 +72,7 @@ function ipv6Bytes(address: string): readonly number[] {
   });
 }
 
-/** The kernel has the last word: an IPv6 listener may or may not take the IPv4 port as well. */
+/** Only a real bind is conclusive: an IPv6 listener may or may not also take the IPv4 port. */
 function isRefused(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();

@@ -10,28 +10,28 @@ const pidFileSchema = z.object({
   pid: z.int().positive(),
   startTime: z.string().regex(/^\d+$/),
   bootId: z.string().min(1),
-  /** Stays when the machine restarts; absent where it has none, as in many a container. */
+  /** Survives reboots. Absent if the machine has none, as in many containers. */
   machineId: z.string().optional(),
   exe: z.string().min(1),
   name: z.string().min(1),
   dataDir: z.string().min(1),
   clientUrl: z.string().min(1),
   version: z.string().min(1),
-  /** Fingerprints of the authorities that it was started with; without TLS there are none. */
+  /** The fingerprints of the CAs that etcd was started with. There are none without TLS. */
   authorities: z
     .object({ clients: z.array(z.string()).readonly(), peers: z.array(z.string()).readonly() })
     .optional(),
-  /** The mark of the settings shared by all members that it was started with; absent for none. */
+  /** The fingerprint of the cluster-wide settings that etcd was started with, if any. */
   settings: z.string().optional(),
   /** Present if it was started with the previous settings because these failed (S27). */
   fallback: z.object({ mark: z.string(), reason: z.string() }).optional(),
-  /** It was started without a comparison of its data, and there was none since. */
+  /** True if etcd started without comparing its data with its peers', and has not done so since. */
   isUncompared: z.boolean().optional(),
   /** The offset at which this launch begins in the log file, in bytes. */
   logOffset: z.int().nonnegative(),
 });
 
-/** The etcd process that e2d launched, as `<state-dir>/etcd.pid` keeps it for the next e2d. */
+/** The content of `<state-dir>/etcd.pid`, which describes the etcd process to the next e2d. */
 export type EtcdPidFile = z.infer<typeof pidFileSchema>;
 
 const launchSchema = pidFileSchema.omit({ pid: true, startTime: true, bootId: true });
@@ -74,14 +74,14 @@ export async function writePidFile(stateDir: string, record: EtcdPidFile): Promi
   await writeFileAtomically(pidFilePath(stateDir), `${JSON.stringify(record)}\n`);
 }
 
-/** Null when there is none; `damaged` when there is one that says nothing usable. */
+/** Returns null if there is no pid file, and `damaged` if it is invalid. */
 export async function readPidFile(stateDir: string): Promise<EtcdPidFile | 'damaged' | null> {
   const text = await readSmallFile(pidFilePath(stateDir)).catch(nullIfMissing);
   if (text === null) return null;
   return pidFileSchema.safeParse(jsonOrNull(text)).data ?? 'damaged';
 }
 
-/** Forgets a process that is known to have ended; another one's record stays. */
+/** Removes the pid file of an exited process, unless it now describes another process. */
 export async function removePidFile(stateDir: string, pid: number): Promise<void> {
   const record = await readPidFile(stateDir);
   if (record !== null && record !== 'damaged' && record.pid === pid) {

@@ -1,9 +1,9 @@
 import { readdir, readFile, readlink } from 'node:fs/promises';
 
-/** A process as the kernel knows it: together with the boot id, these never mean two processes. */
+/** Identifies a process uniquely, even across pid reuse and reboots. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** Clock ticks since boot at its start, as the kernel prints them. */
+  /** The start time in clock ticks since boot, as the kernel prints it. */
   readonly startTime: string;
   readonly bootId: string;
 }
@@ -14,10 +14,7 @@ export interface ProcessStat {
   readonly state: string;
 }
 
-/**
- * Reads the state of a running process, or of one thread. Null when there is none, or it has ended
- * (a zombie).
- */
+/** Reads the state of a process or thread. Null if it does not exist or is a zombie. */
 export async function readProcessStat(pid: number): Promise<ProcessStat | null> {
   let stat: string;
   try {
@@ -27,7 +24,7 @@ export async function readProcessStat(pid: number): Promise<ProcessStat | null> 
     if (code === 'ENOENT' || code === 'ESRCH') return null;
     throw error;
   }
-  // The name in parentheses may itself hold blanks and parentheses; state is the field behind it.
+  // The name in parentheses may contain spaces and parentheses. The state is the field after it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const [state, startTime] = [fields[0], fields[19]];
   if (state === undefined || startTime === undefined || state === 'Z' || state === 'X') return null;
@@ -38,7 +35,7 @@ export async function readBootId(): Promise<string> {
   return (await readFile('/proc/sys/kernel/random/boot_id', 'latin1')).trim();
 }
 
-/** Reads the id by which systemd tells machines apart. Undefined when there is none. */
+/** Reads systemd's machine id. Undefined if there is none. */
 export async function readMachineId(): Promise<string | undefined> {
   const text = await readFile('/etc/machine-id', 'latin1').catch(() => '');
   return text.trim() || undefined;
@@ -50,13 +47,13 @@ export async function identifyProcess(pid: number): Promise<ProcessIdentity | nu
   return stat === null ? null : { pid, startTime: stat.startTime, bootId: await readBootId() };
 }
 
-/** Tells whether exactly this process still runs, and not another one that got its number later. */
+/** Returns true if this exact process still runs, and not another one that reused its pid. */
 export async function isSameProcessAlive(process: ProcessIdentity): Promise<boolean> {
   const now = await identifyProcess(process.pid);
   return now?.startTime === process.startTime && now.bootId === process.bootId;
 }
 
-/** A process's arguments, or null when it is gone, is not ours to look at, or has none. */
+/** Returns a process's arguments, or null if it is gone, is not accessible, or has none. */
 export async function readCommandLine(pid: number): Promise<readonly string[] | null> {
   try {
     const text = await readFile(`/proc/${pid}/cmdline`, 'utf8');
@@ -67,7 +64,7 @@ export async function readCommandLine(pid: number): Promise<readonly string[] | 
   }
 }
 
-/** The user and the groups as whom a process works. */
+/** The user and groups that a process runs as. */
 export interface Credentials {
   readonly uid: number;
   readonly gid: number;
@@ -79,15 +76,14 @@ export async function readCredentials(pid: number): Promise<Credentials | null> 
   const status = await readFile(`/proc/${pid}/status`, 'latin1').catch(() => '');
   const idsOf = (field: string) =>
     (new RegExp(`^${field}:(.*)$`, 'm').exec(status)?.[1] ?? '').split(/\s+/).filter(Boolean);
-  // Of each the real one, and then the effective one.
+  // Each line has the real id first, and then the effective id.
   const [[, uid], [, gid]] = [idsOf('Uid'), idsOf('Gid')];
   if (uid === undefined || gid === undefined) return null;
   return { uid: Number(uid), gid: Number(gid), groups: idsOf('Groups').map(Number) };
 }
 
 /**
- * Returns the target of a link such as `cwd`, `exe` or `fd/2` of a process. Null when it cannot be
- * told.
+ * Returns the target of a process's link, such as `cwd`, `exe` or `fd/2`. Null if it is unreadable.
  */
 export async function readProcessLink(pid: number, link: string): Promise<string | null> {
   try {
@@ -102,7 +98,9 @@ export async function allPids(): Promise<readonly number[]> {
   return (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
 }
 
-/** One by one, a busy machine takes seconds; all at once could be more files than may be open. */
+/**
+ * Reading one by one takes seconds on a busy machine. All at once could exceed the open file limit.
+ */
 const readAtOnce = 64;
 
 /** Yields all processes whose arguments can be read. */
@@ -123,7 +121,7 @@ function isOutOfSight(error: unknown): boolean {
   return ['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(code);
 }
 
-/** The inodes of the sockets that a process has open; none when it is not ours to look at. */
+/** Returns the inodes of a process's open sockets. Empty if the process is not accessible. */
 export async function readOpenSockets(pid: number): Promise<readonly string[]> {
   const names = await readdir(`/proc/${pid}/fd`).catch(() => []);
   const links = await Promise.all(names.map((name) => readProcessLink(pid, `fd/${name}`)));

@@ -6,29 +6,26 @@ import type { EtcdLog } from './etcd-log.ts';
 import { type EtcdPidFile, removePidFile, writePidFile } from './pid-file.ts';
 import { isSameProcessAlive, readProcessStat } from './proc.ts';
 
-/**
- * The end of an etcd process. Of an adopted one the kernel tells e2d no code and no signal: both
- * are null.
- */
+/** How an etcd process exited. For an adopted process, `code` and `signal` are both null. */
 export interface EtcdExit {
   readonly pid: number;
   readonly code: number | null;
   readonly signal: string | null;
-  /** True when a stop was asked for through the handle before it ended. */
+  /** True if a stop was requested through this handle. */
   readonly requested: boolean;
   readonly reason: LoggedExitReason;
 }
 
 export interface StopOptions {
-  /** The time that etcd has after the first signal before SIGKILL. */
+  /** The time between the first signal and SIGKILL. */
   readonly graceMs: number;
   readonly signal?: NodeJS.Signals;
   /**
-   * The way in which etcd hangs, when it is stopped for that. Its exit is then told as one that
-   * nobody asked for, with this as the reason, and whoever watches it starts it again.
+   * How etcd is hanging, if that is why it is stopped. The exit is then reported as unrequested,
+   * with this as the reason, so that its supervisor restarts it.
    */
   readonly hang?: string;
-  /** Aborted by a person in a hurry: SIGKILL at once. */
+  /** Aborting this signal sends SIGKILL immediately, for an operator who cannot wait. */
   readonly hurry?: AbortSignal;
 }
 
@@ -36,7 +33,7 @@ export interface RunningEtcdOptions {
   readonly stateDir: string;
   readonly record: EtcdPidFile;
   readonly log: EtcdLog;
-  /** Set for e2d's own child; without it the process table is asked. */
+  /** Set if etcd is e2d's own child. Otherwise the process table is polled. */
   readonly childExit?: Promise<RawExit>;
   readonly pollMs?: number;
   readonly rotateEveryMs?: number;
@@ -50,15 +47,15 @@ export interface RawExit {
 const killedWithinMs = 10_000;
 
 /**
- * A running etcd, launched or adopted: both look the same from here. Nothing it holds keeps e2d or
- * etcd alive; `release` ends the watching and leaves etcd as it is.
+ * A running etcd, either launched or adopted. It holds nothing that keeps e2d or etcd alive.
+ * `release` stops watching and leaves etcd running.
  */
 export class RunningEtcd {
   readonly pid: number;
   readonly record: EtcdPidFile;
   /** True for an etcd that an earlier e2d launched. */
   readonly adopted: boolean;
-  /** Resolves when the process has ended, after its reason was read; never rejects. */
+  /** Resolves after the process has exited and the reason was read. Never rejects. */
   readonly exited: Promise<EtcdExit>;
   readonly #options: RunningEtcdOptions;
   readonly #watching = new AbortController();
@@ -81,15 +78,15 @@ export class RunningEtcd {
     return this.#watching.signal;
   }
 
-  /** Notes for whoever adopts it that its data was compared with that of the other members. */
+  /** Records that etcd's data has been compared with the other members', for a later adoption. */
   async noteCompared(): Promise<void> {
     const { isUncompared: _, ...record } = this.record;
     if (!this.#ended) await writePidFile(this.#options.stateDir, record);
   }
 
   /**
-   * Asks etcd to end and waits until it has: `signal` (SIGTERM), then SIGKILL after `graceMs`.
-   * Throws `E2D_ETCD_STUCK` when even that does not end it (a process waiting for a dead disk).
+   * Sends `signal` (default SIGTERM), then SIGKILL after `graceMs`, and waits for the exit. Throws
+   * `E2D_ETCD_STUCK` if etcd survives that, as a process that waits for a dead disk does.
    */
   async stop(options: StopOptions): Promise<EtcdExit> {
     this.#stopRequested ||= options.hang === undefined;
@@ -106,7 +103,7 @@ export class RunningEtcd {
     });
   }
 
-  /** The end of what etcd has logged since it was launched, 64 KiB at most. */
+  /** Returns up to 64 KiB from the end of what etcd has logged since its launch. */
   logTail(): Promise<string> {
     return this.#options.log.tail(this.record.logOffset);
   }
@@ -118,7 +115,7 @@ export class RunningEtcd {
     this.#watching.abort();
   }
 
-  /** Signals this very process: its number may belong to another one by now. */
+  /** Checks the process identity before signalling, because the pid may have been reused. */
   async #signal(signal: NodeJS.Signals): Promise<void> {
     if (this.#ended || !(await isSameProcessAlive(this.record))) return;
     try {
@@ -159,8 +156,7 @@ export class RunningEtcd {
     this.#ended = true;
     this.release();
     const exit = { pid: this.pid, code, signal, requested: this.#stopRequested };
-    // An unreadable log leaves the exit itself to tell; the pid file is harmless, its process is
-    // gone.
+    // Without the log, the exit status still gives a reason. A stale pid file is harmless.
     const tail = await this.logTail().catch(() => '');
     await removePidFile(this.#options.stateDir, this.pid).catch(() => undefined);
     return { ...exit, reason: classifyExit({ ...exit, hang: this.#hang }, tail) };
@@ -168,12 +164,12 @@ export class RunningEtcd {
 
   async #keepLogShort(): Promise<void> {
     while (await this.#pause(this.#options.rotateEveryMs ?? 10_000)) {
-      // A full disk or a missing directory: tried again next time, etcd itself is not concerned.
+      // A full disk or a missing directory does not affect etcd. Rotation is retried next time.
       await this.#options.log.rotateIfLong().catch(() => false);
     }
   }
 
-  /** False when watching has ended meanwhile. */
+  /** Resolves to false if watching has stopped. */
   #pause(timeoutMs: number): Promise<boolean> {
     const signal = this.#watching.signal;
     return pause(timeoutMs, true, { ref: false, signal }).catch(() => false);

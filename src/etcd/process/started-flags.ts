@@ -4,13 +4,13 @@ import { z } from 'zod';
 import { parseExtraArguments } from '../flags/extra-arguments.ts';
 import { readCommandLine, readProcessLink } from './proc.ts';
 
-/** The values that an etcd was started with, by the names of its flags; a switch has `true`. */
+/** The flags that an etcd was started with, by name. A flag without a value has `true`. */
 export type StartedFlags = ReadonlyMap<string, string>;
 
 /**
- * Reads what an etcd was started with, whoever did that: from its command line over its variables,
- * or from its configuration file alone, as etcd itself does. It always has a name and a data dir.
- * Null when the process is gone, or is not ours to look at.
+ * Reads the flags of any running etcd, with etcd's own precedence: a config file replaces
+ * everything, and otherwise arguments override variables. The result always has a name and a data
+ * dir. Null if the process is gone or not accessible.
  */
 export async function readStartedFlags(pid: number): Promise<StartedFlags | null> {
   const args = await readCommandLine(pid);
@@ -25,18 +25,18 @@ export async function readStartedFlags(pid: number): Promise<StartedFlags | null
 
 async function readFlagsFile(pid: number, file: string): Promise<StartedFlags> {
   const { parse } = await import('yaml');
-  // Its own root: it may run in a container.
+  // Resolve the path in the process's own root, because it may run in a container.
   const path = resolve((await readProcessLink(pid, 'cwd')) ?? '/', file);
   return flagsInFile(parse(await readFile(`/proc/${pid}/root${path}`, 'utf8')));
 }
 
-/** Returns the flags of a command line and, where it lacks one, those of `ETCD_*` variables. */
+/** Returns the flags from a command line, with `ETCD_*` variables as the fallback. */
 export function startedFlags(
   [, ...args]: readonly string[],
   environment: readonly string[],
 ): StartedFlags {
   const variables = environment.flatMap((line) => {
-    // etcd-manager hands its own variables on, which are no flags of etcd.
+    // etcd-manager passes on its own variables, which are not etcd flags.
     const [, name, value = ''] = /^ETCD_(?!MANAGER_)([A-Z0-9_]+)=(.*)$/s.exec(line) ?? [];
     const isFlag = name !== undefined && name !== 'UNSUPPORTED_ARCH' && value !== '';
     return isFlag ? [[name.toLowerCase().replaceAll('_', '-'), value] as const] : [];
@@ -53,7 +53,7 @@ const listed = z.union([scalar, z.array(scalar).transform((values) => values.joi
 const fileSchema = z.record(z.string(), z.union([listed, z.record(z.string(), listed), z.null()]));
 const sections = { 'client-transport-security': '', 'peer-transport-security': 'peer-' } as const;
 
-/** Returns the flags that a configuration file of etcd stands for. Throws where it is none. */
+/** Converts an etcd config file to flags. Throws if it is invalid. */
 export function flagsInFile(content: unknown): StartedFlags {
   const flags = new Map<string, string>();
   for (const [key, value] of Object.entries(fileSchema.parse(content))) {

@@ -4,17 +4,16 @@ import { flagValue } from './adopt.ts';
 import { readCommandLine, readProcessStat } from './proc.ts';
 
 /**
- * The condition of a process that does not answer:
- * - `stopped`: by a signal, and does nothing until it is told to go on
- * - `traced`: a debugger holds it
- * - `disk`: a part of it waits for a disk, and cannot be ended before that answers
- * - `other`: the kernel lets it run
+ * The condition of an unresponsive process:
+ * - `stopped`: suspended by a signal until it is continued
+ * - `traced`: held by a debugger
+ * - `disk`: a thread waits for a disk, and cannot be killed until the disk responds
+ * - `other`: the kernel is not blocking it
  */
 export type ProcessCondition = 'stopped' | 'traced' | 'disk' | 'other';
 
 /**
- * Finds the condition of a process from all of its threads: in etcd any of them may be the one that
- * waits.
+ * Checks all threads of the process, because any of etcd's threads may be the one that is blocked.
  */
 export async function conditionOf(pid: number): Promise<ProcessCondition> {
   const threads = await readdir(`/proc/${pid}/task`).catch((): string[] => []);
@@ -26,9 +25,9 @@ export async function conditionOf(pid: number): Promise<ProcessCondition> {
 }
 
 /**
- * Tells whether an etcd reacts at any of the addresses at which it listens to its peers or clients,
- * by its own command line. Null when that does not tell them. To clients it also listens at a
- * loopback address, which goes on answering when the machine has lost its own.
+ * Returns true if etcd responds at any of the peer or client listen URLs on its command line, and
+ * null if it has none. etcd also listens for clients on loopback, which keeps working if the
+ * machine has lost its address.
  */
 export async function respondsTo(
   whom: 'peer' | 'client',
@@ -40,20 +39,19 @@ export async function respondsTo(
   if (urls.length === 0) return null;
   const answers = await Promise.all(urls.map((url) => respondsAt(url, timeoutMs)));
   if (answers.includes(true)) return true;
-  // What keeps us from its clients' port says nothing of what would answer there.
+  // A failure to connect to the client port says nothing about etcd itself.
   return whom === 'client' && answers.includes(null) ? null : false;
 }
 
 /**
- * Tells whether the process that listens at this URL reacts to a connection: it answers, or hangs
- * up. For a process that hangs the kernel takes connections, and nothing follows. It is asked for
- * nothing that etcd has to look up: during a defragmentation that would wait for its end. Null when
- * no connection comes about.
+ * Returns true if the process at this URL answers or closes a connection. For a hanging process,
+ * the kernel accepts the connection but nothing follows. The request needs no database access,
+ * which would block during a defragmentation. Null if no connection can be made.
  */
 export async function respondsAt(url: string, timeoutMs: number): Promise<boolean | null> {
   const { hostname, port } = new URL(url);
   const named = hostname.replace(/^\[|\]$/g, '');
-  // Where IPv6 is off, nothing is behind its unspecified address.
+  // If IPv6 is disabled, its unspecified address is unreachable.
   const host = named === '::' ? '127.0.0.1' : named;
   const socket = connect({ host, port: Number(port) });
   try {

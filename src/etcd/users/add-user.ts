@@ -10,9 +10,9 @@ export interface NewUser {
 }
 
 /**
- * Adds a user without a password, and a role of the same name that may read and write the keys of
- * the prefix. What a run before left half done is completed; a user with any role is refused
- * (`E2D_USER_EXISTS`), as is a role that may do anything else.
+ * Adds a user without a password, and a role of the same name that may read and write the prefix.
+ * It completes an earlier, interrupted run. Throws `E2D_USER_EXISTS` if the user already has a
+ * role, or the role has other permissions.
  */
 export async function addUser(
   admin: UserAdmin,

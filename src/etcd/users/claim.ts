@@ -2,15 +2,15 @@ import { createPublicKey, type KeyObject } from 'node:crypto';
 import type { MemberId } from '../../../machines/facts.ts';
 import { isSigned, signed } from '../pki/signed-text.ts';
 
-/** The member and the user that an e2d claims to be, in a place where others may write too. */
+/** The member and user that an e2d claims to be. It is stored where other clients can write too. */
 export interface Claim {
   readonly memberId: MemberId;
   readonly user: string;
 }
 
 /**
- * Signs a claim, and returns the signature in Base64. It is made with the private key (PEM) of the
- * member's server certificate, which nobody but its node has.
+ * Signs a claim with the private key (PEM) of the member's server certificate, which only its node
+ * has. Returns the signature in Base64.
  */
 export function proofOf(claim: Claim, serverKey: Buffer | string): string {
   return signed(textOf(claim), serverKey);
@@ -20,7 +20,7 @@ export function isProven(claim: Claim, proof: string | undefined, serverKey: Key
   return proof !== undefined && isSigned(textOf(claim), proof, serverKey);
 }
 
-/** Tells whether a claim is proven by this very private key (PEM). */
+/** Returns true if the claim was signed with this private key (PEM). */
 export function isProvenBy(claim: Claim, proof: string | undefined, key: Buffer | string): boolean {
   return isProven(claim, proof, createPublicKey(key));
 }

@@ -8,17 +8,17 @@ import { e2dUserKey, e2dUsersPrefix } from '../membership/keys.ts';
 import { isProven, isProvenBy, proofOf } from './claim.ts';
 
 const name = z.string().regex(namePattern);
-/** An entry is only a claim: every user of etcd whose keys include this one may write it. */
+/** An entry is only a claim, because any etcd user with access to this key can write it. */
 const entrySchema = z.object({ user: name, node: name, proof: z.string().max(2048).optional() });
 const memberIdPattern = /^[0-9a-f]{1,16}$/;
 
-/** The user of etcd that the e2d beside a member is: the CN of the certificate that it shows. */
+/** The etcd user of a member's e2d, which is the CN of its client certificate. */
 export type E2dUser = Readonly<z.infer<typeof entrySchema>>;
 
 /**
- * Registers in the cluster the user as whom the e2d beside a member asks etcd. The call itself is
- * made with that user's certificate, and the entry has a proof by the private key (PEM) of that
- * member's server. Writes only what is not there yet, and returns whether it did.
+ * Registers the etcd user of a member's e2d in the cluster. The call uses that user's certificate,
+ * and the entry is signed with the member's server key (PEM). Writes only if the entry differs, and
+ * returns true if it did.
  */
 export async function registerE2dUser(
   endpoint: EtcdEndpoint,
@@ -42,9 +42,7 @@ export async function registerE2dUser(
   return true;
 }
 
-/**
- * Returns the public key of the server at a client URL of a member, as its certificate shows it.
- */
+/** Returns the public key in the server certificate at a member's client URL. */
 export type ServerKeyAt = (clientUrl: string) => Promise<KeyObject>;
 
 /** Returns the claimed users that the member's own server has signed, by member id. */

@@ -7,37 +7,34 @@ import { ensureUsers, type OnStep, rootUser } from './ensure-users.ts';
 import type { UserAdmin } from './user-admin.ts';
 
 export interface EnableAuth {
-  /** This node's own member, asked as this node's e2d asks it. */
+  /** The local member, accessed with this e2d's credentials. */
   readonly endpoint: EtcdEndpoint;
   readonly admin: UserAdmin;
-  /**
-   * Opens a connection of its own to a member: as e2d, and (`asStranger`) without a certificate.
-   */
+  /** Opens a new connection to a member as e2d. `asStranger` does so without a certificate. */
   readonly asE2d: (clientUrl: string) => EtcdEndpoint;
   readonly asStranger: (clientUrl: string) => EtcdEndpoint;
-  /** Tells whether a member answers JSON, too. */
+  /** Returns true if a member serves the JSON gateway. */
   readonly hasJsonGateway: (clientUrl: string) => Promise<boolean>;
   readonly serverKeyAt: ServerKeyAt;
-  /** The CN of the certificate that this node's e2d shows. */
+  /** The CN of this e2d's client certificate. */
   readonly ownUser: string;
-  /** Further users as whom e2d asks etcd in this cluster, named by a person. */
+  /** Additional etcd users of e2d in this cluster, named by the operator. */
   readonly moreUsers: readonly string[];
   readonly bounds: CallOptions;
   readonly onStep: OnStep;
 }
 
 export interface EnabledAuth {
-  /** True when etcd demanded users before, so that only its users were looked at. */
+  /** True if auth was already enabled, so only the users were reconciled. */
   readonly wasEnabled: boolean;
-  /** The users as whom each node's e2d asks etcd from now on. */
+  /** The etcd users that the nodes' e2d processes use from now on. */
   readonly e2dUsers: readonly string[];
 }
 
 /**
- * Makes etcd answer its users only, once it is certain that e2d is among them on every node. Safe
- * to call again whatever became of an earlier call. Rejects with `E2D_AUTH_UNSAFE`, before anything
- * is changed, when e2d or everybody would be locked out, or nobody would be. Rejects with an
- * `EtcdFault` when etcd does not do its part.
+ * Enables auth in etcd, after ensuring that the e2d on every node has a user. It is safe to call
+ * again after any failure. Rejects with `E2D_AUTH_UNSAFE`, before any change, if auth would lock
+ * out e2d, everyone, or no one. Rejects with an `EtcdFault` if a call to etcd fails.
  */
 export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
   const { endpoint, admin, ownUser, moreUsers, bounds, onStep } = request;
@@ -58,7 +55,7 @@ export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
   return { wasEnabled, e2dUsers };
 }
 
-/** A key that e2d may read, whether it is there or not. */
+/** A key that e2d may read. It need not exist. */
 const ownProof = '/_e2d/cluster';
 
 async function dangers(
@@ -89,8 +86,8 @@ function namesUnfit(users: readonly string[]): readonly string[] {
 }
 
 /**
- * Returns the reasons why a member may let in clients without a certificate: then nobody can be
- * told from anybody else.
+ * Returns the reasons why a member may accept clients without a certificate, whom etcd could not
+ * identify.
  */
 async function openDoor(
   { name, clientUrls }: Member,
@@ -119,7 +116,7 @@ function gatewaySentence(name: string, url: string): string {
   return `Member ${name} answers JSON at ${url}, and would lend the rights of its own certificate to those without a CN: start its etcd again, without --enable-grpc-gateway among the --etcd-extra-args.`;
 }
 
-/** A refusal by etcd itself is an answer, too. */
+/** A refusal from etcd also counts as an answer. */
 async function answers(endpoint: EtcdEndpoint, bounds: CallOptions): Promise<boolean> {
   try {
     await endpoint.serializableRead(bounds);

@@ -4,26 +4,26 @@ import { volatilePrefix } from '../membership/keys.ts';
 import { type KeyRange, prefixRange } from './key-range.ts';
 import type { Permission, UserAdmin } from './user-admin.ts';
 
-/** etcd's own role of this name may do everything, and only it may change members or save. */
+/** etcd's built-in role with all permissions. Only it can change members or take snapshots. */
 export const rootRole = 'root';
 export const rootUser = 'root';
 /** The role for e2d's own keys. */
 export const e2dRole = 'e2d';
 
-/** Receives a sentence about each RPC that changes something, before it is made. */
+/** Receives a message before each RPC that changes something. */
 export type OnStep = (sentence: string) => void;
 
 export interface Reconciling {
   readonly admin: UserAdmin;
-  /** Every user as whom an e2d of this cluster asks etcd. */
+  /** All etcd users that e2d uses in this cluster. */
   readonly e2dUsers: readonly string[];
   readonly bounds: CallOptions;
   readonly onStep: OnStep;
 }
 
 /**
- * Makes `root`, its role, and e2d's own users what they must be, one RPC after another, and leaves
- * alone what is so already: a run that was cut short anywhere is completed by the next.
+ * Reconciles the `root` user and role and e2d's own users, one RPC at a time. It skips what is
+ * already correct, so the next run completes an interrupted one.
  */
 export async function ensureUsers(request: Reconciling): Promise<void> {
   const { admin, e2dUsers, bounds } = request;
@@ -71,9 +71,7 @@ async function ensureUser(
   }
 }
 
-/**
- * Ignores that something is there already: somebody did the same at the same time, and was faster.
- */
+/** Ignores an `already-exists` error, which means that a concurrent run was faster. */
 function unlessThere(problem: unknown): void {
   if (toEtcdFault(problem).code !== 'already-exists') throw problem;
 }

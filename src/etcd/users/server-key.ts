@@ -9,8 +9,8 @@ import { EtcdFault } from '../client/etcd-fault.ts';
 const defaultTimeoutMs = 5_000;
 
 /**
- * The public key of whoever serves at an `https:` client URL: the authority confirms that it is the
- * one meant, and the handshake that it has the private key. Rejects with an `EtcdFault`.
+ * Returns the public key of the server at an `https:` client URL. The CA confirms the server's
+ * identity, and the handshake proves that it has the private key. Rejects with an `EtcdFault`.
  */
 export async function serverKeyOf(
   url: string,

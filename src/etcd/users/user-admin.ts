@@ -9,22 +9,22 @@ export interface Permission extends KeyRange {
 }
 
 /**
- * etcd's users and roles, asked of one member. Every method rejects with an `EtcdFault`. Once users
- * are demanded, all of it takes the role `root`.
+ * Manages etcd's users and roles through one member. Every method rejects with an `EtcdFault`. Once
+ * auth is enabled, the calls need the `root` role.
  */
 export interface UserAdmin {
   readonly url: string;
-  /** Tells whether etcd demands users, also to callers whom etcd would tell nothing else. */
+  /** Returns true if auth is enabled. This works even for callers without any permissions. */
   isEnabled(options?: CallOptions): Promise<boolean>;
   enable(options?: CallOptions): Promise<void>;
   disable(options?: CallOptions): Promise<void>;
   users(options?: CallOptions): Promise<readonly string[]>;
-  /** Null where there is no such user. */
+  /** Null if the user does not exist. */
   rolesOf(user: string, options?: CallOptions): Promise<readonly string[] | null>;
-  /** Without a password: only a certificate with this CN makes somebody this user. */
+  /** The user has no password, and can authenticate only with a certificate that has this CN. */
   addUser(user: string, options?: CallOptions): Promise<void>;
   addRole(role: string, options?: CallOptions): Promise<void>;
-  /** Null where there is no such role. */
+  /** Null if the role does not exist. */
   permissionsOf(role: string, options?: CallOptions): Promise<readonly Permission[] | null>;
   permit(role: string, permission: Permission, options?: CallOptions): Promise<void>;
   grant(user: string, role: string, options?: CallOptions): Promise<void>;
@@ -34,7 +34,7 @@ export interface UserAdmin {
 const kinds = { Read: 'read', Write: 'write', Readwrite: 'readwrite' } as const;
 const wireKinds = { read: 'Read', write: 'Write', readwrite: 'Readwrite' } as const;
 
-/** Connects at the first call; the caller owns it. */
+/** Connects on the first call. The caller must close it. */
 export function openUserAdmin(url: string, options: ConnectionOptions): UserAdmin {
   const connection = new Connection(url, options);
   const ask = <T>(rpc: Rpc<T>, bounds?: CallOptions) => connection.quorum(rpc, bounds);
@@ -82,9 +82,9 @@ export function openUserAdmin(url: string, options: ConnectionOptions): UserAdmi
 }
 
 /**
- * Asks etcd whether it demands users. It tells only `root`, but a refusal tells it too. Before 3.5
- * there is no such call: an unknown user then tries to log in, because etcd looks who it is only
- * where users are demanded.
+ * Checks whether auth is enabled. etcd answers only `root`, but a refusal also means yes. Before
+ * 3.5 the call does not exist, so this tries to log in as an unknown user: etcd checks credentials
+ * only if auth is enabled.
  */
 async function isEnabled(connection: Connection, bounds?: CallOptions): Promise<boolean> {
   try {
@@ -104,7 +104,7 @@ async function isEnabled(connection: Connection, bounds?: CallOptions): Promise<
   }
 }
 
-/** Null where etcd has answered that there is none. */
+/** Resolves to null if etcd answers that the item does not exist. */
 async function orMissing<T>(asked: Promise<T>, missing: string): Promise<T | null> {
   try {
     return await asked;

@@ -45,7 +45,7 @@ export function encrypt(plaintext: Uint8Array, options: EncryptOptions): Uint8Ar
 }
 
 /**
- * Decrypts with whichever key of the ring fits.
+ * Decrypts with whichever key matches.
  * @throws WireError `undecryptable`
  */
 export function decrypt(blob: Uint8Array, keyring: Keyring, aad: Uint8Array): Uint8Array {
@@ -63,7 +63,7 @@ export function decrypt(blob: Uint8Array, keyring: Keyring, aad: Uint8Array): Ui
   throw new WireError('undecryptable', 'no key of the keyring fits');
 }
 
-/** Undefined when the key does not fit. */
+/** Returns undefined if the key is wrong. */
 function open(blob: Uint8Array, key: KeyObject, aad: Uint8Array): Uint8Array | undefined {
   const nonce = blob.subarray(1, 1 + NONCE_BYTES);
   const decipher = createDecipheriv(cipherOf(key), key, nonce, { authTagLength: TAG_BYTES });

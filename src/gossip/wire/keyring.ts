@@ -3,14 +3,14 @@ import { createSecretKey, type KeyObject } from 'node:crypto';
 const KEY_BYTES = new Set([16, 24, 32]);
 
 /**
- * The pool's encryption keys (AES-128, -192 or -256), the primary one first. What we send is
- * encrypted with the primary key; what we receive may use any. To rotate without a gap: add the
- * new key on every node, then put it first on every node, then remove the old one.
+ * The pool's encryption keys (AES-128, -192 or -256), primary first. Outgoing data uses the primary
+ * key, and incoming data may use any. To rotate without downtime: add the new key on every node,
+ * then put it first on every node, then remove the old one.
  */
 export class Keyring {
   #keys: readonly KeyObject[];
 
-  /** @throws RangeError without a key, or for a key that has not 16, 24 or 32 bytes. */
+  /** @throws RangeError if there is no key, or a key is not 16, 24 or 32 bytes long. */
   constructor(keys: readonly Uint8Array[]) {
     if (keys.length === 0) throw new RangeError('a keyring needs at least one key');
     this.#keys = [];
@@ -35,7 +35,7 @@ export class Keyring {
     this.#keys = new Keyring(keys).keys;
   }
 
-  /** A key that is there already keeps its place. */
+  /** A duplicate key keeps its original position. */
   #add(bytes: Uint8Array): void {
     const key = keyOf(bytes);
     if (!this.#keys.some((known) => known.equals(key))) this.#keys = [...this.#keys, key];

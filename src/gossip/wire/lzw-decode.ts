@@ -11,9 +11,9 @@ const starts = new Int32Array(LAST_CODE + 1);
 const lengths = new Int32Array(LAST_CODE + 1);
 
 /**
- * Undoes lzwEncode.
- * @throws WireError `bad-compression` for input that is not LZW or has no end code, `too-large`
- *   when the output would exceed `maxBytes`.
+ * Reverses `lzwEncode`.
+ * @throws WireError `bad-compression` if the input is not LZW or has no end code, and `too-large`
+ * if the output would exceed `maxBytes`.
  */
 export function lzwDecode(input: Uint8Array, maxBytes: number): Uint8Array {
   const source = new CodeReader(input);
@@ -79,7 +79,7 @@ class CodeReader {
   }
 }
 
-/** Grows with what is really written, up to its limit. */
+/** An output buffer that grows only as bytes are written, up to a limit. */
 class Output {
   length = 0;
   readonly #maxBytes: number;

@@ -78,7 +78,7 @@ class CodeWriter {
     }
   }
 
-  /** Takes the next code into use. False when the table is full: then it has been cleared. */
+  /** Allocates the next code. If the table is full, clears it and returns false. */
   nextCode(): boolean {
     this.highest += 1;
     if (this.highest === LAST_CODE) {

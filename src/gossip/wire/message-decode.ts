@@ -79,7 +79,7 @@ export function readAck(reader: MsgpackReader): Ack {
   return { type: 'ack', seqNo: fields.SeqNo, payload: fields.Payload };
 }
 
-/** Checks that an announced node has all it needs to be dialled and gossiped on. */
+/** Checks that an announced node has everything needed to dial it and to forward its record. */
 export function checkedNode(fields: {
   readonly name: string;
   readonly addr: Uint8Array | null;
@@ -118,7 +118,7 @@ function readAlive(reader: MsgpackReader): Alive {
   return { type: 'alive', incarnation, node, port, meta, ...checked };
 }
 
-/** A source counts only with an address and a port; otherwise the packet's own is meant. */
+/** A source needs both an address and a port. Otherwise the packet's own source applies. */
 function sourceOf(fields: {
   readonly SourceAddr: Uint8Array | null;
   readonly SourcePort: number;

@@ -7,10 +7,9 @@ import { MAX_META_BYTES } from './wire-limits.ts';
 export const VSN_BYTES = 6;
 
 /**
- * The bytes of one message with its type byte: a packet without framing, or one part of a
- * compound.
- * @throws RangeError for a number that its field cannot hold, metadata over 512 bytes or a
- *   version list that has not 6 bytes.
+ * Encodes one message with its type byte: an unframed packet, or one part of a compound.
+ * @throws RangeError if a number does not fit its field, the metadata exceeds 512 bytes, or the
+ * version list is not 6 bytes long.
  */
 export function encodeMessage(message: PacketMessage): Uint8Array {
   const writer = new MsgpackWriter().byte(MessageType[message.type]);
@@ -87,7 +86,7 @@ function writeAlive(writer: MsgpackWriter, message: Alive): void {
   writer.key('Vsn').bytes(message.vsn);
 }
 
-/** Go leaves each empty field of the source out by itself. */
+/** Go omits each empty source field individually. */
 function countSourceFields(source: Ping['source']): number {
   if (source === undefined) return 0;
   return Number(source.addr.length > 0) + Number(source.node !== '') + Number(source.port !== 0);

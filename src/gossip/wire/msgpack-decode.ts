@@ -33,7 +33,7 @@ export class MsgpackReader {
     return this.#offset;
   }
 
-  /** Renews the allowance of values: called before each struct. */
+  /** Resets the limit on values. Must be called before each struct. */
   startStruct(): void {
     this.#valuesLeft = MAX_VALUES;
   }
@@ -49,7 +49,7 @@ export class MsgpackReader {
     return view;
   }
 
-  /** Steps over a nil, and says whether there was one. */
+  /** Skips a nil, and returns true if there was one. */
   nil(): boolean {
     if (this.#peek() !== 0xc0) return false;
     this.#offset += 1;
@@ -75,7 +75,7 @@ export class MsgpackReader {
     return this.take(length);
   }
 
-  /** Bytes in a copy of their own, so that keeping them does not keep the whole input. */
+  /** Returns a copy of the bytes, so that keeping them does not retain the whole input. */
   bytes(): Uint8Array {
     const first = this.#peek();
     const isArray = (first >= 0x90 && first <= 0x9f) || first === 0xdc || first === 0xdd;
@@ -92,7 +92,7 @@ export class MsgpackReader {
     }
   }
 
-  /** Text for people only: invalid UTF-8 is replaced, not refused. */
+  /** Reads text for display only. Invalid UTF-8 is replaced instead of rejected. */
   lossyText(): string {
     return this.raw().toString('utf8');
   }
@@ -112,7 +112,7 @@ export class MsgpackReader {
     return value;
   }
 
-  /** Steps over one value with all it contains, without recursion. */
+  /** Skips one value and everything in it, without recursion. */
   skip(): void {
     for (let pending = 1; pending > 0; pending -= 1) {
       this.spendValue();
@@ -126,7 +126,7 @@ export class MsgpackReader {
     if (this.#valuesLeft < 0) throw new WireError('too-large', 'too many values in one message');
   }
 
-  /** Steps over one value's own bytes and returns how many values it contains. */
+  /** Skips one value's own bytes, and returns how many values it contains. */
   #skipHead(): number {
     const first = this.#peek();
     if (first <= 0x7f || first >= 0xe0) {
@@ -173,7 +173,7 @@ export class MsgpackReader {
     return undefined;
   }
 
-  /** Go takes an array of small integers for bytes, though it never sends one. */
+  /** Go accepts an array of small integers as bytes, although it never sends one. */
   #byteArray(): Uint8Array {
     const content = this.container();
     const items = 'items' in content ? content.items : 0;

@@ -84,7 +84,7 @@ export class MsgpackWriter {
     return this;
   }
 
-  /** Makes room for `count` bytes and returns where they go. */
+  /** Reserves `count` bytes and returns their offset. */
   #grow(count: number): number {
     const at = this.#length;
     this.#length = at + count;

@@ -16,7 +16,7 @@ export interface DecodeOptions {
   /** Our own label; anything with another one, or none, is refused. */
   readonly label?: string | undefined;
   readonly keyring?: Keyring | undefined;
-  /** With a keyring: take plaintext too, while a pool changes over to encryption. */
+  /** With a keyring, also accepts plaintext, while a pool migrates to encryption. */
   readonly acceptPlaintext?: boolean | undefined;
   readonly limits?: Partial<WireLimits> | undefined;
 }
@@ -28,8 +28,8 @@ export interface DecodedPacket {
 }
 
 /**
- * All messages of a datagram. Never throws, whatever the bytes; its cost is bounded by the limits.
- * @throws RangeError only for a label of our own of more than 255 bytes.
+ * Decodes all messages of a datagram. No input makes it throw, and the limits bound its cost.
+ * @throws RangeError only if our own label is longer than 255 bytes.
  */
 export function decodePacket(packet: Uint8Array, options: DecodeOptions = {}): DecodedPacket {
   const label = labelBytes(options.label);
@@ -58,8 +58,7 @@ function decrypted(body: Uint8Array, label: Uint8Array, options: DecodeOptions):
 }
 
 /**
- * Tells whether a packet may be encrypted, by its first byte and its length. Nothing tells for
- * sure.
+ * Guesses from its first byte and length whether a packet is encrypted. There is no certain test.
  */
 function looksEncrypted(packet: Uint8Array): boolean {
   const version = packet[0];
@@ -72,7 +71,7 @@ function looksPlain(body: Uint8Array): boolean {
   try {
     if (plain[0] === MessageType.compound) plain = splitCompound(plain).parts[0] ?? plain;
     if (plain[0] === MessageType.compress) return startsCompressed(plain);
-    // Any bytes are a user message.
+    // Any bytes decode as a user message, so that proves nothing.
     return plain[0] !== MessageType.user && decodeMessage(plain).type !== 'user';
   } catch (error) {
     if (error instanceof WireError) return false;
@@ -89,7 +88,7 @@ function startsCompressed(plain: Uint8Array): boolean {
   return Buffer.compare(plain.subarray(0, COMPRESS_START.length), COMPRESS_START) === 0;
 }
 
-/** Undoes nested compounds and compression within one allowance for the whole packet. */
+/** Unpacks nested compounds and compression, with one size budget for the whole packet. */
 class PacketDecoding {
   readonly messages: PacketMessage[] = [];
   readonly problems: WireProblem[] = [];
@@ -135,7 +134,7 @@ class PacketDecoding {
 
   #inflate(body: Uint8Array): Uint8Array {
     const allowance = this.#inflatedBytesLeft;
-    // A part that fails has used up the allowance: it may have cost all of it.
+    // A part that fails uses up the whole budget, because it may have cost that much.
     this.#inflatedBytesLeft = 0;
     const inflated = inflate(new MsgpackReader(body, 1), allowance);
     this.#inflatedBytesLeft = allowance - inflated.length;

@@ -8,7 +8,7 @@ import { bool, bytes, count, readStruct, uint8, uint16, uint32 } from './msgpack
 import { MAX_PROBLEMS, type WireLimits } from './wire-limits.ts';
 import { problemOf, WireError, type WireProblem } from './wire-problem.ts';
 
-/** Each costs time; a pool has no use for a sender of so many. */
+/** The limit on invalid records. Each costs time, and a sender of this many is useless anyway. */
 const MAX_SENSELESS = 1_000;
 /** The states in the order of their numbers on the wire. */
 const STATES = ['alive', 'suspect', 'dead', 'left'] as const;
@@ -45,9 +45,8 @@ function writeNode(writer: MsgpackWriter, node: PushPullNode): void {
 }
 
 /**
- * Reads a push/pull as far as its bytes have arrived, and continues there when more come: nothing
- * on the wire says how long it is. A record that makes no sense is left out and noted in
- * `problems`.
+ * Reads a push/pull incrementally, because its length is not on the wire. An invalid record is
+ * skipped and noted in `problems`.
  */
 export class PushPullReader {
   readonly problems: WireProblem[] = [];
@@ -65,8 +64,8 @@ export class PushPullReader {
   }
 
   /**
-   * Reads on. `input` must begin with the bytes of the previous call.
-   * @throws WireError `truncated` when more bytes are needed; any other error is final.
+   * Continues reading. `input` must begin with the bytes of the previous call.
+   * @throws WireError `truncated` if more bytes are needed. Any other error is final.
    */
   read(input: Uint8Array): PushPull {
     this.#header ??= this.#readHeader(new MsgpackReader(input, this.#offset));

@@ -18,7 +18,7 @@ export interface StreamDecodeOptions extends DecodeOptions {
 
 export type StreamResult =
   | { readonly kind: 'more' }
-  /** `problems` tells of node records that were left out of a push/pull. */
+  /** `problems` lists the node records that were skipped in a push/pull. */
   | {
       readonly kind: 'message';
       readonly message: StreamMessage;
@@ -51,7 +51,7 @@ export class StreamDecoder {
   #plain: StreamMessageReader | undefined;
   #result: StreamResult = MORE;
 
-  /** @throws RangeError for a label of our own of more than 255 bytes. */
+  /** @throws RangeError if our own label is longer than 255 bytes. */
   constructor(options: StreamDecodeOptions) {
     this.#options = options;
     this.#label = labelBytes(options.label);

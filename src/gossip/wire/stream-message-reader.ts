@@ -10,7 +10,7 @@ import { WireError, type WireProblem } from './wire-problem.ts';
 const ERROR = { Error: lossyText(MAX_ERROR_TEXT_BYTES) } as const;
 const USER_HEADER = { UserMsgLen: count } as const;
 
-/** The first byte of "HTTP/1.1 400", which a server of HTTP answers to what it cannot read. */
+/** The first byte of "HTTP/1.1 400", which is how an HTTP server answers unreadable input. */
 const httpAnswer = 'H'.charCodeAt(0);
 
 /** Reads a bare message of a stream, from input that may still be growing. */

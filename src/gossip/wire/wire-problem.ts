@@ -12,19 +12,18 @@ export type WireProblemCode =
   | 'not-encrypted'
   /** Encrypted, and this node has no keyring. */
   | 'encryption-not-configured'
-  /** A defect of this decoder: never the peer's doing. */
+  /** A bug in this decoder, and never the peer's fault. */
   | 'internal';
 
-/**
- * The reason why something received was not understood. `detail` is one clause without bytes of the
- * peer.
- */
+/** Why received data could not be decoded. `detail` is one clause, and never quotes the data. */
 export interface WireProblem {
   readonly code: WireProblemCode;
   readonly detail: string;
 }
 
-/** Stops a decoder half-way. It never leaves this folder: the outer decoders turn it into data. */
+/**
+ * Aborts a decoder. It never leaves this directory, because the outer decoders turn it into data.
+ */
 export class WireError extends Error {
   override readonly name = 'WireError';
   readonly code: WireProblemCode;
