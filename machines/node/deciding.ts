@@ -185,7 +185,7 @@ export const deciding = nodeSetup.createStateConfig({
     notingSuccessor: {
       description: 'Records that another cluster has replaced this node’s cluster (S15).',
       invoke: {
-        id: 'recordSuccessor',
+        id: 'noteSuccessor',
         src: 'writeIdentity',
         input: ({ context }) => successorRequest(context),
         onDone: {

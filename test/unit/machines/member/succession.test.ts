@@ -104,6 +104,18 @@ describe('S15: a second cluster of our origin', () => {
     });
   });
 
+  test('is recorded on disk even if this node joins it in the same step', () => {
+    const reason = { kind: 'removed-from-cluster', sentence: 'It was removed.' } as const;
+    const run = settledVoter().send({ type: 'etcd.exited', atMs: 0, reason });
+    expect(run.elapse('restartBackoff').state).toBe('active.deciding.doubting');
+    const surveyed = { type: 'cluster.surveyed', atMs: 0, answer: rebuilt };
+    const { effects } = nextStep(run.snapshot, surveyed);
+    expect(effects.filter(({ kind }) => kind === 'start')).toMatchObject([
+      { id: 'noteSuccessor', input: { identity: { supersededBy: { clusterId: 'c2' } } } },
+      { id: 'addLearner' },
+    ]);
+  });
+
   test('is waited for no more once we have a seat there: it may be replaced itself', () => {
     const run = voterBesideHeir().send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
     run.done('stopEtcd', null, 'endReplacedEtcd');
@@ -157,9 +169,9 @@ describe('S15: a second cluster of our origin', () => {
       const run = restarted().done('launchEtcd', { pid: 7 }).send(surveyed);
       expect(run.state).toBe('active.yielding');
       run.done('stopEtcd', null, 'endReplacedEtcd');
-      const { identity: own } = run.input('writeIdentity', 'recordSuccessor');
+      const { identity: own } = run.input('writeIdentity', 'noteSuccessor');
       expect(own.supersededBy).toEqual(supersededBy);
-      run.done('writeIdentity', own, 'recordSuccessor');
+      run.done('writeIdentity', own, 'noteSuccessor');
       expect(run.state).toContain('deciding.awaitingOperator');
       expect(reportOf(run).waitingFor).toMatchObject({
         rule: 'S15',
@@ -342,9 +354,9 @@ describe('S15: a second cluster of our origin', () => {
     run.send({ type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } });
     expect(run.state).toContain('awaitingOperator.asking');
     run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
-    const { identity: own } = run.elapse('rivalHeld').input('writeIdentity', 'recordSuccessor');
+    const { identity: own } = run.elapse('rivalHeld').input('writeIdentity', 'noteSuccessor');
     expect(own.supersededBy).toEqual({ clusterId: 'c2', lineage: 'l2' });
-    run.done('writeIdentity', own, 'recordSuccessor');
+    run.done('writeIdentity', own, 'noteSuccessor');
     expect(run.state).toContain('deciding.awaitingOperator.asking');
     expect(start(own).context.decision).toMatchObject({ kind: 'ask', rule: 'S15' });
   });
