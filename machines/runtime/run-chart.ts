@@ -56,6 +56,14 @@ export function runChart(
   return [taken.at(-1)?.[0] ?? next, taken.flatMap(([, some]) => some)];
 }
 
+/** Runs one chart on a message, but leaves its eventless transitions for later. */
+export function receive(
+  snapshot: AnyMachineSnapshot,
+  message: AnyEventObject,
+): readonly [AnyMachineSnapshot, readonly Action[]] {
+  return getMicrosteps(snapshot.machine, snapshot, message)[0] ?? [snapshot, []];
+}
+
 /** Returns the message that an action sends to all charts, or null. */
 export function messageOf({ type, params }: Action): AnyEventObject | null {
   if (type.startsWith('send ')) return { type: type.slice('send '.length), data: params };

@@ -13,7 +13,14 @@ import {
 import type { NodeSettings } from '../node/settings.ts';
 import { mapValues } from './chart-setup.ts';
 import { faultOf } from './params.ts';
-import { type Action, effectOf, messageOf, runChart, type StepEffect } from './run-chart.ts';
+import {
+  type Action,
+  effectOf,
+  messageOf,
+  receive,
+  runChart,
+  type StepEffect,
+} from './run-chart.ts';
 import {
   type ChartSnapshots,
   isActive,
@@ -128,12 +135,15 @@ class StepInProgress {
     this.#watch = watch;
   }
 
-  /** Delivers an event, and then all messages that follow from it, in the order they were sent. */
+  /**
+   * Delivers an event, and then all messages that follow from it, in the order they were sent. No
+   * chart takes an eventless transition while a message is still on its way.
+   */
   deliver(first: Delivery): void {
     for (let next: Delivery | undefined = first; next; next = this.#mailbox.shift()) {
       this.#deliveries += 1;
       if (this.#deliveries > mostDeliveries) throw new Error(`${next.event.type} never settles`);
-      this.#run(next);
+      this.#run(next, next !== first);
     }
   }
 
@@ -147,15 +157,17 @@ class StepInProgress {
     }
   }
 
-  #run({ to, event }: Delivery): void {
+  #run({ to, event }: Delivery, isMessage: boolean): void {
     if (this.charts[to].status !== 'active') return;
     const before = this.#refreshed(to, event);
-    const [after, actions] = runChart(before, event, sendsMessage);
+    const [after, actions] = isMessage
+      ? receive(before, event)
+      : runChart(before, event, sendsMessage);
     this.charts[to] = after;
     this.#toRecheck.delete(to);
     if (after.context !== before.context) this.#publish(to, before.context, after.context);
     for (const action of actions) this.#take(action);
-    if (this.#mailbox.length > 0) this.#toRecheck.add(to);
+    if (isMessage || this.#mailbox.length > 0) this.#toRecheck.add(to);
   }
 
   /** Returns a chart with the current facts of the others, and with the error that it is to get. */
@@ -198,11 +210,16 @@ class StepInProgress {
     }
   }
 
-  /** An effect or a timer that is cancelled in the step that requested it never begins. */
+  /**
+   * An effect or a timer that is cancelled in the step that requested it never begins. A write of
+   * the identity does: a node that finds its successor and joins it at once must still record that.
+   */
   #request(effect: StepEffect): void {
     const undone = effect.kind === 'stop' ? 'start' : effect.kind === 'cancel' ? 'schedule' : null;
     const at = this.effects.findLastIndex(({ kind, id }) => kind === undone && id === effect.id);
-    if (at < 0) this.effects.push(effect);
+    const request = this.effects[at];
+    const isKept = request?.kind === 'start' && request.src === 'writeIdentity';
+    if (request === undefined || isKept) this.effects.push(effect);
     else this.effects.splice(at, 1);
   }
 }

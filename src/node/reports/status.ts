@@ -266,7 +266,7 @@ function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
       ? []
       : fault.work === 'order'
         ? [`this node cannot do as was ordered of every etcd: ${fault.message}`]
-        : [`etcd could not be restarted: ${fault.message}`]),
+        : [`a restart of etcd did not complete: ${fault.message}`]),
     ...(fileFault ? [`the certificates are not as they should be: ${fileFault.message}`] : []),
   ];
 }

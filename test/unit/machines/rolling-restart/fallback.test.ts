@@ -173,3 +173,16 @@ test.each([
 ])('the advice for %j ends with: %s', (wantedSettings, end) => {
   expect(withdrawalAdvice({ settings: previous, wantedSettings }).slice(-end.length)).toBe(end);
 });
+
+test('S27: a repeated upgrade checks the binary again before etcd is stopped', () => {
+  const run = serves(exits(stoppedFor(newVersion), 'bad-flags'));
+  if (!run.running.includes('yieldTurn')) run.elapse('trial');
+  const wantedSettings = { ...newVersion, restarts: { ma: 1 } };
+  const record = { lineage: 'l1', requiredSize: 1, settings: previous, wantedSettings, edition: 2 };
+  run
+    .done('yieldTurn', null)
+    .send(probed({ size: record }))
+    .done('recordCluster', record);
+  expect(run.running).toContain('fetchEtcd');
+  expect(run.running).not.toContain('takeTurn');
+});
