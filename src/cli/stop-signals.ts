@@ -1,8 +1,8 @@
 import type { StopSignals } from '../node/run.ts';
 
 /**
- * Turns the process's SIGTERM and SIGINT into `StopSignals` until `release` gives them back: the
- * first asks for an orderly end, the second hurries it.
+ * Turns SIGTERM and SIGINT into `StopSignals` until `release` is called. The first signal asks for
+ * a graceful stop, and the second for a fast one.
  */
 export function listenForStop(): { readonly stop: StopSignals; readonly release: () => void } {
   const orderly = new AbortController();
@@ -22,9 +22,9 @@ export function listenForStop(): { readonly stop: StopSignals; readonly release:
 }
 
 /**
- * Aborts `hangUp`, with the reason `SIGHUP`, when the process's terminal is closed; code that
- * notices it in another way may abort it too. `release` then ends the process by that signal: at an
- * ordinary end Node would crash, as it cannot restore the settings of a terminal that is gone.
+ * Aborts `hangUp` with the reason `SIGHUP` when the terminal is closed. Code that detects this
+ * another way may abort it too. `release` then kills the process with SIGHUP, because on a normal
+ * exit Node.js would crash trying to restore the closed terminal's settings.
  */
 export function listenForHangUp(): {
   readonly hangUp: AbortController;

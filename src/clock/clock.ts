@@ -1,13 +1,13 @@
 /** Monotonic time and timers, which a step of the wall clock does not affect. */
 export interface Timers {
-  /** Milliseconds on a monotonic clock; only differences mean anything (S21). */
+  /** Milliseconds on a monotonic clock. Only differences are meaningful (S21). */
   nowMs(): number;
   setTimeout(run: () => void, delayMs: number): unknown;
   clearTimeout(timer: unknown): void;
 }
 
 export interface Clock extends Timers {
-  /** The date and time by the wall clock, which may be set at any moment: for stamps and dates. */
+  /** The wall-clock time, which can jump at any time. Use it for timestamps and dates. */
   wallTime(): Date;
 }
 

@@ -1,4 +1,4 @@
-/** Node.js fires a longer timer at once. */
+/** Node.js fires a timer immediately if its delay is longer than this. */
 const maxTimerMs = 2 ** 31 - 1;
 
 const expired = new WeakSet<AbortSignal>();

@@ -3,15 +3,15 @@ import { pause } from './pause.ts';
 
 type Timers = Pick<Clock, 'setTimeout' | 'clearTimeout'>;
 
-/** Looks once, and resolves to the pause before the next look, in milliseconds. */
+/** Runs one check, and resolves to the delay before the next one, in milliseconds. */
 export type Look = (signal: AbortSignal) => Promise<number>;
 
-/** Repeats a look until `signal` is aborted; rejects then, or with what a look throws. */
+/** Repeats a check until `signal` aborts or the check throws, and then rejects. */
 export async function keepLooking(look: Look, clock: Timers, signal: AbortSignal): Promise<never> {
   for (;;) await pause(await look(signal), clock, signal);
 }
 
-/** Repeats a look until the caller calls `stop`; the first one is due after `firstAfterMs`. */
+/** Repeats a check until `stop` is called. The first check runs after `firstAfterMs`. */
 export function startLooking(
   look: Look,
   { clock, firstAfterMs }: { readonly clock: Timers; readonly firstAfterMs: number },

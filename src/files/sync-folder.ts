@@ -1,12 +1,12 @@
 import { open } from 'node:fs/promises';
 
-/** Makes names in a folder survive a power cut, as the files that they name do. */
+/** Fsyncs a directory, so that its entries survive a power loss. */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');
   try {
     await folder.sync();
   } catch (error) {
-    // Some network file systems cannot, and need not.
+    // Some network file systems neither support nor need this.
     const { code = '' } = error as NodeJS.ErrnoException;
     if (!/^(EINVAL|ENOTSUP|EOPNOTSUPP|ENOSYS)$/.test(code)) throw error;
   } finally {

@@ -8,14 +8,14 @@ import { compressedSuffix, parseSegmentName } from './segment-name.ts';
 
 export interface ArchiveOptions {
   readonly folder: string;
-  /** The largest total size of all closed segments. */
+  /** The limit on the total size of all closed segments. */
   readonly maxBytes: number;
   readonly maxAgeMs: number;
-  /** Wall time: no other clock tells the age of files from other runs. */
+  /** Wall time, because no other clock gives the age of files from earlier runs. */
   readonly wallNowMs: () => number;
-  /** The name of the segment that is written to: it is never touched. */
+  /** The name of the open segment, which the archive never touches. */
   readonly current: () => string | null;
-  /** Called for the first failure in a row, and not again until an attempt has succeeded. */
+  /** Called for the first of consecutive failures, and not again until an attempt succeeds. */
   readonly onTrouble: (thrown: unknown) => void;
 }
 
@@ -27,7 +27,7 @@ interface ClosedSegment {
 
 const partSuffix = `${compressedSuffix}.part`;
 
-/** Compresses closed segments and drops old ones, in the background, one file after the other. */
+/** Compresses closed segments and deletes old ones, one file at a time in the background. */
 export class Archive {
   readonly #options: ArchiveOptions;
   readonly #closing = new AbortController();
@@ -39,7 +39,7 @@ export class Archive {
     this.#options = options;
   }
 
-  /** Starts the work. If it is under way, it is done once more after that. */
+  /** Starts a cleanup. If one is running, another follows it. */
   tidy(): void {
     if (this.#closing.signal.aborted) return;
     if (this.#work !== null) this.#isAskedAgain = true;
@@ -51,7 +51,7 @@ export class Archive {
     await this.#work;
   }
 
-  /** Ends the work as soon as possible: the next run does what is left. */
+  /** Stops as soon as possible. The next run of e2d finishes the remaining work. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#work;
@@ -84,12 +84,12 @@ async function tidyFolder(options: ArchiveOptions, signal: AbortSignal): Promise
       if (!name.endsWith(compressedSuffix)) await compress(join(options.folder, name), signal);
     }
   } finally {
-    // A disk that is too full for compressing needs it all the more.
+    // Deleting old segments matters most when the disk is too full for compression.
     await dropOld(options);
   }
 }
 
-/** Removes what is left of compressions that were ended by force. */
+/** Removes the partial files of interrupted compressions. */
 async function removeParts(folder: string): Promise<void> {
   for (const name of await namesIn(folder)) {
     const isPart = name.endsWith(partSuffix) && parseSegmentName(name.slice(0, -5)) !== null;
@@ -120,9 +120,7 @@ async function dropOld(options: ArchiveOptions): Promise<void> {
   }
 }
 
-/**
- * Compresses a segment. At any instant it is there as a whole: as it was, compressed, or as both.
- */
+/** Compresses a segment. At least one complete copy exists at all times. */
 async function compress(path: string, signal: AbortSignal): Promise<void> {
   const part = `${path}${partSuffix}`;
   try {
@@ -139,7 +137,7 @@ async function compress(path: string, signal: AbortSignal): Promise<void> {
     await rm(part, { force: true });
     throw error;
   }
-  // Without this, a power cut could leave neither file.
+  // Without this, a power loss could leave neither file.
   await syncFolder(dirname(path));
   await rm(path);
 }

@@ -10,7 +10,7 @@ import {
   repeatSchema,
 } from './entry.ts';
 
-/** The reason why a line is not one of an event log, as the end of a sentence. */
+/** Why a line is not a valid event log line, phrased as the end of a sentence. */
 export class LineProblem {
   readonly problem: string;
 
@@ -20,7 +20,9 @@ export class LineProblem {
 }
 
 export class HeaderProblem extends LineProblem {
-  /** `foreign`: no event log at all; `version`: one of another format; `damaged`: one of ours. */
+  /**
+   * `foreign`: not an event log. `version`: an unsupported format. `damaged`: an invalid header.
+   */
   readonly kind: 'foreign' | 'version' | 'damaged';
 
   constructor(kind: HeaderProblem['kind'], problem: string) {
@@ -50,7 +52,7 @@ export function decodeHeader(bytes: Uint8Array): Header | HeaderProblem {
   return new HeaderProblem('damaged', `its first line ${wrong(checked.error)}`);
 }
 
-/** Decodes any other line; a header is a problem there. */
+/** Decodes any line after the first. A header is an error there. */
 export function decodeLine(bytes: Uint8Array): Exclude<LogLine, Header> | LineProblem {
   const value = parse(bytes);
   if (value instanceof LineProblem) return value;
@@ -85,7 +87,7 @@ function wrong(error: z.ZodError | null): string {
   return place === '' ? `is wrong: ${what}` : `is wrong at ${place}: ${what}`;
 }
 
-/** A checkpoint may nest deeper than the check of it can follow. */
+/** A deeply nested checkpoint can overflow the stack during validation. */
 function headerOf(value: unknown): ReturnType<typeof headerSchema.safeParse> | TooDeep {
   try {
     return headerSchema.safeParse(value);

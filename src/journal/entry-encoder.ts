@@ -4,7 +4,7 @@ import { statePath } from '../../machines/state-path.ts';
 import type { Entry, Repeat } from './entry.ts';
 import { HashChain } from './hash-chain.ts';
 
-/** One step of the chart, as the driver hands it over. `atMs` is monotonic. */
+/** One statechart step, as the driver passes it. `atMs` is monotonic. */
 export interface RecordedStep extends Step {
   readonly seq: number;
   readonly atMs: number;
@@ -14,7 +14,7 @@ export interface RecordedStep extends Step {
 /** The latest entry of one type of event. */
 interface Latest {
   readonly seq: number;
-  /** The event's JSON, its time left out. */
+  /** The event's JSON without its time. */
   readonly text: string;
   readonly state: string;
   readonly actor: string;
@@ -51,7 +51,7 @@ export class EntryEncoder {
   }
 }
 
-/** The entry that a short line stands for. */
+/** Expands a repeat line into a full entry. */
 export function expandRepeat({ actor, event, state }: Entry, repeat: Repeat): Entry {
   const { seq, atMs, eventAtMs, tampered } = repeat;
   const again = 'atMs' in event ? { ...event, atMs: eventAtMs ?? atMs } : event;

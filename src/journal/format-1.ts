@@ -2,7 +2,7 @@ import { delayNameOf, timerEvent } from '../../machines/runtime/timers.ts';
 import type { Entry, Header } from './entry.ts';
 import { activeStates } from './replay/state-paths.ts';
 
-/** Format 1 told these timers from others of the same name only by their state. */
+/** Format 1 distinguished these timers from others of the same name only by their state. */
 const renamedTimers: Readonly<Record<string, string>> = {
   'xstate.after.refusalRetry.node.active.running.tlsMigration.relisted': 'relistRetry',
   'xstate.after.refusalRetry.node.active.running.tlsMigration.pausing': 'relistRetry',

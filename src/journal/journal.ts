@@ -10,25 +10,23 @@ import { type FileCalls, SegmentFile } from './segment-file.ts';
 import { segmentName } from './segment-name.ts';
 import { systemFailure } from './system-failure.ts';
 
-/**
- * The event log of one run of e2d. It never throws: `onTrouble` and the report tell of problems.
- */
+/** The event log of one run of e2d. It never throws. `onTrouble` and `report` expose problems. */
 export interface Journal {
-  /** Hands the step to the kernel before it returns. */
+  /** Writes the step to the kernel before it returns. */
   record(step: RecordedStep): void;
   report(): RecordingReport;
-  /** Resolves when no closed segment waits to be compressed or dropped. */
+  /** Resolves when no closed segment is waiting to be compressed or deleted. */
   tidied(): Promise<void>;
-  /** Nothing is recorded from now on; work in the background ends. */
+  /** Stops recording and any background work. */
   close(): Promise<void>;
 }
 
 export interface JournalOptions {
-  /** Created when it is missing. */
+  /** Created if it is missing. */
   readonly folder: string;
-  /** The chart's input; its nonce names the run. */
+  /** The statechart's input. Its nonce identifies the run. */
   readonly settings: NodeSettings;
-  /** The configuration with every secret taken out: it is written as it is. */
+  /** The configuration, which must already be redacted because it is written unchanged. */
   readonly config: Readonly<Record<string, unknown>>;
   /** The configured name, used until the node has its own. */
   readonly node: string | null;
@@ -37,19 +35,19 @@ export interface JournalOptions {
   /** The commit that this e2d was built from, if it is known. */
   readonly commit: string | null;
   readonly clock: Pick<Clock, 'nowMs' | 'wallTime'>;
-  /** A sentence for the log, once when trouble begins. Must not throw. */
+  /** Called with a log message once when a problem starts. Must not throw. */
   readonly onTrouble: (sentence: string) => void;
-  /** Called once when recording goes on. Must not throw. */
+  /** Called once when recording resumes. Must not throw. */
   readonly onRecovered: (sentence: string) => void;
   readonly limits?: Partial<JournalLimits>;
   readonly calls?: FileCalls;
 }
 
 export interface JournalLimits {
-  /** The largest total size of all segments. */
+  /** The limit on the total size of all segments. */
   readonly maxBytes: number;
   readonly maxAgeMs: number;
-  /** A segment that has grown to this size, or is this old, is followed by the next one. */
+  /** A segment is rotated when it reaches this size, or the age `segmentMs`. */
   readonly segmentBytes: number;
   readonly segmentMs: number;
 }
@@ -63,7 +61,7 @@ const defaultLimits: JournalLimits = {
   segmentMs: dayMs,
 };
 const retryMs = 30_000;
-/** The shortest time between two checks whether somebody removed the file that is written to. */
+/** The minimum interval between checks that the open file has not been deleted. */
 const watchMs = 1_000;
 
 interface Segment {
@@ -73,7 +71,7 @@ interface Segment {
   readonly headerBytes: number;
 }
 
-/** Begins to record. It succeeds whatever the file system says: see `report()`. */
+/** Starts recording. It succeeds even if the file system fails; see `report()`. */
 export function openJournal(options: JournalOptions): Journal {
   return new EventJournal(options);
 }
@@ -148,7 +146,7 @@ class EventJournal implements Journal {
     this.#options.onRecovered('Events are recorded again.');
   }
 
-  /** Runs `act`. When it fails, the segment ends, and the next one begins after a pause. */
+  /** Runs `act`. On failure, closes the segment and starts the next one after a delay. */
   #attempt(atMs: number, act: () => void): void {
     try {
       act();
@@ -216,7 +214,7 @@ class EventJournal implements Journal {
     try {
       this.#endSegment();
     } catch {
-      // It failed already, and that is told; the descriptor is given back either way.
+      // The original failure is already reported, and the descriptor is released either way.
     }
   }
 }

@@ -5,7 +5,7 @@ import { E2dError } from '../errors/e2d-error.ts';
 import { compressedSuffix } from './segment-name.ts';
 import { systemFailure } from './system-failure.ts';
 
-/** A file by its path, or bytes from anywhere under a name for sentences. */
+/** A file path, or a byte stream with a name for messages. */
 export type LogSource = string | NamedBytes;
 
 export interface NamedBytes {
@@ -18,8 +18,8 @@ export function sourceName(source: LogSource): string {
 }
 
 /**
- * The plain bytes of a log, compressed or not. @throws E2dError `E2D_LOG_UNREADABLE` where they
- * cannot be read or unpacked.
+ * Yields the bytes of a log, decompressed if necessary.
+ * @throws E2dError `E2D_LOG_UNREADABLE` if they cannot be read or decompressed.
  */
 export async function* bytesOf(source: LogSource): AsyncGenerator<Uint8Array> {
   const name = sourceName(source);
@@ -40,7 +40,7 @@ function readFailure(error: unknown): string {
   return isPacked ? `it is a damaged gzip file (${error.message})` : systemFailure(error);
 }
 
-/** A segment that was compressed since it was listed is found under its new name. */
+/** Falls back to the `.gz` name, because a segment may be compressed after it was listed. */
 async function chunksOfFile(path: string): Promise<AsyncIterable<Uint8Array>> {
   try {
     return await opened(path);
@@ -64,7 +64,7 @@ function opened(path: string): Promise<AsyncIterable<Uint8Array>> {
   });
 }
 
-/** gzip is known by its first two bytes, whatever the file is called. */
+/** Detects gzip by its first two bytes, whatever the file name. */
 async function* unpacked(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const iterator = chunks[Symbol.asyncIterator]();
   try {

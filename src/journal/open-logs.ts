@@ -7,16 +7,16 @@ import { type LogNote, type ReadOptions, readLog, UnfinishedSegment } from './re
 import { parseSegmentName } from './segment-name.ts';
 import { systemFailure } from './system-failure.ts';
 
-/** The recorded events of one run of e2d, as far as its segments are at hand. */
+/** The recorded events of one run of e2d, from the segments that are available. */
 export interface RecordedRun {
   readonly run: string;
   /** The header of the first segment. */
   readonly header: Header;
-  /** In their order. */
+  /** Sorted by segment number. */
   readonly segments: readonly RecordedSegment[];
   /**
-   * All entries in their order, and a header wherever a segment begins. Throws as `readLog` does;
-   * what is missing between segments is told as a note.
+   * Yields all entries in order, with a header at the start of each segment. Throws the errors of
+   * `readLog`. Gaps between segments are reported as notes.
    */
   lines(): AsyncGenerator<Header | Entry>;
 }
@@ -28,9 +28,9 @@ export interface RecordedSegment {
 }
 
 /**
- * Finds the runs in files and folders; a folder stands for the segments in it. Runs come in the
- * order in which they began by wall time. Notes come here and while lines are read.
- * @throws E2dError as `readLog` does; `E2D_LOG_UNREADABLE` for a folder without a segment, too.
+ * Finds the runs in the given files and directories of segments, sorted by start time. `onNote` is
+ * called both here and while lines are read.
+ * @throws E2dError as `readLog` does, and `E2D_LOG_UNREADABLE` for a directory without segments.
  */
 export async function openLogs(
   paths: readonly LogSource[],
@@ -98,10 +98,7 @@ function twiceNote(file: string, other: string): LogNote {
   return { kind: 'twice', file, sentence };
 }
 
-/**
- * Reads the header of a segment. Returns an error for a segment of e2d that ended before its header
- * was whole.
- */
+/** Reads a segment's header. Returns an error if e2d stopped before the header was complete. */
 async function headerOf(source: LogSource): Promise<Header | E2dError> {
   try {
     for await (const line of readLog(source)) {
@@ -133,7 +130,7 @@ async function expand(path: string): Promise<readonly string[]> {
   throw unreadable(`The folder ${path} holds no event log`);
 }
 
-/** Returns the names in a folder; null when the path is no folder. */
+/** Returns the names in a directory, or null if the path is not a directory. */
 async function namesIn(path: string): Promise<readonly string[] | null> {
   try {
     return (await stat(path)).isDirectory() ? (await readdir(path)).sort() : null;

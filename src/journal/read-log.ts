@@ -7,11 +7,13 @@ import { Format1Translator } from './format-1.ts';
 import { HashChain } from './hash-chain.ts';
 import { bytesOf, type LogSource, sourceName } from './log-bytes.ts';
 
-/** A flaw of a log that is reported, and does not stop the reader. */
+/** A problem in a log that is reported but does not stop the reader. */
 export interface LogNote {
   /**
-   * `torn`: the last line was cut off; `unfinished`: a segment without a whole header;
-   * `gap`: entries of a run are not there; `twice`: a segment was given a second time.
+   * - `torn`: the last line is truncated.
+   * - `unfinished`: a segment has no complete header.
+   * - `gap`: entries of a run are missing.
+   * - `twice`: the same segment was given twice.
    */
   readonly kind: 'torn' | 'unfinished' | 'gap' | 'twice';
   readonly file: string;
@@ -20,7 +22,7 @@ export interface LogNote {
 
 export interface ReadOptions {
   readonly onNote?: (note: LogNote) => void;
-  /** A longer line is an error: it would not fit into memory. */
+  /** A longer line is an error, to limit memory use. */
   readonly maxLineBytes?: number;
 }
 
@@ -109,7 +111,7 @@ function verified(
   return { ...content, tampered: 'its hash does not match this line and the lines before it' };
 }
 
-/** The latest entry of each type of event: the only ones that can be repeated. */
+/** Tracks the latest entry of each event type. Only those can be repeated. */
 class LatestEntries {
   readonly #byType = new Map<string, Entry>();
   readonly #bySeq = new Map<number, Entry>();

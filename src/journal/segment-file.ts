@@ -1,15 +1,15 @@
 import * as nodeFs from 'node:fs';
 import { dirname } from 'node:path';
 
-/** The calls to the operating system that writing a segment takes; a test lets them fail. */
+/** The system calls needed to write a segment. Tests replace them to inject failures. */
 export type FileCalls = Pick<
   typeof nodeFs,
   'mkdirSync' | 'openSync' | 'writeSync' | 'fstatSync' | 'ftruncateSync' | 'closeSync' | 'rmSync'
 >;
 
 /**
- * The segment that is written to. Each line is with the kernel when `append` returns: it outlives
- * this process, though not a power cut.
+ * The open segment. When `append` returns, the line is with the kernel, so it survives a crash of
+ * this process but not a power loss.
  */
 export class SegmentFile {
   readonly path: string;
@@ -23,7 +23,9 @@ export class SegmentFile {
     this.#calls = calls;
   }
 
-  /** Makes the file, its folder too if need be, with its first line; or leaves nothing behind. */
+  /**
+   * Creates the file with its header, and its directory if needed. On failure, removes the file.
+   */
   static create(path: string, header: string, calls: FileCalls = nodeFs): SegmentFile {
     calls.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     const file = new SegmentFile(path, calls.openSync(path, 'w', 0o600), calls);
@@ -41,7 +43,7 @@ export class SegmentFile {
     return this.#bytes;
   }
 
-  /** False once the file was removed: what is written would be lost unseen. */
+  /** False once the file has been deleted, because further writes would be lost silently. */
   isThere(): boolean {
     return this.#calls.fstatSync(this.#fd).nlink > 0;
   }
@@ -70,7 +72,7 @@ export class SegmentFile {
     try {
       this.#calls.ftruncateSync(this.#fd, this.#bytes);
     } catch {
-      // A disk that fails may refuse this too; readers put up with a last line that is torn.
+      // A failing disk may refuse this too. Readers tolerate a truncated last line.
     }
   }
 }

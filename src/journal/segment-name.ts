@@ -1,4 +1,4 @@
-/** A segment's file name, taken apart. */
+/** A parsed segment file name. */
 export interface SegmentName {
   readonly run: string;
   readonly segment: number;
@@ -7,13 +7,13 @@ export interface SegmentName {
 
 export const compressedSuffix = '.gz';
 
-/** `<UTC stamp of the run's start>-<run>-<segment>.jsonl`: names in order are segments in order. */
+/** Returns `<UTC start of the run>-<run>-<segment>.jsonl`, so that names sort in segment order. */
 export function segmentName(begun: Date, run: string, segment: number): string {
   const stamp = begun.toISOString().replace(/[-:]|\.\d+/g, '');
   return `${stamp}-${run}-${String(segment).padStart(4, '0')}.jsonl`;
 }
 
-/** Null for a file that is no segment: it is left alone. */
+/** Returns null for a file that is not a segment. Such files are left alone. */
 export function parseSegmentName(name: string): SegmentName | null {
   const match = /^\d{8}T\d{6}Z-(.+)-(\d{4,})\.jsonl(\.gz)?$/.exec(name);
   const [, run, segment, suffix] = match ?? [];

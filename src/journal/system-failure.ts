@@ -13,7 +13,7 @@ const sentences: Readonly<Record<string, string>> = {
   EROFS: 'the file system is read-only',
 };
 
-/** Says what the operating system refused, and for which file, as the end of a sentence. */
+/** Describes a system error and its file, phrased as the end of a sentence. */
 export function systemFailure(thrown: unknown): string {
   const code = field(thrown, 'code');
   const known = code === undefined ? undefined : sentences[code];

@@ -5,30 +5,30 @@ import { harmlessOutput } from '../errors/shown.ts';
 import { lineForPeople } from './line-for-people.ts';
 
 /**
- * e2d's log. A message is a fixed short sentence; what varies goes into fields; an error under
- * `err`. `log.level` may be changed while it runs.
+ * e2d's log. Use a short fixed message, put variable values into fields, and put an error under
+ * `err`. `log.level` may be changed at run time.
  */
 export type Log = Logger<never>;
 
 export interface LogOptions {
   readonly level: LogLevel;
   readonly format: LogFormat;
-  /** Completes the commands in `whatHelps`, so that they reach this node. */
+  /** Adds the flags that reach this node to the commands in `whatHelps`. */
   readonly complete?: (text: string) => string;
-  /** Where lines go instead of standard error; for tests. */
+  /** Replaces standard error in tests. */
   readonly destination?: DestinationStream;
 }
 
 const standardError = 2;
 
-/** Names of fields that are never written, at the top of a line or one or two levels below. */
+/** Fields that are redacted at the top level of a line and up to two levels below. */
 const secretFields = ['password', 'secret', 'token', 'accessKey', 'secretKey', 'privateKey', 'key'];
 const redact = {
   paths: secretFields.flatMap((field) => [field, `*.${field}`, `*.*.${field}`]),
   censor: '***',
 };
 
-/** Writes synchronously, so that the last words of a process that dies are there. */
+/** Writes synchronously, so that the last lines before a crash are not lost. */
 export function createLog({ level, format, complete, destination }: LogOptions): Log {
   return pino(
     {
@@ -54,7 +54,7 @@ function openDestination(
       ? ({ target: 'journal', hasColours: false } as const)
       : ({ target: 'terminal', hasColours: isColourful } as const);
   return {
-    // Names and sentences of others stand in a log, too: JSON quotes them, and here nothing would.
+    // Log lines can contain untrusted text. JSON escapes it, but this format must sanitise it.
     write: (json) => destination.write(harmlessOutput(lineForPeople(json, style))),
   };
 }

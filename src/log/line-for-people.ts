@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { harmless } from '../errors/shown.ts';
 
-/** Names of levels, with the priorities of syslog that a journal sorts and colours them by. */
+/** Log levels with their syslog priorities, which journald uses to sort and colour lines. */
 const priorities = { fatal: 2, error: 3, warn: 4, info: 6, debug: 7, trace: 7 } as const;
 type Level = keyof typeof priorities;
 
@@ -10,13 +10,13 @@ const recordSchema = z.looseObject({
   time: z.string(),
   msg: z.string().default(''),
   rule: z.string().optional(),
-  /** What a person can do, from a decision or from an error. */
+  /** The remedy for the operator, from a decision or from an error. */
   whatHelps: z.string().nullish(),
   remedy: z.string().nullish(),
   err: z.looseObject({ message: z.string().optional(), stack: z.string().optional() }).optional(),
 });
 
-/** Fields that the sentence says already; programs find them in the JSON. */
+/** Fields that the message already covers. They remain available in the JSON format. */
 const saidAlready = [
   ...['news', 'decision', 'path', 'facts', 'kind', 'code'],
   ...['effect', 'outcome', 'fault'],
@@ -28,8 +28,8 @@ export interface LineStyle {
 }
 
 /**
- * Returns a line of the log for people: time, level, sentence, rule, and what a person can do. With
- * `debug` all fields follow. A journal has the time itself, and takes the level as `<4>`.
+ * Formats a human-readable log line: time, level, message, rule and remedy. At `debug` level, all
+ * fields follow. journald adds its own timestamp and takes the level as a prefix like `<4>`.
  */
 export function lineForPeople(json: string, { target, hasColours }: LineStyle): string {
   const { level, time, msg, rule, whatHelps, remedy, err, ...fields } = recordSchema.parse(

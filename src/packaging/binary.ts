@@ -12,9 +12,7 @@ import { projectFolder, readAbout } from './project.ts';
 
 const installWithinMs = 600_000;
 
-/**
- * Packs a folder so that the same files give the same bytes: whoever builds it again can compare.
- */
+/** Archives a directory reproducibly, so that a rebuild can be compared byte for byte. */
 function archiveOf(folder: string): Buffer {
   const same = ['--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner'];
   const tar = ['--create', ...same, '--mode=u+rwX,go=rX', '--directory', folder, '.'];
@@ -23,7 +21,7 @@ function archiveOf(folder: string): Buffer {
 
 const names = ['etcd', 'etcdctl', 'etcdutl'];
 
-/** Returns the folder of the etcd that e2d would run here. */
+/** Returns the directory of the etcd binary that e2d would run on this machine. */
 async function ownEtcd(): Promise<string> {
   const { dir } = await locateEtcd({
     env: process.env,
@@ -37,8 +35,8 @@ async function ownEtcd(): Promise<string> {
 }
 
 /**
- * `npm run build:binary [-- FILE [NODE ETCD_BIN_DIR]]`: one file that needs neither Node.js nor a
- * network. With the programs of another kind of machine, it is for that one.
+ * `npm run build:binary [-- FILE [NODE ETCD_BIN_DIR]]` builds a single file that needs neither
+ * Node.js nor a network. Pass another platform's binaries to build for that platform.
  */
 const [target = join(projectFolder, `e2d-${process.platform}-${process.arch}`), node, etcdBinDir] =
   process.argv.slice(2);

@@ -20,11 +20,11 @@ import { optionsFile } from './options-file.ts';
 import { layProgram, writeInto } from './program.ts';
 import { type About, projectFolder, readAbout } from './project.ts';
 
-/** Where the service keeps what it has, as its unit says. */
+/** The service's directories, matching its systemd unit. */
 const places = { 'data-dir': '/var/lib/e2d/etcd', 'etcd-cache-dir': '/var/cache/e2d' };
 const scripts = ['postinst', 'prerm', 'postrm'];
 
-/** The unit of `docs/deploy`, with the program where a package puts it. */
+/** Returns a unit from `docs/deploy`, adjusted to the package's binary path. */
 function unit(name: string): string {
   const text = readFileSync(join(projectFolder, 'docs/deploy', name), 'utf8');
   return text.replace('/usr/local/bin/e2d', '/usr/bin/e2d');
@@ -47,7 +47,7 @@ function control({ version, description, engines }: About): string {
     .join('');
 }
 
-/** Lays everything that the package has into a folder, as it will be below `/`. */
+/** Writes the package's contents into a directory that represents `/`. */
 function lay(folder: string, about: About): void {
   layProgram(join(folder, 'usr/lib/e2d'), about);
   writeInto(folder, {
@@ -61,7 +61,7 @@ function lay(folder: string, about: About): void {
     'usr/share/doc/e2d/copyright': `License: ${about.license}\nThe packages within: /usr/lib/e2d/docs/licences.txt\n`,
     'DEBIAN/control': control(about),
   });
-  // For the options of several clusters.
+  // Holds the config files of a machine with several clusters.
   mkdirSync(join(folder, 'etc/e2d'), { recursive: true });
   mkdirSync(join(folder, 'usr/bin'));
   symlinkSync('../lib/e2d/dist/src/cli/main.js', join(folder, 'usr/bin/e2d'));
@@ -72,7 +72,7 @@ function lay(folder: string, about: About): void {
   }
 }
 
-/** `npm run build:deb [-- FOLDER [VERSION]]`: a package for Debian and its like. */
+/** `npm run build:deb [-- FOLDER [VERSION]]` builds a package for Debian and its derivatives. */
 const about = readAbout();
 const [target = projectFolder, version = about.version] = process.argv.slice(2);
 const folder = mkdtempSync(join(tmpdir(), 'e2d-deb-'));

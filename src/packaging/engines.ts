@@ -2,19 +2,19 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 
-/** A program of others that goes into the one file. */
+/** A third-party binary that is included in the single-file build. */
 export interface Engine {
   readonly name: 'node' | 'etcd';
   readonly path: string;
 }
 
-/** What scanners know them by, before the version. */
+/** The identifiers that vulnerability scanners use, without the version. */
 const known = {
   node: { cpe: 'cpe:2.3:a:nodejs:node.js', purl: 'pkg:generic/node@' },
   etcd: { cpe: 'cpe:2.3:a:etcd:etcd', purl: 'pkg:golang/go.etcd.io/etcd/server/v3@v' },
 };
 
-/** Adds programs to a list of components (CycloneDX), and returns its text. */
+/** Adds binaries to a CycloneDX SBOM file, and returns its new text. */
 export function listEngines(sbomPath: string, engines: readonly Engine[]): string {
   const sbom = JSON.parse(readFileSync(sbomPath, 'utf8'));
   const components = [...sbom.components, ...engines.map(component)];
@@ -36,7 +36,7 @@ function component({ name, path }: Engine) {
   };
 }
 
-/** Null for a program that this machine cannot run. */
+/** Returns null for a binary that this machine cannot run. */
 function versionOf(path: string): string | null {
   try {
     const said = execFileSync(path, ['--version'], { encoding: 'utf8', stdio: 'pipe' });

@@ -9,8 +9,8 @@ interface Locked {
 }
 
 /**
- * The licences of all packages in `dist/`, as each of them asks for: every text once, below
- * the names of those that bring it.
+ * Returns the licences of all packages bundled in `dist/`, as those licences require. Each text
+ * appears once, below the names of the packages that use it.
  */
 export function licences(): string {
   const lock = readFileSync(join(projectFolder, 'package-lock.json'), 'utf8');

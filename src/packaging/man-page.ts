@@ -3,7 +3,7 @@ import { withDefault } from '../cli/help.ts';
 import type { Option } from '../config/option.ts';
 import { findOption, optionNames, optionOf } from '../config/options.ts';
 
-/** `e2d(1)`, made of the texts of `--help`. */
+/** Generates `e2d(1)` from the `--help` texts. */
 export function manPage(commands: readonly Command[], version: string): string {
   const ofNode = optionNames.flatMap((name) => entry(name, optionOf(name)));
   return `${[
@@ -51,7 +51,7 @@ function entry(name: string, option: Option): readonly string[] {
   return ['.TP', `\\fB${escaped(`${short}--${name}`)}\\fR${value}`, escaped(withDefault(option))];
 }
 
-/** What roff would take for more than text. */
+/** Escapes characters that are special in roff. */
 function escaped(text: string): string {
   return text
     .replaceAll('\\', '\\e')

@@ -6,12 +6,12 @@ import { layProgram, writeInto } from './program.ts';
 import { type About, projectFolder, readAbout } from './project.ts';
 
 /**
- * `npm run build:npm [-- FOLDER]`: a package that installs without a network, for it asks for no
- * other. That of a plain `npm pack` asks for all those that `dist/` holds already.
+ * `npm run build:npm [-- FOLDER]` builds a package without dependencies, so it installs offline. A
+ * plain `npm pack` would depend on all the packages that `dist/` already bundles.
  */
 /**
- * Lays e2db beside the program. Applications that use it bring its packages, as they do for their
- * own code; whoever only runs e2d needs none of them.
+ * Adds e2db to the package. Its dependencies are optional peers: applications that use e2db install
+ * them, and users who only run e2d do not need them.
  */
 function layLibrary(place: string, { exports, dependencies }: About): void {
   const library = join(place, 'dist/e2db');

@@ -4,8 +4,8 @@ import { optionNames, optionOf } from '../config/options.ts';
 const width = 100;
 
 /**
- * The text of `/etc/e2d.yaml` on a new machine: every option, in comments, with what it is for.
- * `set` are those that the machine needs as it is.
+ * Returns the initial `/etc/e2d.yaml`, which lists every option as a comment with its help text.
+ * The options in `set` are not commented out.
  */
 export function optionsFile(set: Readonly<Record<string, string>>): string {
   const groups = new Map<string, string[]>();

@@ -3,7 +3,7 @@ import { dirname, extname, join } from 'node:path';
 import { licences } from './licences.ts';
 import { type About, projectFolder } from './project.ts';
 
-/** The files of the last build, with all packages in them: older ones may still be there. */
+/** Returns the bundle files of the latest build. `dist/` may also contain older ones. */
 function built(): readonly string[] {
   const names = JSON.parse(readFileSync(join(projectFolder, 'dist/files.json'), 'utf8'));
   return names
@@ -14,7 +14,7 @@ function built(): readonly string[] {
 /** Other files that e2d reads at run time. It finds them by these relative paths. */
 const parts = ['dist/inspect-page', 'visualizations', 'docs/sbom.cdx.json'];
 
-/** Lays the built program into a folder, from which it runs with nothing but Node.js. */
+/** Copies the built program into a directory, from which it runs with only Node.js. */
 export function layProgram(folder: string, about: About): void {
   for (const part of [...built(), ...parts]) {
     cpSync(join(projectFolder, part), join(folder, part), { recursive: true });
@@ -28,7 +28,7 @@ export function layProgram(folder: string, about: About): void {
   });
 }
 
-/** Writes texts into a folder, by their paths in it. */
+/** Writes files into a directory. The keys are relative paths. */
 export function writeInto(folder: string, files: Readonly<Record<string, string | Buffer>>): void {
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(join(folder, dirname(path)), { recursive: true });

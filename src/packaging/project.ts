@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The folder of the project, with a slash at its end. */
+/** The project root, with a trailing slash. */
 export const projectFolder = fileURLToPath(new URL('../../', import.meta.url));
 
-/** What e2d says of itself to package managers. */
+/** e2d's package metadata. */
 export interface About {
   readonly version: string;
   readonly description: string;

@@ -3,7 +3,7 @@ import type { Action } from './keys.ts';
 import type { Playground } from './playground.ts';
 import type { PlaygroundNode } from './playground-node.ts';
 
-/** Does something to a node and tells the feed what was done, or why not. Never rejects. */
+/** Performs an action on a node, and reports it or its refusal in the feed. Never rejects. */
 export async function act(
   playground: Playground,
   node: PlaygroundNode,

@@ -1,10 +1,10 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
 const host = '127.0.0.1';
-/** Where clients of etcd look unless they are told otherwise. */
+/** etcd's default client port. */
 const usualPort = 2379;
 
-/** One address for a person's own client, which leads to a member that serves. */
+/** A TCP proxy that gives the user's own client one address for a serving member. */
 export class ClientDoor {
   readonly #server: Server;
   readonly #open = new Set<Socket>();
@@ -13,7 +13,7 @@ export class ClientDoor {
     this.#server = server;
   }
 
-  /** Listens at the usual port if it is free; `choose` names a member, as `host:port`. */
+  /** Listens on the default port if it is free. `choose` returns a member as `host:port`. */
   static async open(choose: () => string): Promise<ClientDoor> {
     const server = createServer((near) => door.#join(near, choose()));
     const door = new ClientDoor(server);
@@ -37,7 +37,7 @@ export class ClientDoor {
     for (const [socket, other] of [[near, far] as const, [far, near] as const]) {
       this.#open.add(socket);
       socket.pipe(other);
-      // A member that ended is gone for its client, which comes again, and is led elsewhere.
+      // If the member stops, the client reconnects and is routed to another one.
       socket.on('error', () => undefined);
       socket.on('close', () => {
         this.#open.delete(socket);

@@ -14,7 +14,7 @@ const listenersSchema = z.array(
   z.object({ host: z.string(), clientPort: port, peerPort: port, gossipPort: port }),
 );
 
-/** The folder of a cluster that goes on with the next playground: its addresses are kept, too. */
+/** The directory of a cluster that persists between playgrounds, including its addresses. */
 export class KeptFolder {
   readonly folder: string;
   readonly listeners: readonly Listeners[];
@@ -29,8 +29,9 @@ export class KeptFolder {
   }
 
   /**
-   * Opens the folder, and ends what a killed playground left running there. Throws
-   * `E2D_ALREADY_RUNNING` while another one has it, and `E2D_BAD_CONFIG` where it is not as asked.
+   * Opens the directory, and kills any processes that an earlier playground left there. Throws
+   * `E2D_ALREADY_RUNNING` if another playground is using it, and `E2D_BAD_CONFIG` if its contents
+   * do not match the request.
    */
   static async open(folder: string, size: number): Promise<KeptFolder> {
     refuseLongPath(folder);
@@ -53,7 +54,7 @@ export class KeptFolder {
     }
   }
 
-  /** Ends all processes of the cluster, as a loss of power does. */
+  /** Kills all of the cluster's processes, like a power loss. */
   async remove(): Promise<void> {
     process.off('exit', this.#endNow);
     this.#endNow();
@@ -61,7 +62,7 @@ export class KeptFolder {
   }
 }
 
-/** All that runs below this folder is ended: it must be a playground, and nothing else. */
+/** Every process that uses this directory is killed, so it must belong to a playground only. */
 async function refuseOthers(folder: string): Promise<void> {
   const names = await readdir(folder);
   if (names.length === 0 || names.includes(listenersFile)) return;

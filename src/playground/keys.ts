@@ -1,4 +1,4 @@
-/** The request that a person makes with a key. */
+/** The command that a key press stands for. */
 export type Key =
   | { readonly kind: 'select'; readonly index: number }
   | { readonly kind: 'move'; readonly by: 1 | -1 }
@@ -33,7 +33,7 @@ const esc = '\u001b';
 const controlC = '\u0003';
 const controlD = '\u0004';
 
-/** The keys in a chunk of a terminal's input: several may come at once. */
+/** Parses a chunk of terminal input, which may contain several keys. */
 export function keysOf(chunk: string): Key[] {
   const keys: Key[] = [];
   let rest = chunk;

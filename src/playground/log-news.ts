@@ -19,10 +19,10 @@ const line = z.object({
     .optional(),
 });
 
-/** The words for the effects that are worth telling; the others are bookkeeping. */
+/** Descriptions of the effects that the feed shows. The others are bookkeeping. */
 const actions: ReadonlyMap<string, { readonly does: string; readonly becauseDecided?: true }> =
   new Map([
-    // The reason of these is the decision, which has just been told.
+    // The reason for these effects is the decision, which the feed has just shown.
     ['addLearner', { does: 'asks to be added as a learner', becauseDecided: true }],
     ['replaceMember', { does: 'asks to take the place of its dead member', becauseDecided: true }],
     ['launchEtcd', { does: 'starts etcd', becauseDecided: true }],
@@ -30,10 +30,7 @@ const actions: ReadonlyMap<string, { readonly does: string; readonly becauseDeci
     ['moveDataAside', { does: 'moves its old data aside' }],
   ]);
 
-/**
- * Returns a line of e2d's log as a sentence that follows the node's name; null when it is not worth
- * telling.
- */
+/** Turns a line of e2d's log into text that follows the node's name. Null if it is not shown. */
 export function fromLog(text: string): string | null {
   const entry = parse(text);
   if (entry === null) return null;
@@ -50,7 +47,7 @@ export function fromLog(text: string): string | null {
     if (action === undefined) return null;
     return `${action.does}${action.becauseDecided ? '' : `: ${lowered(reason)}`}${behind(rule)}`;
   }
-  // The playground sees for itself what becomes of the cluster.
+  // The playground gets cluster events from the status reports instead.
   if (entry.news !== undefined) return null;
   const isExit = entry.kind !== undefined && entry.level === 'warn';
   return isExit || entry.level === 'error' || entry.level === 'fatal' ? lowered(msg) : null;
@@ -64,7 +61,7 @@ function behind(rule: string | null | undefined): string {
   return rule === null || rule === undefined ? '' : ` (rule ${rule})`;
 }
 
-/** Returns a sentence without its full stop and with a small first letter, to follow a colon. */
+/** Removes the full stop and lowercases the first letter, so that the text can follow a colon. */
 function lowered(sentence: string): string {
   const bare = sentence.replace(/\.$/, '');
   return /^[A-Z][a-z ]/.test(bare) ? bare.charAt(0).toLowerCase() + bare.slice(1) : bare;

@@ -10,8 +10,7 @@ export interface Listeners {
 }
 
 /**
- * Returns `size` loopback addresses that almost certainly nobody else uses, each with ports that
- * the system has just found free.
+ * Returns `size` random loopback addresses that are unlikely to be in use, each with free ports.
  */
 export async function loopbackListeners(size: number): Promise<Listeners[]> {
   const block = `127.${randomInt(1, 255)}.${randomInt(0, 255)}`;

@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { E2dError } from '../errors/e2d-error.ts';
 import { signal } from './processes.ts';
 
-/** The place of a node in a network of namespaces, and the way to reach it from outside. */
+/** A node's address in the namespace network, and how to reach it from outside. */
 export interface IsolatedPlace {
   readonly host: string;
-  /** Put before a command that is to run there. */
+  /** The prefix that runs a command in the node's namespace. */
   readonly commandPrefix: readonly string[];
-  /** `host:port` on this machine that leads to port 2379 of the node, cut off or not. */
+  /** A local `host:port` that reaches the node's port 2379, even during a partition. */
   readonly reachableAt: string;
 }
 
 export interface NetworkOptions {
   readonly size: number;
-  /** The folder for the sockets. */
+  /** The directory for the sockets. */
   readonly folder: string;
   /** The prefix of the names of the namespaces; random unless given. */
   readonly id?: string;
@@ -25,10 +25,7 @@ export interface NetworkOptions {
 
 const namespaceFolder = '/run/netns';
 
-/**
- * Returns why nodes cannot be cut off on this machine, and what would make it possible; null when
- * they can.
- */
+/** Returns why this machine cannot partition nodes and how to fix that, or null if it can. */
 export function obstacleToCuts(): string | null {
   if (process.getuid?.() !== 0) {
     return (
@@ -48,7 +45,7 @@ export function obstacleToCuts(): string | null {
         'run the playground outside of the container, or in a privileged one.';
 }
 
-/** Removes namespaces that a process left behind; the processes in them must have ended. */
+/** Removes leftover namespaces. The processes in them must have exited. */
 export function removeNamespaces(id: string): void {
   for (const name of namespacesOf(id)) {
     spawnSync('ip', ['netns', 'delete', name], { stdio: 'ignore' });
@@ -64,9 +61,9 @@ function namespacesOf(id: string): string[] {
 }
 
 /**
- * Network namespaces, one for each node, on a bridge in a namespace of its own: the machine's own
- * network is not touched, and any node can be cut off. A node's etcd is reached through a unix
- * socket, which no cut affects. Needs root, and `ip` of iproute2.
+ * One network namespace per node, joined by a bridge in its own namespace. The host network is not
+ * touched, and any node can be partitioned. A node's etcd is reached through a Unix socket, which
+ * partitions do not affect. Needs root and `ip` from iproute2.
  */
 export class IsolatedNetwork {
   readonly places: IsolatedPlace[] = [];
@@ -80,7 +77,7 @@ export class IsolatedNetwork {
     process.on('exit', this.#destroyNow);
   }
 
-  /** Throws `E2D_NOT_AVAILABLE` where there can be no such network. */
+  /** Throws `E2D_NOT_AVAILABLE` if this machine cannot create such a network. */
   static async create(options: NetworkOptions): Promise<IsolatedNetwork> {
     const obstacle = obstacleToCuts();
     if (obstacle !== null) throw new E2dError(obstacle, { code: 'E2D_NOT_AVAILABLE' });
@@ -98,7 +95,7 @@ export class IsolatedNetwork {
     return network;
   }
 
-  /** Unplugs nodes: all that they send, or that is sent to them, is lost without an error. */
+  /** Disconnects nodes, so that all their traffic is dropped silently. */
   cut(...hosts: string[]): void {
     for (const host of hosts) ip('-n', this.#hub, 'link', 'set', linkOf(host), 'nomaster');
   }
@@ -107,7 +104,7 @@ export class IsolatedNetwork {
     for (const host of hosts) ip('-n', this.#hub, 'link', 'set', linkOf(host), 'master', 'hub');
   }
 
-  /** Ends the relays and removes the namespaces; the nodes' processes must have ended. */
+  /** Stops the relays and removes the namespaces. The nodes' processes must have exited. */
   destroy(): void {
     this.#removeAll();
     for (const server of this.#servers) server.close();
@@ -177,7 +174,7 @@ async function listenFor(socket: string): Promise<Server> {
     server.on('error', failed);
     server.listen(0, '127.0.0.1', listening);
   });
-  // Nodes come and go, and nobody but this process waits for this server.
+  // This server alone must not keep the process alive.
   server.unref();
   return server;
 }
@@ -188,9 +185,7 @@ function addressOf(server: Server): string {
   return `${address.address}:${address.port}`;
 }
 
-/**
- * Returns the name of the hub's end of a node's cable, with the last number of the node's address.
- */
+/** Returns the bridge-side name of a node's veth link, which ends in the address's last octet. */
 function linkOf(host: string): string {
   return `port${host.slice(host.lastIndexOf('.') + 1)}`;
 }

@@ -10,12 +10,12 @@ import { renderPlayground, type Size } from './render.ts';
 import { viewOf } from './view-of.ts';
 
 export interface PlayOptions {
-  /** Starts the cluster to play with. */
+  /** Starts the cluster. */
   readonly start: (onFeed: (line: FeedLine) => void) => Promise<Playground>;
-  /** Ends the play; with the reason `SIGHUP` when the terminal is gone. */
+  /** Ends the session. The reason is `SIGHUP` if the terminal was closed. */
   readonly signal: AbortSignal;
   readonly input: ReadStream;
-  /** A stream of its own, so that it can fail by itself when the terminal is gone. */
+  /** A separate stream, so that it can fail independently when the terminal is closed. */
   readonly output: WriteStream;
   readonly size: () => { readonly columns: number; readonly rows: number };
   readonly colour: boolean;
@@ -28,8 +28,8 @@ const feedKept = 200;
 const ratesKept = 60;
 
 /**
- * Shows a live cluster and does what keys ask for, until `q` or the signal. Leaves nothing behind.
- * Resolves to false when the terminal was gone at the end.
+ * Shows a live cluster and handles keys until `q` or the signal, then cleans up. Resolves to false
+ * if the terminal was closed.
  */
 export async function play(options: PlayOptions): Promise<boolean> {
   const feed: FeedLine[] = [];
@@ -78,14 +78,14 @@ class Play {
     this.#feed = feed;
   }
 
-  /** Gives the reason for the end: a signal's name, or `quit`. */
+  /** Resolves to the reason for stopping: a signal name or `quit`. */
   async run({ input, output, signal, size, colour }: PlayOptions): Promise<unknown> {
     const ended = anySignal([signal, this.#quit.signal]);
     const onInput = (chunk: Buffer | string) => {
       for (const key of keysOf(String(chunk))) this.#press(key);
     };
     const rates = setInterval(() => this.#noteRate(), rateEveryMs);
-    // A terminal that went away ends the play, whatever else the stream has to say.
+    // Treat the end of a stream, or any error on it, as a closed terminal.
     const onEnd = () => this.#quit.abort(hungUp);
     input.setRawMode(true);
     input.on('data', onInput).on('end', onEnd).on('error', onEnd).resume();
@@ -149,7 +149,7 @@ class Play {
     }
     const node = nodes[this.#selected];
     if (key.kind !== 'hurt' || node === undefined) return;
-    // One after the other: a wipe must be over before the same node is started.
+    // Run actions in sequence, because a wipe must finish before the same node is started.
     this.#actions = this.#actions.then(() => act(this.#playground, node, key.action));
   }
 }

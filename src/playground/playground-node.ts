@@ -8,19 +8,19 @@ import { isRunning, killAndWait, processesIn, signal } from './processes.ts';
 
 export interface NodeOptions {
   readonly name: string;
-  /** A folder of this node's own: its disk is `data` in it. */
+  /** This node's directory. Its `data` subdirectory acts as the disk. */
   readonly folder: string;
   readonly listeners: Listeners;
-  /** Put before the command, such as `ip netns exec NAME`. */
+  /** A prefix for the command, such as `ip netns exec NAME`. */
   readonly commandPrefix: readonly string[];
-  /** `host:port` at which its etcd is reached from here. */
+  /** The `host:port` at which the playground reaches its etcd. */
   readonly reachableAt: string;
-  /** The command that runs this program: node, its flags, the main script. */
+  /** The command that runs e2d: the Node.js binary, its flags and the main script. */
   readonly program: readonly string[];
   /** The flags that all nodes share. */
   readonly flags: readonly string[];
   readonly environment: NodeJS.ProcessEnv;
-  /** Gets each line that e2d writes. */
+  /** Receives each line that e2d logs. */
   readonly onLine: (line: string) => void;
 }
 
@@ -39,9 +39,9 @@ export class PlaygroundNode {
   readonly host: string;
   readonly dataDir: string;
   readonly url: string;
-  /** The last lines that e2d wrote, for the report of a story that failed. */
+  /** The last lines that e2d logged, for the report of a failed story. */
   readonly lastLines: string[] = [];
-  /** True while its network cable is pulled. */
+  /** True while the node is partitioned from the network. */
   isCut = false;
   readonly #options: NodeOptions;
   #e2d: ChildProcess | null = null;
@@ -64,16 +64,16 @@ export class PlaygroundNode {
     return { e2d: this.#e2dPid !== null, etcd: this.#etcdPids().length > 0, paused: this.#paused };
   }
 
-  /** Starts e2d unless it runs. */
+  /** Starts e2d unless it is already running. */
   start(): void {
     if (this.#e2dPid !== null) return;
     const { commandPrefix, program, folder, environment } = this.#options;
     const argv = [...commandPrefix, ...program, 'run', ...this.#flags()];
-    // A session of its own: Ctrl-C in the terminal is for the playground alone.
+    // Use a new session, so that Ctrl-C reaches only the playground.
     const child = spawn(argv[0] ?? '', argv.slice(1), {
       stdio: ['ignore', 'ignore', 'pipe'],
       cwd: folder,
-      // What e2d remembers of a machine is to go with the playground.
+      // Keep e2d's per-machine state inside the playground, so that it is removed with it.
       env: { ...environment, STATE_DIRECTORY: join(folder, 'machine') },
       detached: true,
     });
@@ -92,15 +92,13 @@ export class PlaygroundNode {
     if (this.#e2dPid === null) this.#paused = false;
   }
 
-  /**
-   * Kills both processes, as a loss of power does: e2d first, so that it cannot start another etcd.
-   */
+  /** Kills both processes, like a power loss. e2d goes first, so that it cannot restart etcd. */
   async powerOff(): Promise<void> {
     await this.killE2d();
     await this.killEtcd();
   }
 
-  /** Stops both processes in their tracks, as a frozen virtual machine. */
+  /** Suspends both processes, like a frozen virtual machine. */
   pause(): void {
     for (const pid of this.#pids()) signal(pid, 'SIGSTOP');
     this.#paused = true;
@@ -129,9 +127,7 @@ export class PlaygroundNode {
     return processesIn(this.#options.folder, 'etcd');
   }
 
-  /**
-   * The running processes, e2d first: it must not see its etcd paused while it still runs itself.
-   */
+  /** The running processes. e2d comes first, so that it is paused before it sees etcd paused. */
   #pids(): number[] {
     const etcd = this.#etcdPids();
     return this.#e2dPid === null ? etcd : [this.#e2dPid, ...etcd];

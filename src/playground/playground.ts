@@ -16,21 +16,21 @@ import { Writer } from './writer.ts';
 
 export interface PlaygroundOptions {
   readonly size: number;
-  /** The folder of a cluster that outlives the playground; null for one that is thrown away. */
+  /** The directory of a persistent cluster, or null for a temporary one. */
   readonly keep: string | null;
-  /** The command that runs this program: node, its flags, the main script. */
+  /** The command that runs e2d: the Node.js binary, its flags and the main script. */
   readonly program: readonly string[];
-  /** The folder of the etcd to run. */
+  /** The directory of the etcd binary. */
   readonly etcdBinDir: string;
   readonly environment: NodeJS.ProcessEnv;
-  /** Asks the e2d of a state dir for its status; rejects when none answers. */
+  /** Gets the status of the e2d with this state directory. Rejects if it does not answer. */
   readonly askStatus: (stateDir: string, timeoutMs: number) => Promise<StatusReport>;
   readonly onFeed: (line: FeedLine) => void;
 }
 
 /**
- * Short, so that whoever watches sees a removal within a minute; the removals of an afternoon of
- * play must not meet the cap that protects a real cluster.
+ * Short timeouts let the user see a removal within a minute. The high removal limit keeps a long
+ * session from hitting the limit that protects real clusters.
  */
 const playFlags = [
   ...['--health-check-timeout', '10s', '--health-check-interval', '1s'],
@@ -49,11 +49,11 @@ interface Places {
 
 const noCables = 'A cluster that is kept has no cables to cut: leave --keep out for that.';
 
-/** A real cluster on this machine that can be hurt at will. It leaves only what is to be kept. */
+/** A real local cluster for fault injection. It cleans up everything except a kept directory. */
 export class Playground {
   readonly nodes: PlaygroundNode[] = [];
   readonly writer: Writer;
-  /** The reason why no node can be cut off; null when any can. */
+  /** Why nodes cannot be partitioned, or null if they can. */
   readonly obstacle: string | null;
   readonly #options: PlaygroundOptions;
   readonly #sandbox: Sandbox | KeptFolder;
@@ -81,7 +81,7 @@ export class Playground {
     this.#looking = Promise.all(this.nodes.map((node) => this.#look(node)));
   }
 
-  /** Makes the folders and, where it can, the network; starts every e2d. */
+  /** Creates the directories and, if possible, the isolated network. Then starts every e2d. */
   static async start(options: PlaygroundOptions): Promise<Playground> {
     const { size, keep } = options;
     const sandbox = keep === null ? new Sandbox() : await KeptFolder.open(keep, size);
@@ -109,7 +109,7 @@ export class Playground {
     }
   }
 
-  /** Fires when the playground ends. */
+  /** Aborts when the playground ends. */
   get signal(): AbortSignal {
     return this.#stop.signal;
   }
@@ -118,22 +118,22 @@ export class Playground {
     return performance.now() - this.#startedMs;
   }
 
-  /** The folder whose data stays; null where nothing does. */
+  /** The directory that is kept afterwards, or null if nothing is kept. */
   get keptIn(): string | null {
     return this.#options.keep;
   }
 
-  /** The address for a person's own client. */
+  /** The address for the user's own client. */
   get clientAddress(): string {
     return this.#door.address;
   }
 
-  /** The latest report of a node; null while it gives none. */
+  /** Returns a node's latest report, or null while it does not answer. */
   reportOf(node: PlaygroundNode): StatusReport | null {
     return this.#reports.get(node) ?? null;
   }
 
-  /** Pulls a node's network cable; only where there is no obstacle. */
+  /** Partitions a node from the network. Works only if `obstacle` is null. */
   cut(node: PlaygroundNode): void {
     this.#network?.cut(node.host);
     node.isCut = this.#network !== null;
@@ -144,15 +144,12 @@ export class Playground {
     node.isCut = false;
   }
 
-  /** Tells the feed something as `who`. */
+  /** Adds a line from `who` to the feed. */
   tell(who: string, text: string): void {
     this.#options.onFeed({ atMs: this.elapsedMs, who, text });
   }
 
-  /**
-   * Finds the leader among `nodes`: the one that says itself that it leads, by the newest term;
-   * null when none does.
-   */
+  /** Returns the node that claims to be leader with the highest term, or null if none does. */
   async leaderAmong(nodes: readonly PlaygroundNode[]): Promise<PlaygroundNode | null> {
     const own = await Promise.all(
       nodes.map(async (node) => {
@@ -164,15 +161,14 @@ export class Playground {
         return leads ? { node, term: status.raftTerm } : null;
       }),
     );
-    // A leader that was cut off or paused may not know yet that there is another.
+    // A partitioned or paused leader may not know yet that it was replaced.
     const leaders = own.filter((one) => one !== null).sort((a, b) => b.term - a.term);
     return leaders[0]?.node ?? null;
   }
 
   /**
-   * Returns the members when the cluster is healthy and has come to rest; else null. Its members
-   * must be exactly the nodes, all as voters, and each node must say so itself and answer a read
-   * through the quorum.
+   * Returns the members if the cluster is healthy and stable, and otherwise null. The members must
+   * be exactly the nodes, all voters, and each node must confirm that and answer a quorum read.
    */
   async healthyMembers(): Promise<readonly Member[] | null> {
     const lists = await Promise.all(this.nodes.map((node) => this.#membersSeenBy(node)));
@@ -185,7 +181,7 @@ export class Playground {
     return isWell && first !== undefined ? first : null;
   }
 
-  /** Tells whether a node takes a write right now. */
+  /** Checks whether a node accepts a write right now. */
   async takesWrites(node: PlaygroundNode): Promise<boolean> {
     const options = { timeoutMs: answerWithinMs };
     const put = this.#endpoints.at(node.url).put('/playground-probe', node.name, options);
@@ -195,7 +191,7 @@ export class Playground {
     );
   }
 
-  /** Ends every process and removes folder and network. */
+  /** Kills every process, and removes the directory and the network. */
   async destroy(): Promise<void> {
     this.#stop.abort();
     await Promise.all([this.writer.stop(), this.#looking]);
@@ -205,7 +201,7 @@ export class Playground {
     this.#network?.destroy();
   }
 
-  /** Where a member is reached that takes writes, as far as is known. */
+  /** Returns the address of a member that is believed to accept writes. */
   #servingMember(): string {
     const serving = this.nodes.find((node) => {
       const isReachable = !node.isCut && !node.processes().paused;

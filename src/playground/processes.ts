@@ -2,12 +2,11 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
-/**
- * Looking for processes and ending them, all of it synchronous where it has to work in an exit
- * handler too.
- */
+/** Finds and kills processes. Functions that must work in an exit handler are synchronous. */
 
-/** A process's start time in clock ticks since boot; null once it has ended, reaped or not. */
+/**
+ * Returns a process's start time in clock ticks since boot. Null if it has exited or is a zombie.
+ */
 export function startTimeOf(pid: number): string | null {
   let stat: string;
   try {
@@ -15,7 +14,7 @@ export function startTimeOf(pid: number): string | null {
   } catch {
     return null;
   }
-  // The name in parentheses may itself hold blanks and parentheses; state is the field behind it.
+  // The name in parentheses may contain spaces and parentheses. The state is the field after it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return fields[0] === 'Z' || fields[0] === 'X' ? null : (fields[19] ?? null);
 }
@@ -24,7 +23,7 @@ export function isRunning(pid: number): boolean {
   return startTimeOf(pid) !== null;
 }
 
-/** Sends a signal; a process that is gone already is no error. */
+/** Sends a signal, and ignores a process that has already exited. */
 export function signal(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
@@ -33,7 +32,7 @@ export function signal(pid: number, name: NodeJS.Signals): void {
   }
 }
 
-/** Kills with SIGKILL and waits until the process is gone; throws when it does not go. */
+/** Sends SIGKILL and waits for the process to exit. Throws if it does not. */
 export async function killAndWait(pid: number, withinMs = 10_000): Promise<void> {
   const startedMs = performance.now();
   signal(pid, 'SIGKILL');
@@ -46,8 +45,8 @@ export async function killAndWait(pid: number, withinMs = 10_000): Promise<void>
 }
 
 /**
- * Returns the ids of other processes that name something below `folder` in their arguments; only
- * those of `program` if that is given.
+ * Returns the pids of other processes whose arguments contain a path under `folder`. If `program`
+ * is given, only its processes count.
  */
 export function processesIn(folder: string, program?: string): number[] {
   return readdirSync('/proc')
@@ -64,9 +63,8 @@ export function processesIn(folder: string, program?: string): number[] {
 }
 
 /**
- * Kills every process of `folder` and waits, at most `withinMs`, until they are gone. It looks and
- * kills again and again, for one of them may start another in between. Returns the ids of those
- * that still run.
+ * Kills every process of `folder`, and waits up to `withinMs` for them to exit. It rescans, because
+ * one process may start another meanwhile. Returns the pids that are still running.
  */
 export function killAllIn(folder: string, withinMs = 5_000): number[] {
   const startedMs = performance.now();

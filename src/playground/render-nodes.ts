@@ -1,7 +1,7 @@
 import { type Line, type Piece, piece, type Tone, wrap } from './styled-text.ts';
 import type { NodeView, OwnView, PlaygroundView } from './view.ts';
 
-/** Renders one line for each node, below a header; leaves out columns that find no room. */
+/** Renders a header and one line per node. Omits columns that do not fit. */
 export function nodeLines({ nodes, selected }: PlaygroundView, columns: number): Line[] {
   const shown = fields.filter(({ from }) => columns >= from);
   const header = shown.map(({ title, width }) => piece(title.padEnd(width), 'faint'));
@@ -18,9 +18,7 @@ export function nodeLines({ nodes, selected }: PlaygroundView, columns: number):
   return [[piece('  '), ...header], ...rows];
 }
 
-/**
- * Renders the selected node's own report: the full state of its chart, and what it would do next.
- */
+/** Renders the selected node's own report: its full statechart state and its next step. */
 export function chosenLines({ nodes, selected }: PlaygroundView, columns: number): Line[] {
   const node = nodes[selected];
   if (node === undefined) return [];
@@ -28,14 +26,14 @@ export function chosenLines({ nodes, selected }: PlaygroundView, columns: number
   if (own === null) return [[piece(`${name} does not answer.`, 'faint')], [], []];
   const state = wrap(`${name} is in ${own.state}`, columns).slice(0, 2);
   const lines = [...state, ...wrap(`next: ${own.outlook}`, columns)];
-  // Always as many lines, so that what stands below does not jump.
+  // Always use the same number of lines, so that the content below does not jump.
   return Array.from({ length: 3 }, (_, index): Line => [piece(lines[index] ?? '', 'faint')]);
 }
 
 interface Field {
   readonly title: string;
   readonly width: number;
-  /** The narrowest terminal that has room for it. */
+  /** The minimum terminal width at which this column is shown. */
   readonly from: number;
   readonly of: (node: NodeView) => Piece;
 }
@@ -92,8 +90,8 @@ function restOfState(own: OwnView | null): string {
 }
 
 /**
- * Splits a state of the chart into one word and the rest. For a node that runs, the word tells the
- * state of its etcd or its standing; for any other node, its phase.
+ * Splits a statechart state into one word and the rest. For a running node, the word is its etcd
+ * state or membership state. For any other node, it is the phase.
  */
 export function inWords(state: string): readonly [string, string] {
   const etcd = /\betcd\.([\w.]+)/.exec(state)?.[1];

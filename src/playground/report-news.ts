@@ -1,8 +1,6 @@
 import type { MemberReport, StatusReport } from '../../machines/status-report.ts';
 
-/**
- * Returns what a node sees now and did not see before, as sentences that follow the node's name.
- */
+/** Describes what changed between two reports, as text that follows the node's name. */
 export function newsBetween(before: StatusReport | null, after: StatusReport | null): string[] {
   if (before === null || after === null) return [];
   return [
@@ -19,7 +17,7 @@ function quorumNews(before: StatusReport, after: StatusReport): string[] {
   return [before.quorum.state === 'held' ? 'has lost quorum' : 'is waiting for quorum'];
 }
 
-/** Told by the leader alone: the others see the same. */
+/** Only the leader reports this, because the other nodes would repeat it. */
 function leaderNews(before: StatusReport, after: StatusReport): string[] {
   const { name } = after.node;
   return after.leader === name && before.leader !== name ? ['leads the cluster now'] : [];
@@ -32,7 +30,7 @@ function standingNews(before: StatusReport, after: StatusReport): string[] {
   return is === true && was === false ? ['is a voting member, its etcd healthy'] : [];
 }
 
-/** Told by the leader, whose list is never behind. */
+/** Only the leader reports this, because its member list is always current. */
 function memberNews(before: readonly MemberReport[], after: readonly MemberReport[]): string[] {
   if (before.length === 0 || after.length === 0) return [];
   const had = new Map(before.map((member) => [member.id, member]));

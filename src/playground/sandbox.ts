@@ -8,16 +8,13 @@ import { killAllIn, startTimeOf } from './processes.ts';
 const prefix = 'e2d-playground-';
 const ownerPattern = /^e2d-playground-((\d+)-(\d+)-(\d+))-\w+$/;
 
-/**
- * The longest path, in bytes, that a node adds to the folder for its control socket:
- * `/n5/data/e2d/e2d.sock`.
- */
+/** The longest socket path below the directory, in bytes: `/n5/data/e2d/e2d.sock`. */
 const socketTailBytes = 22;
 const longestSocketPath = 107;
 
 /**
- * The throw-away folder of a playground. Its name says which process owns it (pid namespace, pid,
- * start time), so that what a killed playground left behind can be told from what is in use.
+ * A playground's temporary directory. Its name identifies the owning process (pid namespace, pid,
+ * start time), so that leftovers of a killed playground can be recognised.
  */
 export class Sandbox {
   readonly folder: string;
@@ -36,7 +33,7 @@ export class Sandbox {
   }
 
   /**
-   * Kills all processes in the folder and removes its namespaces and the folder itself. This also
+   * Kills all processes that use the directory, and removes it and its namespaces. This also
    * happens when this process exits.
    */
   remove(): void {
@@ -45,7 +42,7 @@ export class Sandbox {
   }
 }
 
-/** Throws `E2D_PLAYGROUND_FOLDER` where the path of a playground is too long for sockets in it. */
+/** Throws `E2D_PLAYGROUND_FOLDER` if the path is too long for Unix sockets below it. */
 export function refuseLongPath(folder: string): void {
   if (Buffer.byteLength(folder) + socketTailBytes <= longestSocketPath) return;
   throw new E2dError(`The folder ${folder} has too long a path for a playground.`, {
@@ -54,13 +51,14 @@ export function refuseLongPath(folder: string): void {
   });
 }
 
-/** Removes all that killed playgrounds left behind; returns their folders. */
+/** Removes the leftovers of killed playgrounds, and returns their directories. */
 export function clearLeftovers(): string[] {
   const here = pidNamespace();
   return readdirSync(tmpdir()).flatMap((name) => {
     const [, owner = '', namespace, pid, startTime] = ownerPattern.exec(name) ?? [];
     const folder = join(tmpdir(), name);
-    // A process of another pid namespace, or of another user, cannot be told to have ended.
+    // It is impossible to tell whether an owner in another pid namespace, or of another user,
+    // exited.
     if (namespace !== here || !isOurs(folder)) return [];
     if (startTimeOf(Number(pid)) === startTime) return [];
     clear(folder, networkIdOf(owner));

@@ -59,7 +59,7 @@ export async function parted(playground: Playground): Promise<{
   return { leader, others: playground.nodes.filter((node) => node !== leader) };
 }
 
-/** Waits until one of `nodes` leads and writes go on; returns that node. */
+/** Waits until one of `nodes` is leader and writes resume, and returns that node. */
 export async function newLeader(
   playground: Playground,
   nodes: readonly PlaygroundNode[],

@@ -4,7 +4,7 @@ import type { PlaygroundNode } from './playground-node.ts';
 import { expectSame, formCluster, ledBy, newLeader, parted, recoverAndCheck } from './scenes.ts';
 import { type Step, type Story, StoryFailed } from './story.ts';
 
-/** The time for which a leader is cut off: less than the nodes' health-check time-out. */
+/** How long the leader is partitioned. It is shorter than the nodes' health check timeout. */
 const cutForMs = 4_000;
 
 const killLeader: Story = {
@@ -121,10 +121,10 @@ const partition: Story = {
   },
 };
 
-/** Every story there is, in the order in which `all` tells them. */
+/** All stories, in the order in which `all` runs them. */
 export const stories: readonly Story[] = [killLeader, lostDisk, powerCycle, pauseStory, partition];
 
-/** Strikes the leader, and expects another node to lead. */
+/** Injects a fault into the leader, and expects another node to take over. */
 async function lead(
   playground: Playground,
   step: Step,

@@ -1,6 +1,5 @@
 /**
- * The names of the stories, for `--script`. They are apart from the stories, so that reading flags
- * loads none of them.
+ * The story names for `--script`. They have their own file, so that parsing flags loads no story.
  */
 export const storyNames = [
   'kill-leader',

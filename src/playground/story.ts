@@ -3,16 +3,16 @@ import type { Playground } from './playground.ts';
 import type { StoryName } from './story-names.ts';
 
 /**
- * A story: a script of actions and expected results, step by step. Whoever runs it passes in the
- * `Step`, which prints and times each step.
+ * A script of actions and expected results. The runner passes in `Step`, which prints and times
+ * each step.
  */
 export interface Story {
   readonly name: StoryName;
   /** One sentence: what happens, and what the result should be. */
   readonly summary: string;
-  /** Set when the story cuts nodes off, which not every machine can do. */
+  /** Set if the story partitions nodes, which not every machine supports. */
   readonly needsCuts?: true;
-  /** Throws `StoryFailed` where what happens is not what is expected. */
+  /** Throws `StoryFailed` if a result is not as expected. */
   readonly tell: (playground: Playground, step: Step) => Promise<void>;
 }
 
@@ -22,10 +22,10 @@ export type Step = <T>(options: StepOptions<T>) => Promise<T>;
 export interface StepOptions<T> {
   /** The action, as an imperative sentence without a full stop. */
   readonly does: string;
-  /** The expected result, and the time within which it must come. */
+  /** The expected result and its deadline. */
   readonly expects: string;
   readonly act: () => Promise<T>;
-  /** Returns the result that was found, as half a sentence. */
+  /** Describes the actual result as a clause. */
   readonly found: (value: T) => string;
 }
 
@@ -34,14 +34,14 @@ export class StoryFailed extends Error {
 }
 
 export interface UntilOptions {
-  /** Ends the waiting, when there is nothing left to ask. */
+  /** Cancels the wait. */
   readonly signal: AbortSignal;
   readonly withinMs: number;
-  /** The problem to report when the time is over, as half a sentence. */
+  /** The problem to report on timeout, as a clause. */
   readonly otherwise: string;
 }
 
-/** Asks again and again until there is an answer; throws `StoryFailed` if there is none in time. */
+/** Polls until `probe` returns a value. Throws `StoryFailed` on timeout. */
 export async function until<T>(
   probe: () => Promise<T | null>,
   { signal, withinMs, otherwise }: UntilOptions,

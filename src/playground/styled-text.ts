@@ -25,10 +25,7 @@ export function piece(text: string, tone: Tone = 'plain'): Piece {
   return { text, tone };
 }
 
-/**
- * Returns the line as a terminal takes it, never wider than `columns`; a mark shows where it was
- * cut.
- */
+/** Renders a line for the terminal, at most `columns` wide. An ellipsis marks truncation. */
 export function paint(line: Line, columns: number, colour: boolean): string {
   const parts = line.map(({ text, tone }) => ({ text, sgr: codes[tone] }));
   return styledLine(parts, { columns, colour });

@@ -4,16 +4,16 @@ import type { Playground } from './playground.ts';
 import { type Step, type Story, StoryFailed } from './story.ts';
 
 export interface TellOptions {
-  /** Starts the cluster that the story is about. */
+  /** Starts the story's cluster. */
   readonly start: (onFeed: (line: FeedLine) => void) => Promise<Playground>;
   readonly print: (line: string) => void;
-  /** Ends the story before its end; it then throws the signal's reason. */
+  /** Interrupts the story, which then throws the signal's reason. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Runs a story on a cluster of its own and prints what is done, what is expected, what the nodes
- * decide and what comes of it. Resolves to true when it ended as expected. Leaves nothing behind.
+ * Runs a story on its own cluster, and prints each action, expectation, node decision and result.
+ * Resolves to true if it ended as expected. Cleans up afterwards.
  */
 export async function tellStory(story: Story, options: TellOptions): Promise<boolean> {
   const { print, signal, start } = options;
@@ -39,7 +39,7 @@ export async function tellStory(story: Story, options: TellOptions): Promise<boo
 function stepper(print: (line: string) => void, signal: AbortSignal): Step {
   let number = 0;
   return async ({ does, expects, act, found }) => {
-    // A step that still runs when the signal comes must not print behind the end.
+    // A step that is still running when the signal aborts must not print afterwards.
     signal.throwIfAborted();
     number += 1;
     print(`${String(number).padStart(2)} ${does}.`);
@@ -52,9 +52,7 @@ function stepper(print: (line: string) => void, signal: AbortSignal): Step {
   };
 }
 
-/**
- * Waits for the work, but rejects as soon as the signal fires; the end of the work is then ignored.
- */
+/** Waits for `work`, but rejects as soon as the signal aborts, and then ignores its result. */
 async function raceWith(signal: AbortSignal, work: Promise<void>): Promise<void> {
   signal.throwIfAborted();
   let onAbort = (): void => undefined;

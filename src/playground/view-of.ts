@@ -23,10 +23,7 @@ export function viewOf(observed: Observed): PlaygroundView {
   };
 }
 
-/**
- * Finds the report to rely on: of a node in touch with the quorum, the leader first; else of any
- * that answers.
- */
+/** Picks the report to trust: the leader's, else that of a node with quorum, else any. */
 function witnessOf(nodes: readonly ObservedNode[]): StatusReport | null {
   const inTouch = nodes.filter(({ isCut, processes }) => !isCut && !processes.paused);
   const reports = inTouch.map(({ report }) => report).filter((report) => report !== null);

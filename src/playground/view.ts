@@ -3,7 +3,7 @@ import type { FeedLine } from './feed.ts';
 import type { Processes } from './playground-node.ts';
 import type { WriteFigures } from './writer.ts';
 
-/** Everything that the playground shows, at one moment. */
+/** A snapshot of everything that the playground shows. */
 export interface PlaygroundView {
   readonly elapsedMs: number;
   readonly nodes: readonly NodeView[];
@@ -11,10 +11,10 @@ export interface PlaygroundView {
   readonly selected: number;
   readonly quorum: 'held' | 'lost' | 'unknown';
   readonly leader: string | null;
-  /** The address for a person's own client. */
+  /** The address for the user's own client. */
   readonly clientAddress: string;
   readonly writes: WriteFigures;
-  /** Writes per second of the last seconds, oldest first. */
+  /** Recent writes per second, oldest first. */
   readonly rates: readonly number[];
   /** Oldest first. */
   readonly feed: readonly FeedLine[];
@@ -28,7 +28,7 @@ export interface NodeView {
   /** Its role, as the members of the cluster see it. */
   readonly role: 'leader' | 'follower' | 'learner' | 'no member' | 'unknown';
   readonly health: MemberReport['health'];
-  /** Its own report on itself; null while it does not answer. */
+  /** The node's own report, or null while it does not answer. */
   readonly own: OwnView | null;
 }
 

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 
-/** The figures of the writes so far, at one moment. */
+/** Statistics of the writes so far. */
 export interface WriteFigures {
   /** The number of writes acknowledged in the last second. */
   readonly perSecond: number;
@@ -20,15 +20,15 @@ interface Acknowledged {
 const prefix = '/playground/';
 const writeTimeoutMs = 1_000;
 const everyMs = 20;
-/** The number of latest writes that are checked at the end: enough for an hour of play. */
+/** How many recent writes are checked at the end. It is enough for a one-hour session. */
 const remembered = 100_000;
 /** etcd takes at most 128 operations in a transaction. */
 const readAtOnce = 100;
 const readTimeoutMs = 5_000;
 
 /**
- * A client that writes one key after the other, to whichever endpoint takes it, and remembers what
- * was acknowledged. A write that failed may or may not be there: its key is not used again.
+ * A client that writes keys in sequence to any endpoint that accepts them, and records the
+ * acknowledged ones. A failed write may or may not have been applied, so its key is not reused.
  */
 export class Writer {
   readonly #endpoints: EndpointPool;
@@ -46,7 +46,7 @@ export class Writer {
     this.#endpoints = endpoints;
   }
 
-  /** Begins to write; does nothing where it has begun. */
+  /** Starts writing. Does nothing if already started. */
   start(): void {
     this.#loop ??= this.#write();
   }
@@ -67,14 +67,14 @@ export class Writer {
     };
   }
 
-  /** Forgets the gaps so far, so that a story counts its own. */
+  /** Resets the longest gap, so that a story measures only its own. */
   forgetGaps(): void {
     this.#longestGapMs = 0;
   }
 
   /**
-   * Reads every remembered write back through the quorum. Gives how many were looked at, and the
-   * keys of those that are not there as they were acknowledged.
+   * Reads every recorded write back through the quorum. Returns the number checked, and the keys
+   * that are missing or differ from what was acknowledged.
    */
   async check(): Promise<{ readonly checked: number; readonly lost: readonly string[] }> {
     const expected = [...this.#acknowledged];
@@ -117,7 +117,7 @@ export class Writer {
         const revision = await endpoint.put(keyOf({ sequence }), String(sequence), options);
         this.#note({ sequence, revision });
       } catch {
-        // A refused or unanswered write is what the display shows as a gap; the next one goes on.
+        // A failed write shows up as a gap. Try the next endpoint.
         preferred += 1;
       }
       await pause(everyMs, null, { signal }).catch(() => undefined);

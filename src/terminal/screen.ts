@@ -1,15 +1,14 @@
-/** Whatever the screen is drawn on. */
 export interface Output {
   write(text: string): unknown;
 }
 
 const csi = '\u001b[';
-/** The alternate screen, without cursor and without lines that wrap by themselves. */
+/** Enters the alternate screen, hides the cursor and turns off line wrapping. */
 const enter = `${csi}?1049h${csi}?25l${csi}?7l${csi}2J`;
 const leave = `${csi}?7h${csi}?25h${csi}?1049l`;
-/** Clears a line before it is written: after a full line, this would delete its last column. */
+/** Clear a line before writing it. Clearing after a full line would erase its last column. */
 const clearLine = `${csi}2K`;
-/** Terminals that know these codes show everything between them at once; others ignore them. */
+/** Terminals that support these codes show an update atomically. Others ignore them. */
 const [beginUpdate, endUpdate] = [`${csi}?2026h`, `${csi}?2026l`];
 
 /** A terminal's alternate screen; only lines that changed are written, so that nothing flickers. */
@@ -39,18 +38,18 @@ export class Screen {
     }
   }
 
-  /** Forgets what is on the screen: the terminal has another size now. */
+  /** Clears the screen and its cached lines after a resize. */
   clear(): void {
     this.#lines = [];
     if (this.#isOpen) this.#output.write(`${csi}2J`);
   }
 
-  /** The terminal has gone away: nothing is written to it any more. */
+  /** Stops all output, because the terminal has been closed. */
   abandon(): void {
     this.#isOpen = false;
   }
 
-  /** Gives the terminal back as it was; safe to call in an exit handler, and twice. */
+  /** Restores the terminal. Safe to call twice, and from an exit handler. */
   close(): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;

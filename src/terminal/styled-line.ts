@@ -4,15 +4,13 @@ export interface StyledPart {
   readonly sgr: string;
 }
 
-/** The width of the place for a line, and whether it shows styles. */
+/** The available width, and whether styles are shown. */
 interface Place {
   readonly columns: number;
   readonly colour: boolean;
 }
 
-/**
- * Returns the line for a terminal, never wider than `columns`. A mark shows where it was cut off.
- */
+/** Renders a line for the terminal, at most `columns` wide. An ellipsis marks truncation. */
 export function styledLine(parts: readonly StyledPart[], { columns, colour }: Place): string {
   const pieces = parts.map(({ text, sgr }) => ({ letters: [...text], sgr }));
   const isCut = pieces.reduce((sum, { letters }) => sum + letters.length, 0) > columns;

@@ -45,7 +45,7 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-/** Says how far a snapshot's own change log leads; null if it has none, or the key is missing. */
+/** Describes how far a snapshot's change log reaches. Null if it has none or the key is missing. */
 async function changesInWords(entry: SnapshotEntry, backup: BackupReader): Promise<string | null> {
   if (entry.kind !== 'e2d') return null;
   if (!hasKeyFor(entry, backup.requester({ lineages: [], etcdVersion: anyEtcd }))) return null;
@@ -57,10 +57,7 @@ async function changesInWords(entry: SnapshotEntry, backup: BackupReader): Promi
   return `${reach} (${sizeInWords(storedBytes)})${gap}`;
 }
 
-/**
- * Returns the lineage and the version of etcd of the node on this machine: the question is asked
- * for it.
- */
+/** Returns the local node's lineage and etcd version, for which the restore is evaluated. */
 async function seekerHere(invocation: Invocation, { values, environment, signal }: Session) {
   const { stateDir } = resolvePaths(values, environment);
   const identity = await readIdentity(stateDir);
@@ -72,7 +69,7 @@ type Ranked = Pick<Candidates, 'ambiguous' | 'reasons' | 'passedOver'> & {
   readonly candidates: readonly { readonly id: string }[];
 };
 
-/** The planner can start from an older snapshot, whose changes lead further, or refuse. */
+/** The planner may refuse, or start from an older snapshot whose changes reach further. */
 function chancesWith(id: string, latest: RestorePlan | Refusal, ranked: Candidates) {
   const { candidates } = ranked;
   if (latest.kind === 'refusal' && candidates.some((entry) => entry.id === id)) {
@@ -86,7 +83,7 @@ function chancesWith(id: string, latest: RestorePlan | Refusal, ranked: Candidat
   });
 }
 
-/** Tells whether a cluster that lost everything would be restored from this snapshot, and why. */
+/** Explains whether a cluster that lost all its data would be restored from this snapshot. */
 export function chancesOf(id: string, { ambiguous, candidates, reasons, passedOver }: Ranked) {
   const place = candidates.findIndex((entry) => entry.id === id);
   if (ambiguous !== null) {

@@ -21,14 +21,14 @@ import { inStore, type StoreSession } from './session.ts';
 
 interface Verdict {
   readonly id: string;
-  /** Null where it could not be proven here, which says nothing about it. */
+  /** Null if it could not be verified here. That does not mean that it is bad. */
   readonly sound: boolean | null;
   readonly sentence: string;
-  /** The time from the download to an etcd that serves; null when no restore was tried. */
+  /** The time from the download until etcd serves, or null if no restore was attempted. */
   readonly rtoMs: number | null;
 }
 
-/** Checks one entry. When it rejects, that says nothing about the snapshot. */
+/** Checks one entry. A rejection does not mean that the snapshot is bad. */
 type Check = (entry: SnapshotEntry, onProgress: (storedBytes: number) => void) => Promise<Verdict>;
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -98,7 +98,7 @@ async function checkEach(
 
 type Work = (check: Check) => Promise<readonly Verdict[]>;
 
-/** Compares the size and hash of snapshots with those that they were taken with. */
+/** Compares each snapshot's size and hash with the values recorded when it was taken. */
 async function withComparison(
   _invocation: Invocation,
   { snapshots, signal }: StoreSession,
@@ -120,7 +120,7 @@ async function withComparison(
   });
 }
 
-/** Proves snapshots by a restore into a scratch etcd. The outcome is kept in the store. */
+/** Restore-tests snapshots in a scratch etcd, and records the result in the backup store. */
 async function withProofs(
   invocation: Invocation,
   { snapshots, signal, environment }: StoreSession,
@@ -144,7 +144,7 @@ async function withProofs(
         const sound = outcome === 'inconclusive' ? null : outcome === 'proven';
         return { id: entry.id, sound, sentence, rtoMs };
       } catch (problem) {
-        // The others can still be proven.
+        // Continue, because the other snapshots can still be tested.
         if (!(problem instanceof E2dError) || problem.code !== 'E2D_SNAPSHOT_NEWER') throw problem;
         const sentence = `Not proven: ${problem.message}`;
         return { id: entry.id, sound: null, sentence, rtoMs: null };

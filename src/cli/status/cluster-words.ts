@@ -7,7 +7,10 @@ import { ageInWords, countOf } from '../output/amounts.ts';
 
 type Told = Pick<StatusReport, 'cluster' | 'etcd' | 'members' | 'pause' | 'peers' | 'quorum'>;
 
-/** `Cluster 8e9e05c52164694d — degraded (2 of 3 voters healthy)`, and whether it is paused. */
+/**
+ * Returns the verdict line, such as `Cluster 8e9e05c52164694d — degraded (2 of 3 voters healthy)`.
+ * It also mentions a pause.
+ */
 export function headline(report: Told & Judged & Pick<StatusReport, 'warnings'>): string {
   const [first = '', ...rest] = clusterInWords(report);
   const status = report.cluster.id === null ? '' : ` — ${statusInWords(report)}`;
@@ -18,7 +21,7 @@ export function headline(report: Told & Judged & Pick<StatusReport, 'warnings'>)
 
 /** `, on its way to 5 members` */
 function orderInWords({ cluster: { wantedSize }, members }: Told): string {
-  // That the size is reached is written down a little later.
+  // The record is updated shortly after the size is reached.
   const isReached = members.length === wantedSize && members.every(({ learner }) => !learner);
   return wantedSize === undefined || isReached
     ? ''
@@ -31,7 +34,7 @@ function pauseInWords({ pause }: Told): string {
   return `, paused${howLong(pause, ageInWords)} ${byWhom(pause)}`;
 }
 
-/** `cluster 8e9e05c52164694d`; for a node that is in no cluster, those that it sees. */
+/** Names the cluster, as in `cluster 8e9e05c52164694d`. A non-member names those that it sees. */
 export function clusterInWords({ cluster, peers }: Told): string {
   if (cluster.id !== null) return `cluster ${cluster.id}`;
   const seen = peers.filter(runsWithQuorum).flatMap(({ clusterId }) => clusterId ?? []);
@@ -77,7 +80,7 @@ function clusterHealth(report: Told & Judged): ClusterHealth {
   }
   const healthy = voters.filter(({ health }) => health === 'healthy').length;
   const count = `${healthy} of ${wanted} voters healthy`;
-  // As grave for its clients as the loss of quorum is.
+  // For clients, these alarms are as serious as a loss of quorum.
   if (etcd.alarms?.includes('corrupt')) return { verdict: 'corrupt, and takes no writes', count };
   if (etcd.alarms?.includes('nospace')) return { verdict: 'full, and takes no writes', count };
   if (voters.length === wanted) {
@@ -89,15 +92,14 @@ function clusterHealth(report: Told & Judged): ClusterHealth {
 }
 
 /**
- * Describes a quorum that is lost or not known. Returns null when the cluster has quorum, as this
- * node's own etcd or other nodes say.
+ * Describes a lost or unknown quorum. Returns null if this node's etcd or a peer reports quorum.
  */
 function quorumStatus({ state, witnesses }: Told['quorum']): string | null {
   if (state === 'held' || witnesses.length > 0) return null;
   return state === 'lost' ? 'without quorum' : 'quorum unknown';
 }
 
-/** `held for 5m`; when the etcd here cannot tell, the names of the nodes that say so. */
+/** Returns `held for 5m`, or the peers that report quorum if the local etcd cannot tell. */
 export function quorumInWords({ quorum: { state, sinceMs, witnesses } }: Told): string {
   if (witnesses.length > 0) return `held, as ${inSeries(witnesses)} ${says(witnesses)}`;
   return sinceMs === null ? state : `${state} for ${ageInWords(sinceMs)}`;

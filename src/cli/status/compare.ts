@@ -3,7 +3,7 @@ import { table } from '../output/table.ts';
 
 const header = ['MEMBER', 'CLUSTER', 'LEADER', 'MEMBERS', 'ETCD', 'REVISION', 'HASH', 'ADDRESS'];
 
-/** Writes the members side by side, with a verdict at the end. */
+/** Renders the members side by side, followed by a verdict. */
 export function renderComparison(comparison: MemberComparison): string {
   const rows = comparison.members.map((view) =>
     columns.map((column) => String(view[column] ?? '?')),
@@ -12,7 +12,7 @@ export function renderComparison(comparison: MemberComparison): string {
   return `${lines.join('\n')}\n\n${renderVerdict(comparison)}`;
 }
 
-/** Writes only whether the members agree, and in what they do not. */
+/** Renders only whether the members agree, and any differences. */
 export function renderVerdict({ members, differences, revision }: MemberComparison): string {
   return differences.length === 0
     ? `All ${members.length} members agree, at revision ${revision}.\n`

@@ -9,8 +9,8 @@ import { isOn, ownFlag } from '../own-flags.ts';
 type Caller = Pick<Invocation, 'commands' | 'flags'>;
 
 /**
- * Returns a terminal on which each command that is named leads to the node that was asked. Answers
- * for programs, and what is wrong with the call itself, are left as they are.
+ * Wraps a terminal so that suggested commands get the flags that reach the queried node.
+ * Machine-readable output and usage errors are not changed.
  */
 export function leadingHere(terminal: Terminal, called: Omit<Invocation, 'terminal'>): Terminal {
   if (called.flags.problems.length > 0) return terminal;
@@ -25,7 +25,7 @@ export function leadingHere(terminal: Terminal, called: Omit<Invocation, 'termin
 
 type Told = Pick<StatusReport, 'waitingFor' | 'next' | 'warnings'>;
 
-/** Does the same for a report that is to be drawn, before its sentences are folded into lines. */
+/** Applies `leadHere` to a report's messages before they are wrapped into lines. */
 export function reportLeadingHere<Report extends Told>(report: Report, called: Caller): Report {
   const lead = (text: string) => leadHere(text, called);
   const { waitingFor, next, warnings } = report;
@@ -40,14 +40,16 @@ export function reportLeadingHere<Report extends Told>(report: Report, called: C
   return { ...report, waitingFor: waits, next: lead(next), warnings: warnings.map(lead) };
 }
 
-/** What follows a command that is to be typed at another node: `"e2d status" there says why`. */
+/**
+ * Matches the text after a command that is meant for another node: `"e2d status" there says why`.
+ */
 const elsewhere = /^[^"]*" (there|on)\b/;
 
 /**
- * Adds flags to the commands in a text, so that they reach the node that was asked: `e2d recover
- * --data-dir /srv/n2`. The node that wrote the text does not know the flags of its caller. On other
- * machines the cluster has the same name, and its folders may be others. Of several clusters each
- * has a service of its own.
+ * Adds flags to the commands in a text so that they reach the queried node, as in `e2d recover
+ * --data-dir /srv/n2`. The node that wrote the text does not know the caller's flags. A command for
+ * another machine gets only the cluster name, because directories may differ there. A named cluster
+ * also has its own systemd unit.
  */
 export function leadHere(text: string, { commands, flags }: Caller): string {
   const isAfar = flags.given.some(({ option }) => option === 'endpoint');
@@ -57,7 +59,7 @@ export function leadHere(text: string, { commands, flags }: Caller): string {
       .filter(({ option }) => leading.includes(option))
       .map(({ option, text }) => [option, text]),
   );
-  // Every command reads the machine's own file by itself.
+  // Every command reads the default config file automatically.
   const isFound = given.size === 1 && given.get('config') === ownFile;
   if (given.size === 0 || isFound) return text;
   const byWords = new Map(commands.map((command) => [command.words.join(' '), command]));
@@ -68,14 +70,14 @@ export function leadHere(text: string, { commands, flags }: Caller): string {
     .replaceAll(/\bsystemctl \w+ e2d\b/g, (line) => line + instance)
     .replace(calls, (line: string, words: string, at: number, whole: string) => {
       const rest = whole.slice(at + line.length);
-      // `$(e2d endpoints)` stands in a command for another node.
+      // `$(e2d endpoints)` appears inside a command for another node.
       const isElsewhere = whole[at - 1] === '(' || elsewhere.test(rest);
       const [present = ''] = /^[^"]*/.exec(rest) ?? [];
       const known = byWords.get(words)?.flags ?? {};
       const taken = [...given].filter(
         ([option]) =>
           option in known &&
-          // On the machine itself, the certificates are those of its node.
+          // A command without `--endpoint` runs locally and uses the node's own certificates.
           (whereabouts.includes(option) || 'endpoint' in known) &&
           !present.includes(`--${option}`) &&
           (!isElsewhere || option === 'cluster-name'),

@@ -10,7 +10,7 @@ import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import { presentError } from '../present-error.ts';
 
-/** Writes the metrics. When e2d is down, that is an answer too: `e2d_up 0`. */
+/** Prints the metrics. If e2d is down, it prints `e2d_up 0` instead of failing. */
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   const { node, timeoutMs, environment } = await askedNode(invocation);
@@ -25,7 +25,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return 0;
 }
 
-/** Writes the file atomically, and readable by the collector, which is another user. */
+/** Writes the file atomically and world-readable, because the collector runs as another user. */
 async function write(path: string, text: string): Promise<void> {
   try {
     await writeFileAtomically(path, text);

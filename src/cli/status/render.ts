@@ -19,10 +19,7 @@ import { table } from '../output/table.ts';
 import { snapshotLines } from '../snapshot/outlook.ts';
 import { headline, quorumInWords } from './cluster-words.ts';
 
-/**
- * Writes a report for a person: first how the cluster stands, in one line, then the reasons, the
- * members and what comes next.
- */
+/** Renders the status: a one-line verdict, then the reasons, the members and the next step. */
 export function renderStatus(report: StatusReport, screen = ownScreen()): string {
   const blocks = [
     [headline(report), ...nodeLines(report)],
@@ -36,7 +33,7 @@ export function renderStatus(report: StatusReport, screen = ownScreen()): string
   return painted(`${text.join('\n\n')}\n`, report, screen);
 }
 
-/** Writes the status of the cluster in one line, and what comes next: for probes and scripts. */
+/** Renders only the verdict, the next step and warnings, for probes and scripts. */
 export function renderHealth(report: StatusReport, screen = ownScreen()): string {
   const { waitingFor, next } = report;
   const outlook = waitingFor === null ? [`Next: ${next}`] : waitLines(waitingFor);
@@ -44,7 +41,7 @@ export function renderHealth(report: StatusReport, screen = ownScreen()): string
   return painted(`${lines.join('\n')}\n`, report, screen);
 }
 
-/** The status of the cluster and what comes next, as above, in a single line. */
+/** Returns the verdict and the next step in a single line. */
 export function inShort(report: StatusReport): string {
   const { waitingFor, next } = report;
   const [outlook] = waitingFor === null ? [`Next: ${next}`] : waitLines(waitingFor);
@@ -57,13 +54,13 @@ function ownScreen(): Pick<Screen, 'colour'> {
 
 const healthColours = { well: '32', degraded: '33', down: '31' } as const;
 
-/** Makes a text safe for a terminal, and colours its headline by how the cluster stands. */
+/** Sanitises text for a terminal, and colours its first line by the cluster's health. */
 function painted(text: string, report: StatusReport, { colour }: Pick<Screen, 'colour'>): string {
   const [first = '', ...others] = harmlessLines(text).split('\n');
   return [styled(first, healthColours[verdictOf(report)], colour), ...others].join('\n');
 }
 
-/** What comes next may be a warning, and is not told twice. */
+/** Omits a warning that is already shown as the next step. */
 function warningLines({ warnings, waitingFor, next }: StatusReport): string[] {
   return warnings
     .filter((warning) => waitingFor !== null || !next.endsWith(warning))
@@ -81,7 +78,7 @@ function nodeLines(report: StatusReport): string[] {
     etcd.memberId === null ? '' : `, member ${etcd.memberId}`,
   ];
   const isHeardOf = quorum.witnesses.length > 0;
-  // Why it started etcd long ago says nothing of an outage now.
+  // The old reason for starting etcd is irrelevant to a current outage.
   const isPast = quorum.state === 'lost' && node.state.startsWith('active.running');
   const leads = leader === null ? (isHeardOf ? '' : '; no leader is known') : `; ${leader} leads`;
   return [
@@ -116,17 +113,14 @@ function roomInWords({ sizeBytes, inUseBytes, quotaBytes }: RoomReport): string 
   return `Database: ${size}, of which ${inUse} are in use; it is full at ${quota}`;
 }
 
-/**
- * Returns the state of the node without the regions that have lines of their own:
- * `active.running.(...)`.
- */
+/** Returns the node's state without the parallel regions, which have their own lines. */
 function inWords(state: string): string {
   return withoutRegions(state).replace(/^active\./, '');
 }
 
 /**
- * The member list as a table, with its age when that is old: while all is quiet, the members are
- * asked only now and then. No lines while it is not known.
+ * Renders the member table, with its age if it is old, because an idle cluster is polled only
+ * occasionally. Empty while the members are unknown.
  */
 export function memberLines({
   members,
@@ -153,8 +147,8 @@ export function memberLines({
 }
 
 /**
- * The other nodes as a table; no lines while there is none. What a node that is not here has said
- * of itself is past (S24).
+ * Renders the peer table, or nothing without peers. What an unreachable peer last reported is shown
+ * in the past tense (S24).
  */
 export function peerLines(peers: readonly PeerReport[]): string[] {
   const rows = peers.map(({ name, liveness, status, data, peerUrl }) => {
@@ -174,10 +168,7 @@ function outlookLines({ waitingFor, next, safeToStopOne }: StatusReport): string
   ];
 }
 
-/**
- * Describes what the node waits for. That is also what comes next: until it is there, nothing else
- * does.
- */
+/** Describes what the node is waiting for. This replaces the next step, which it blocks. */
 function waitLines(wait: WaitReport): string[] {
   const advice = adviceText(wait);
   return [

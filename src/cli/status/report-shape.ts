@@ -123,10 +123,7 @@ export const statusReport: Shape<StatusReport> = {
   },
 };
 
-/**
- * Tells whether an answer from the socket can be shown. A newer e2d may send more fields than are
- * known here.
- */
+/** Checks whether an answer is a status report. A newer e2d may send extra fields. */
 export function isStatusReport(value: unknown): value is StatusReport {
   return fits<StatusReport>(value, statusReport);
 }

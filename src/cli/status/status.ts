@@ -15,7 +15,7 @@ import { renderComparison, renderVerdict } from './compare.ts';
 import { renderHealth, renderStatus } from './render.ts';
 import { watchCluster } from './watch-cluster.ts';
 
-/** Every member hashes its keys for it. */
+/** The comparison is slow, because every member hashes its keys. */
 const comparisonMs = 15_000;
 const waitMs = { atMost: 300_000, betweenLooks: 500 };
 
@@ -32,7 +32,7 @@ export async function run(invocation: Invocation): Promise<number> {
     if (isOn('watch', invocation)) return await watchCluster(invocation);
     return await (isOfCluster ? compare(invocation) : judge(invocation));
   } catch (problem) {
-    // A probe takes 1 for a node that serves, and this one could not even be asked.
+    // Exit code 1 tells a probe that the node serves, but this node could not even be queried.
     if (problem instanceof E2dError && problem.exit !== 1) throw problem;
     const verbose = invocation.flags.given.some(({ option }) => option === 'verbose');
     invocation.terminal.err(presentError(problem, { verbose }));
@@ -55,12 +55,12 @@ async function compare(invocation: Invocation): Promise<number> {
   const render = isOn('check', invocation) ? renderVerdict : renderComparison;
   const text = isJson ? JSON.stringify(comparison, null, 2) : render(comparison);
   invocation.terminal.out(`${text.trimEnd()}\n`);
-  // Without quorum there is no leader, and no member that knows one.
+  // If no member knows a leader, the cluster has no quorum.
   if (comparison.members.every(({ leader }) => leader === null)) return exitOf.down;
   return comparison.differences.length === 0 ? exitOf.well : exitOf.degraded;
 }
 
-/** Does the work of `--check` and `--wait`. */
+/** Implements `--check` and `--wait`. */
 async function judge(invocation: Invocation): Promise<number> {
   const { flags, terminal } = invocation;
   const { node, timeoutMs } = await askedNode(invocation);
@@ -76,7 +76,7 @@ async function judge(invocation: Invocation): Promise<number> {
       else show(found, invocation, renderHealth);
       return exit;
     }
-    // Long work shows that it goes on: at the start, and whenever it has got better or worse.
+    // Print progress at the start, and whenever the health changes.
     const lines = found instanceof E2dError ? [found.message] : [headline(found), found.next];
     if (exit !== told) terminal.err(`Waiting: ${lines.join('\n  next: ')}\n`);
     told = exit;

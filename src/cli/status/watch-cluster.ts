@@ -8,13 +8,12 @@ import type { Invocation } from '../command.ts';
 import { renderVerdict } from './compare.ts';
 
 const betweenLooksMs = 1_000;
-/** Of an election, members hear one after the other. */
+/** Members learn of an election at different times, so a difference must persist. */
 const looksThatCount = 3;
 
 /**
- * Looks at the cluster again and again, and resolves to 1 once its members are split: of different
- * clusters, or with different leaders. What does not answer, this node's e2d among them, is nothing
- * to end for.
+ * Polls the cluster, and resolves to 1 once its members disagree on the cluster id or the leader.
+ * An unresponsive member or e2d does not end the watch.
  */
 export async function watchCluster(invocation: Invocation): Promise<number> {
   const { node, timeoutMs } = await askedNode(invocation);
@@ -32,7 +31,7 @@ export async function watchCluster(invocation: Invocation): Promise<number> {
 }
 
 function noAnswer(problem: unknown): MemberComparison | null {
-  // An e2d whose etcd has ended, as of a member that left, refuses what it would have to ask etcd.
+  // An e2d whose etcd has stopped, as after leaving the cluster, refuses requests that need etcd.
   const isRefused = problem instanceof E2dError && problem.code === 'E2D_CONTROL_REFUSED';
   if (isRefused || mayAnswerLater(problem)) return null;
   throw problem;

@@ -3,28 +3,30 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { harmless } from '../../errors/shown.ts';
 import { inShort } from '../status/render.ts';
 
-/** What systemd was told last, and when, on the monotonic clock. */
+/** The last notification sent to systemd, with its monotonic time. */
 export interface Told {
   readonly isReady: boolean;
   readonly words: string;
   readonly atMs: number;
 }
 
-/** What there is to tell of a node. */
+/** The node state to report to systemd. */
 export interface Standing {
   readonly serves: boolean;
   readonly words: string;
-  /** The chart hears nothing any more, though an etcd runs, which is asked every few seconds. */
+  /**
+   * True if the statechart has stopped receiving events, although etcd is probed every few seconds.
+   */
   readonly isDeaf: boolean;
 }
 
-/** The states of an etcd that runs, and is probed. */
+/** The states in which etcd is running and being probed. */
 const probed = ['starting', 'healthy', 'unhealthy'];
 const deafAfterMs = 30_000;
-/** One process for each notice: what changes all the time is told once a second at most. */
+/** Each notification spawns a process, so changes are reported at most once a second. */
 const leastPauseMs = 1_000;
 
-/** Returns what there is to tell, given the time since the last step of the chart. */
+/** Returns the state to report. `quietMs` is the time since the statechart's last step. */
 export function standingOf(status: StatusReport | E2dError, quietMs: number): Standing {
   if (status instanceof E2dError) {
     return { serves: false, words: harmless(status.message), isDeaf: false };
@@ -38,8 +40,9 @@ export function standingOf(status: StatusReport | E2dError, quietMs: number): St
 }
 
 /**
- * Returns the next notice as variables of `sd_notify`; none while none is due. Every one keeps the
- * watchdog quiet, unless the node is deaf: systemd then restarts e2d, which finds its etcd again.
+ * Returns the `sd_notify` variables of the next notification, or none if it is not due. Each one
+ * resets the watchdog unless `isDeaf` is set. systemd then restarts e2d, which reattaches to its
+ * etcd.
  */
 export function nextNotice(
   told: Told,
@@ -53,7 +56,7 @@ export function nextNotice(
   return [...(isReadyNow ? ['READY=1'] : []), `STATUS=${words}`, ...(isDeaf ? [] : ['WATCHDOG=1'])];
 }
 
-/** `n3 silent for 4m` is no news a minute later. */
+/** Removes ages, so that `n3 silent for 4m` does not count as a change a minute later. */
 function withoutAges(words: string): string {
   return words.replaceAll(/\b(\d+(ms|[smhdy]))+\b/g, '');
 }

@@ -2,17 +2,17 @@ import { existsSync } from 'node:fs';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { runProgram } from '../../etcd/binaries/run-program.ts';
 
-/** A unit that takes longer to stop is ended by systemd itself well before. */
+/** systemd kills a unit that does not stop well before this timeout. */
 const timeoutMs = 180_000;
 
-/** Tells whether systemd runs this machine. */
+/** Checks whether this machine uses systemd. */
 export function hasSystemd(): boolean {
   return existsSync('/run/systemd/system');
 }
 
-/** Calls systemctl, and returns what it prints. Throws `E2D_ADOPT_SYSTEMD` with its own words. */
+/** Runs systemctl and returns its output. Throws `E2D_ADOPT_SYSTEMD` with systemctl's message. */
 export async function systemctl(args: readonly string[], signal: AbortSignal): Promise<string> {
-  // A session of its own: Ctrl-C reaches all programs of a terminal, and would end this halfway.
+  // Use a new session, because Ctrl-C reaches the whole terminal and would interrupt systemctl.
   const run = { args: ['--wait', 'systemctl', ...args], env: process.env, signal, timeoutMs };
   const said = await runProgram('setsid', run).catch((cause) => {
     signal.throwIfAborted();
@@ -25,7 +25,7 @@ export async function systemctl(args: readonly string[], signal: AbortSignal): P
   return said.trim();
 }
 
-/** Returns a property of a unit; empty where there is no such unit. */
+/** Returns a property of a unit, or an empty string if the unit does not exist. */
 export function propertyOf(unit: string, name: string, signal: AbortSignal): Promise<string> {
   return systemctl(['show', '--value', '--property', name, unit], signal);
 }

@@ -12,20 +12,20 @@ interface SystemdOptions {
   readonly env: NodeJS.ProcessEnv;
   readonly clock: Clock;
   readonly log: Log;
-  /** Adds to the commands in a text what leads to this node. */
+  /** Adds the flags that reach this node to the commands in a text. */
   readonly complete: (text: string) => string;
 }
 
-/** A start is over as soon as etcd serves; later on, news may take a moment. */
+/** Poll often during start-up, to report readiness promptly. Later updates can wait. */
 const lookEveryMs = { starting: 250, ready: 5_000 };
 const retryAfterMs = 10_000;
 const timeoutMs = 10_000;
-/** Where the unit has no watchdog: what is told has ages in it. */
+/** Without a watchdog, the status is still refreshed, because it contains ages. */
 const refreshEveryMs = 60_000;
 
 /**
- * Tells systemd how a node is, for a unit of `Type=notify`. That takes a datagram to a Unix socket,
- * which Node.js cannot send: `systemd-notify` does, a short process for each notice.
+ * Reports the node's state to systemd, for a `Type=notify` unit. Node.js cannot send datagrams to a
+ * Unix socket, so each notification runs `systemd-notify`.
  */
 export function tellSystemd(
   node: Pick<NodeControl, 'status' | 'quietMs'>,
@@ -46,7 +46,7 @@ export function tellSystemd(
         if (!signal.aborted) warn(`systemd is not told how this node is: ${textOf(problem)}`);
         return retryAfterMs;
       }
-      // A notice of a deaf node has kept no watchdog quiet.
+      // With `isDeaf`, the notification did not reset the watchdog.
       const atMs = now.isDeaf ? told.atMs : nowMs;
       told = { isReady: told.isReady || now.serves, words: now.words, atMs };
     }

@@ -7,7 +7,7 @@ type Effect = Entry['effects'][number];
 /** Timers that only pace retries and periodic work. Their length is not a decision. */
 const pacingTimer = /(Retry|Backoff|Cooldown|Pause|Doubt)$/;
 
-/** Fields that always hold text for people. */
+/** Fields that always hold human-readable text. */
 const messageFields = new Set(['sentence', 'message']);
 
 /** Fields that hold a message in some inputs, and a one-word code in others. */

@@ -6,25 +6,25 @@ import type { Entry } from '../entry.ts';
 import { type MemberChange, MemberChanges } from './member-changes.ts';
 import type { Instant } from './timeline.ts';
 
-/** What two managers do within this time of one another counts as the same. */
+/** The same action by both managers within this time counts as agreement. */
 const sameWithinMs = 5_000;
 
-/** e2d decides to go on with an etcd that it finds running, and has it at once. */
+/** When e2d finds etcd already running, it adopts it within this time of deciding to start. */
 const atOnceMs = 500;
 
-/** A new member needs longer than this to catch up, and to be given its vote. */
+/** A new member needs longer than this to catch up and be promoted. */
 const learnsForMs = 3_000;
 
-/** How the wish of a shadow ended. */
+/** The outcome of an action that e2d in observe mode would have taken. */
 export type WishEnd =
-  /** The other manager did so too, only later. */
+  /** The other manager did the same, but later. */
   | { readonly kind: 'late' }
-  /** It did nothing, and then there was no reason any more. */
+  /** The other manager did nothing, and the action became unnecessary. */
   | { readonly kind: 'lapsed'; readonly why: string }
-  /** It had done nothing when the logs end. */
+  /** The other manager had done nothing by the end of the logs. */
   | { readonly kind: 'open' };
 
-/** A difference between e2d and the manager that it ran beside. Times are wall time. */
+/** A difference between e2d and the manager that it observed. Times are wall time. */
 export type Disagreement =
   | {
       readonly kind: 'wish';
@@ -35,7 +35,7 @@ export type Disagreement =
       readonly end: WishEnd & { readonly atMs: number };
     }
   | {
-      /** Something that the other manager did, and e2d would not have done. */
+      /** An action of the other manager that e2d would not have taken. */
       readonly kind: 'deed';
       readonly atMs: number;
       /** The end of a sentence that begins with "the other manager". */
@@ -48,39 +48,39 @@ interface Standing extends Wish {
   readonly atMs: number;
   readonly because: string;
   readonly node: string;
-  /** Whether it has come true once an etcd runs on that node. */
+  /** True if the action counts as done once etcd runs on that node. */
   readonly isOfEtcd: boolean;
 }
 
 interface Wait {
   readonly sinceMs: number;
   readonly reason: string;
-  /** When data was seen here, be it that of an etcd that somebody started; absent for none. */
+  /** When data was first seen on the node, possibly from an etcd that another manager started. */
   readonly seenMs?: number;
-  /** When e2d had decided to go on; absent while it waits. */
+  /** When e2d decided to proceed. Absent while it is waiting. */
   readonly endedMs?: number;
 }
 
-/** The effects that are over as soon as anybody has started etcd. */
+/** Effects that count as done as soon as any manager has started etcd. */
 const ofEtcd = ['launchEtcd', 'addLearner', 'replaceMember'];
 
-/** Finds out, by the logs of shadows, where e2d and the other manager acted differently. */
+/** Uses logs from observe mode to find where e2d and the other manager differ. */
 export class Disagreements {
   readonly #found: Disagreement[] = [];
   readonly #members = new MemberChanges();
-  /** By its words: a wish that several nodes have, or have again, is one. */
+  /** Pending actions, keyed by description so that repeats and other nodes' copies count once. */
   readonly #standing = new Map<string, Standing>();
-  /** The words of the wish that an effect under way stands for. */
+  /** Maps each running effect to the description of its action. */
   readonly #underWay = new Map<string, string>();
-  /** Since when a node has decided to wait. */
+  /** The nodes that have decided to wait, and since when. */
   readonly #waits = new Map<string, Wait>();
-  /** The members that e2d wanted gone, and that went. */
+  /** The members that e2d would have removed and that were removed. */
   readonly #removedAsWished = new Set<MemberId>();
   #lastMs = 0;
-  /** The number of times that both did the same at about the same time. */
+  /** How often both managers did the same at about the same time. */
   alike = 0;
 
-  /** Takes in the next entry; `decision` is the one that stands after it, where that is known. */
+  /** Processes the next entry. `decision` is the decision after it, if known. */
   take({ run, entry, wallMs }: Instant, decision: Decision | null): void {
     this.#lastMs = Math.max(this.#lastMs, wallMs);
     const { node, label } = run;
@@ -89,7 +89,7 @@ export class Disagreements {
     }
     if (entry.event.type === 'xstate.done.actor.prepare') this.#prepared(node, entry, wallMs);
     this.#finish(label, entry, wallMs);
-    // What ends with the shadow itself is no wish, and changes none.
+    // Ignore effects that start or stop only because the observing e2d is shutting down.
     if (!entry.state.startsWith('active')) return;
     for (const effect of entry.effects) {
       if (effect.kind === 'stop') this.#leave(`${label} ${effect.id}`, wallMs);
@@ -105,7 +105,7 @@ export class Disagreements {
     this.#noteWait(node, entry, { decision, wallMs });
   }
 
-  /** Returns all that was found, in the order in which it began. */
+  /** Returns all disagreements, sorted by start time. */
   end(): readonly Disagreement[] {
     for (const { words } of [...this.#standing.values()]) {
       this.#close(words, { kind: 'open', atMs: this.#lastMs });
@@ -113,7 +113,7 @@ export class Disagreements {
     return this.#found.toSorted((a, b) => a.atMs - b.atMs);
   }
 
-  /** The end of an effect: the world is as it would have made it, or it has come to nothing. */
+  /** Handles a finished effect: either its result has come about, or it was abandoned. */
   #finish(label: string, { event }: Entry, atMs: number): void {
     const [, outcome, id = ''] = /^xstate\.(done|error)\.actor\.(.+)$/.exec(event.type) ?? [];
     const words = this.#underWay.get(`${label} ${id}`);
@@ -133,7 +133,7 @@ export class Disagreements {
     }
   }
 
-  /** The chart has gone on without the end of an effect. */
+  /** Handles an effect that the statechart cancelled before it finished. */
   #leave(effect: string, atMs: number): void {
     const words = this.#underWay.get(effect);
     this.#underWay.delete(effect);
@@ -154,7 +154,7 @@ export class Disagreements {
     }
   }
 
-  /** Another life of a shadow has begun, perhaps beside an etcd that was missed before. */
+  /** Handles a restart of the observing e2d, which may find an etcd that was not running before. */
   #prepared(node: string, { event }: Entry, atMs: number): void {
     const runs = (Object(event['output']).adoptedPid ?? null) !== null;
     if (!runs) return;
@@ -173,7 +173,7 @@ export class Disagreements {
       const words = `removed member ${name}, ${how}`;
       this.#found.push({ kind: 'deed', atMs, words, instead: 'no e2d here had a reason to yet' });
     } else if (!member.learner && (member.name === '' || unseenMs <= learnsForMs)) {
-      // One that has run for longer may have been a learner, between two looks.
+      // After a longer gap between checks, the member may have been a learner in between.
       const words = `added member ${name} with a vote at once`;
       const instead =
         'e2d has a new member catch up as a learner before it counts for quorum (S13)';
@@ -181,7 +181,7 @@ export class Disagreements {
     }
   }
 
-  /** A node that waits is heard of only where the other manager does not. */
+  /** Tracks a waiting node. That is a disagreement only if the other manager does not wait. */
   #noteWait(
     node: string,
     { state, event }: Entry,
@@ -191,7 +191,7 @@ export class Disagreements {
     if (state.startsWith('active.deciding')) {
       if (decision === null || decision.kind === 'act' || wait?.seenMs !== undefined) return;
       const isSeen = event.type === 'host.surveyed' && hasData(event);
-      // From then on e2d wonders about that data.
+      // From then on, e2d's reason for waiting concerns that data, so keep the earlier one.
       const next = { sinceMs: wait?.sinceMs ?? wallMs, reason: decision.reason };
       this.#waits.set(node, wait !== undefined && isSeen ? { ...wait, seenMs: wallMs } : next);
     } else if (state.includes('etcd.up')) {
@@ -201,7 +201,7 @@ export class Disagreements {
     }
   }
 
-  /** An etcd runs: had e2d still waited when it was started? */
+  /** Called once etcd runs. Records a disagreement if e2d was still waiting when it started. */
   #tellVainWait(node: string, atMs: number): void {
     const wait = this.#waits.get(node);
     this.#waits.delete(node);

@@ -2,7 +2,7 @@ import type { Entry } from '../entry.ts';
 
 type RecordedEvent = Entry['event'];
 
-/** An event in a word or two, for a line: `done launchEtcd`, `after restartBackoff`. */
+/** Returns a short name for an event, such as `done launchEtcd` or `after restartBackoff`. */
 export function eventName({ type }: RecordedEvent): string {
   const [, kind, rest = ''] =
     /^(?:xstate\.)?(init|done\.actor|error\.actor|timer)\.?(.*)$/.exec(type) ?? [];
@@ -20,7 +20,7 @@ export function eventName({ type }: RecordedEvent): string {
   }
 }
 
-/** An event as a sentence, with what it brings. */
+/** Describes an event and its payload in a sentence. */
 export function eventSentence(event: RecordedEvent): string {
   const words = sentences[event.type];
   if (words !== undefined) return words(event);

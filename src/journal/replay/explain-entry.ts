@@ -4,18 +4,18 @@ import type { Entry } from '../entry.ts';
 import type { Folded } from './run-fold.ts';
 import { sameJson } from './same-json.ts';
 
-/** The reasons for a node's state at one entry: everything that the log and the chart say of it. */
+/** Everything that the log and the statechart say about a node's state at one entry. */
 export interface Explanation {
   readonly seq: number;
   readonly atMs: number;
   readonly event: Entry['event'];
-  /** Null where the run begins. */
+  /** Null at the start of a run. */
   readonly before: string | null;
   readonly after: string;
-  /** Sequence number of the entry at which the state became what it is. */
+  /** The sequence number of the entry that entered the current state. */
   readonly stateSinceSeq: number;
   readonly decision: Decision | null;
-  /** Sequence number of the entry at which this was decided, as far back as the log reaches. */
+  /** The sequence number of the entry that made the decision, as far back as the log reaches. */
   readonly decidedAtSeq: number;
   readonly effects: Entry['effects'];
   readonly changed: readonly ContextChange[];
@@ -23,7 +23,7 @@ export interface Explanation {
 
 /** A change of one value in the chart's context, as short JSON. */
 export interface ContextChange {
-  /** `pid`, or `identity.memberId` where something inside changed. */
+  /** A path such as `pid`, or `identity.memberId` for a nested change. */
   readonly name: string;
   readonly before: string;
   readonly after: string;
@@ -43,7 +43,7 @@ export class Explainer {
     }
   }
 
-  /** Explains the entry that was noted last. */
+  /** Explains the last entry passed to `note`. */
   explain({ entry, before, snapshot }: Folded): Explanation {
     return {
       seq: entry.seq,

@@ -2,13 +2,13 @@ import type { AnyEventObject } from 'xstate';
 import type { Member, MemberId, MembersObservation } from '../../../machines/facts.ts';
 import { memberName } from '../../../machines/quorum.ts';
 
-/** A change of the member list that a node saw. */
+/** A change to the member list that a node observed. */
 export interface MemberChange {
   readonly kind: 'added' | 'removed';
   readonly member: Member;
-  /** Whether it had answered when it was last asked. */
+  /** Whether the member answered its last probe. */
   readonly hadAnswered: boolean;
-  /** The time since that node had looked before. */
+  /** The time since that node's previous observation. */
   readonly unseenMs: number;
 }
 
@@ -18,8 +18,8 @@ interface Look {
 }
 
 /**
- * Finds the changes of the member list in the events of several nodes, each once: etcd never gives
- * the id of a member to another one. What changed while no node looked is not found.
+ * Finds member list changes in the events of several nodes. Each is reported once, because etcd
+ * never reuses a member id. Changes made while no node was observing are missed.
  */
 export class MemberChanges {
   readonly #names = new Map<MemberId, string>();
@@ -28,7 +28,7 @@ export class MemberChanges {
 
   readonly nameOf = (id: MemberId): string => this.#names.get(id) ?? id;
 
-  /** Returns what a node has come to know by an event. */
+  /** Returns the changes that a node learned from an event. */
   take(node: string, event: AnyEventObject, atMs: number): readonly MemberChange[] {
     if (event.type !== 'members.observed') return [];
     const observation = event['observation'] as MembersObservation;

@@ -15,8 +15,8 @@ export function outcomeOf({ snapshot, effects }: Pick<Step, 'snapshot' | 'effect
 }
 
 /**
- * Tells whether two outcomes have the same state, decision and effects. Texts, time-outs and the
- * settings that an effect is given do not count: they differ with the configuration.
+ * Checks whether two outcomes have the same state, decision and effects. Messages, timeouts and the
+ * settings passed to an effect are ignored, because they vary with the configuration.
  */
 export function areAlike(a: Outcome, b: Outcome): boolean {
   if (a.state !== b.state || a.effects.length !== b.effects.length) return false;

@@ -14,8 +14,8 @@ export interface OtherOutcome {
 }
 
 /**
- * Tells for each recorded removal whether another cap on removals (S14) would have changed its
- * outcome. The effect enforces the cap, not the chart. Only the removals of this run are counted.
+ * Checks whether a different removal limit (S14) would have changed a recorded removal. The effect
+ * enforces that limit, not the statechart. Only this run's removals are counted.
  */
 export class RemovalCap {
   #doneAtMs: readonly number[] = [];

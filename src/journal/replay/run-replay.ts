@@ -142,7 +142,7 @@ export class RunReplay {
     return null;
   }
 
-  /** Keeps an earlier finding about the same entry, because a differing effect says more. */
+  /** Keeps an earlier finding about the same entry, because a differing effect is more useful. */
   #fail({ seq, atMs, state: expectedState }: Entry, problem: string): null {
     const unknown = { actualState: null, differs: [], effect: null };
     this.#divergence = { seq, atMs, expectedState, ...unknown, ...this.#divergence, problem };

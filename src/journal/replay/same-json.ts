@@ -1,4 +1,4 @@
-/** Tells whether two values are the same once written as JSON, whatever the order of their keys. */
+/** Checks whether two values are equal as JSON, ignoring key order. */
 export function sameJson(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (!isObject(a) || !isObject(b)) return plain(a) === plain(b);

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { NodeSettings } from '../../../machines/node/settings.ts';
 
-/** The settings that the chart cannot do without. Others that a log has are not checked. */
+/** The settings that the statechart requires. Other settings in a log are not checked. */
 const settingsSchema = z.looseObject({
   peerUrl: z.string(),
   clientUrl: z.string(),

@@ -1,6 +1,6 @@
 import { leavesOf } from '../../../machines/state-path.ts';
 
-/** The ids of all active states, parents included, as pictures know them: `node.active.running`. */
+/** Returns the ids of all active states and their parents, such as `node.active.running`. */
 export function activeStates(chart: string, path: string): ReadonlySet<string> {
   const ids = new Set([chart]);
   for (const leaf of leavesOf(path)) {
@@ -13,16 +13,13 @@ export function activeStates(chart: string, path: string): ReadonlySet<string> {
 }
 
 export interface StateChange {
-  /** The states that were left; empty where a run begins. */
+  /** The states that were exited. Empty at the start of a run. */
   readonly from: string;
-  /** The states that were entered; empty where the state stayed. */
+  /** The states that were entered. Empty if the state did not change. */
   readonly to: string;
 }
 
-/**
- * Returns the states that were left and entered, without the parents that all of them have and the
- * regions that stayed.
- */
+/** Returns the exited and entered states, without common parents and unchanged regions. */
 export function changeOf(before: string | null, after: string): StateChange {
   const old = before === null ? [] : leavesOf(before);
   const now = leavesOf(after);
@@ -47,7 +44,7 @@ function joined(leaves: readonly string[], above: string): string {
   return shared === '' ? inner : `${shared}(${inner})`;
 }
 
-/** `active.running.`: the parents that all of these have, with the dot behind them. */
+/** Returns the common parent path with a trailing dot, such as `active.running.`. */
 function sharedParents(leaves: readonly string[]): string {
   const [first = '', ...others] = leaves;
   const parents = first.split('.').slice(0, -1);

@@ -1,18 +1,18 @@
 import type { Entry, Header } from '../entry.ts';
 
-/** A run of e2d as it is read: its entries in order, and a header where a segment begins. */
+/** One run of e2d: its entries in order, with a header at the start of each segment. */
 export interface RunLog {
   lines(): AsyncIterable<Header | Entry>;
 }
 
-/** A run with its name on the time line. */
+/** A run with its name on the timeline. */
 export interface NamedRun {
-  /** The node's name, with a number (`a#2`) where the logs hold several runs of that node. */
+  /** The node's name, with a number (`a#2`) if the logs hold several runs of that node. */
   readonly label: string;
   readonly node: string;
 }
 
-/** One entry, at its place on the time line. */
+/** One entry and its position on the timeline. */
 export interface Instant {
   readonly run: NamedRun;
   readonly header: Header;
@@ -22,23 +22,20 @@ export interface Instant {
 }
 
 export interface Timeline {
-  /** In the order in which they begin. */
+  /** Sorted by start time. */
   readonly runs: readonly NamedRun[];
-  /** Wall time of the first entry of all; null when there is none. */
+  /** The wall time of the earliest entry, or null if there is none. */
   readonly beginsAtMs: number | null;
-  /** Can be walked once. */
+  /** Can be iterated only once. */
   readonly instants: AsyncIterable<Instant>;
 }
 
-/**
- * The number of a run's entries that are searched for the node's name. The second one usually has
- * it.
- */
+/** How many entries are searched for the node's name. The second one usually has it. */
 const nameWithin = 20;
 
 /**
- * Merges runs into one time line by wall time. Within a run the order is the recorded one; across
- * machines it is as good as their clocks.
+ * Merges runs into one timeline by wall time. Each run keeps its recorded order. The order across
+ * machines is only as accurate as their clocks.
  */
 export async function mergeRuns(logs: readonly RunLog[]): Promise<Timeline> {
   const cursors = await Promise.all(logs.map((log) => RunCursor.open(log)));
@@ -101,7 +98,6 @@ class RunCursor {
     return this.#named;
   }
 
-  /** Moves on to the next entry. */
   async advance(): Promise<void> {
     this.head = this.#ahead.shift() ?? (await this.#pull());
   }
@@ -138,9 +134,7 @@ async function* instantsOf(log: RunLog): AsyncGenerator<Unnamed> {
   }
 }
 
-/**
- * Returns the node's name, by this entry and the header of its segment; null when neither has it.
- */
+/** Returns the node's name from this entry or its segment's header, or null if neither has it. */
 function nameIn({ header, entry }: Unnamed): string | null {
   const { node, checkpoint } = header;
   if (node !== null) return node;

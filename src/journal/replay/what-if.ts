@@ -8,22 +8,19 @@ import { RemovalCap } from './removal-cap.ts';
 import { type Folded, restoreCheckpoint } from './run-fold.ts';
 import { isSettings } from './settings-shape.ts';
 
-/** The first moment at which a node would have done something else. */
+/** The first point at which a node would have acted differently. */
 export interface OutcomeDifference {
   /** The number of the entry at which the difference shows. */
   readonly seq: number;
   readonly atMs: number;
   readonly event: Entry['event'];
-  /**
-   * The timer or removal that would have come out differently, as a part of a sentence; null when
-   * there is none.
-   */
+  /** A clause about the timer or removal that would have differed, or null if there is none. */
   readonly because: string | null;
   readonly recorded: Outcome;
   readonly instead: Outcome;
 }
 
-/** A timer with another length than the recorded one of the same id. */
+/** A timer whose duration differs from the recorded timer with the same id. */
 interface OwnTimer {
   readonly dueMs: number;
   readonly event: Entry['event'];
@@ -31,16 +28,16 @@ interface OwnTimer {
 }
 
 /**
- * Replays a run's inputs under other settings, beside the replay with the recorded ones, up to the
- * first difference in outcome. All nodes share the cluster size: wherever an input has the old one,
- * the new one takes its place. Timers of another length fire by the log's clock.
+ * Replays a run's inputs with different settings, alongside the normal replay, until the outcomes
+ * first differ. All nodes share the cluster size, so a new size replaces the old one in every
+ * input. Timers with a changed duration fire according to the log's timestamps.
  */
 export class WhatIf {
   readonly #change: (settings: NodeSettings) => NodeSettings;
   readonly #timers = new Map<string, OwnTimer>();
   readonly #cap = new RemovalCap();
   #header: Header | null = null;
-  /** The number of the entry that was taken in last. */
+  /** The number of the last entry processed. */
   #seq = 0;
   #settings: NodeSettings | null = null;
   #changed: NodeSettings | null = null;
@@ -50,10 +47,7 @@ export class WhatIf {
     this.#change = change;
   }
 
-  /**
-   * Takes the next replayed entry in. Returns the difference that the other settings make there;
-   * null when they make none.
-   */
+  /** Processes the next replayed entry. Returns the difference that the settings make, or null. */
   take(header: Header, folded: Folded): OutcomeDifference | null {
     if (header !== this.#header) this.#begin(header);
     this.#seq = folded.entry.seq;
@@ -101,7 +95,7 @@ export class WhatIf {
     const before = this.#snapshot;
     const timer = timerNameOf(entry.event.type);
     if (before !== null && timer !== null && this.#timers.has(timer)) {
-      // It fires by the log's clock, and has its own turn.
+      // This timer has a changed duration, so `#fireTimers` fires it instead.
       const stays = outcomeOf({ snapshot: before, effects: [] });
       return differing(stays, `the delay ${timer} would have run out at another time`);
     }
