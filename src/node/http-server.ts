@@ -20,40 +20,39 @@ import { metricsText, metricsWhileWaiting } from './reports/metrics-text.ts';
 import type { Standing } from './stands-now.ts';
 
 export interface HttpServer {
-  /** The address that it listens at, as `host:port`. */
+  /** The listen address, as `host:port`. */
   readonly address: string;
   close(): Promise<void>;
 }
 
-/** The node that is asked. */
+/** What the HTTP server needs from the node. */
 export interface HttpNode {
-  /** Gives an error while the node cannot run yet. */
+  /** Returns an error while the node cannot run yet. */
   readonly status: () => StatusReport | E2dError;
-  /** Asks the own etcd anew. */
+  /** Checks the condition with a fresh call to the local etcd. */
   readonly standsNow: (standing: Standing) => Promise<boolean>;
-  /** Gives null while it keeps no snapshots, or cannot run yet; absent likewise. */
+  /** Absent, or returns null, if the node has no backup store or cannot run yet. */
   readonly backups?: () => BackupParts | null;
 }
 
 interface Answer {
-  /** Answered with 200, or else with 503. */
+  /** True for status 200, and false for 503. */
   readonly isYes: boolean;
   readonly text: string;
 }
 
 interface Question {
   readonly answer: (report: StatusReport) => Answer;
-  /** What our own etcd has to confirm before a load balancer is told yes (S24). */
+  /** What the local etcd must confirm before a load balancer gets a 200 (S24). */
   readonly confirmed?: Standing;
-  /** What that must confirm in its place until it has done so once. */
+  /** What etcd must confirm instead, until it has done so once. */
   readonly atFirst?: Standing;
 }
 
 /**
- * The questions of load balancers, Kubernetes and Prometheus. `/livez` says no only by not
- * answering at all: a restart of e2d mends neither a lost quorum nor a full disk.
- *
- * A map, since strangers name the paths: an object would also answer to `constructor`.
+ * The routes for load balancers, Kubernetes and Prometheus. `/livez` fails only by not answering,
+ * because restarting e2d fixes neither a lost quorum nor a full disk. This is a Map because clients
+ * choose the path, and a plain object would also match `constructor`.
  */
 const questions: ReadonlyMap<string, Question> = new Map<string, Question>([
   ['/metrics', { answer: (report) => ({ isYes: true, text: metricsText(report) }) }],
@@ -76,7 +75,7 @@ const questions: ReadonlyMap<string, Question> = new Map<string, Question>([
     '/leader',
     {
       answer: (report) => ({
-        // Our own etcd says at once who leads; the others are asked only now and then.
+        // The local etcd reports a new leader immediately. The other members are polled less often.
         isYes: isServingVoter(report) && report.leader === report.node.name,
         text: `${report.leader === null ? 'no leader is known' : `${report.leader} leads`}\n`,
       }),
@@ -91,47 +90,48 @@ const questions: ReadonlyMap<string, Question> = new Map<string, Question>([
         text: `etcd is ${report.etcd.state}\n`,
       }),
       confirmed: 'answers',
-      // One that never found its peers serves all the same: an update must not go on past it.
+      // A member that never reached its peers still answers, but a rolling update must stop at it.
       atFirst: 'has quorum',
     },
   ],
 ]);
 
-/** Answers while the node waits for what it needs to run, which a restart would not bring. */
+/** Answers while the node waits for its prerequisites, which a restart would not provide. */
 function answerEarly(path: string, wait: E2dError): Answer {
   if (path === '/metrics') return { isYes: true, text: metricsWhileWaiting() };
   return { isYes: path === '/livez', text: `${textWithRemedy(wait)}\n` };
 }
 
 /**
- * Tells whether our member votes and answers: what was known before it died does not count. A
- * learner refuses most requests of clients.
+ * Returns true if the local member is a voter and is healthy now, whatever the last member list
+ * says. A learner refuses most client requests.
  */
 function isServingVoter({ etcd, members }: StatusReport): boolean {
   if (etcd.state !== 'healthy') return false;
   return members.some(({ id, learner }) => !learner && id === etcd.memberId);
 }
 
-/** How the server shows itself over TLS; whoever asks needs no certificate. */
+/** The server's TLS settings. Clients need no certificate. */
 export interface HttpTls {
   readonly files: RemoteControlFiles;
   readonly onTrouble: (sentence: string) => void;
-  /** The pause between two checks for changed files. */
+  /** The interval between checks for changed files. */
   readonly lookEveryMs?: number;
 }
 
 const limits = { requestBytes: 8 * 1024, idleMs: 5_000, wholeMs: 10_000 };
-/** Anybody may ask: whoever does not take its answer loses its place to the next one. */
+/** Anyone may connect, so a client that does not read its response loses its slot to the next. */
 const shares = { connections: 64, each: 32 };
-/** Metrics are long, and nobody needs new ones more often. */
+/** How long the metrics are cached. They are large, and no scraper needs them more often. */
 const metricsForMs = 1_000;
 
 /**
- * Serves the node's health and metrics: whoever can connect may read names and addresses, and
- * change nothing. Operators are served backups, too. Throws `E2D_HTTP_ADDR` and `E2D_TLS_FILE`.
+ * Serves the node's health and metrics. Anyone who can connect may read names and addresses, but
+ * cannot change anything. Operators can also access backups. Throws `E2D_HTTP_ADDR` and
+ * `E2D_TLS_FILE`.
  *
- * The first line of a request says all that matters here, and each has a connection of its own. The
- * HTTP server of Node.js would parse all that somebody sends, which kept e2d from its etcd.
+ * Only the request line is read, with one request per connection. The HTTP server of Node.js parses
+ * everything that a client sends, which kept e2d from supervising etcd.
  */
 export async function serveHttp(
   { host, port }: Endpoint,
@@ -167,14 +167,14 @@ export async function serveHttp(
   };
 }
 
-/** Returns what answers the first line of a request, such as `GET /livez HTTP/1.1`. */
+/** Returns a function that answers a request line, such as `GET /livez HTTP/1.1`. */
 function answerer({ status, standsNow }: HttpNode): (line: string) => Promise<string> {
   let metrics = { isYes: true, text: '', untilMs: 0 };
   const answerTo = (path: string, { answer }: Question): Answer => {
     const found = status();
     return found instanceof E2dError ? answerEarly(path, found) : answer(found);
   };
-  /** The etcd that has confirmed what it must at first. */
+  /** The pid of the etcd that has passed the `atFirst` check. */
   let admittedPid: number | null = null;
   const isConfirmed = async ({ confirmed, atFirst }: Question): Promise<boolean> => {
     const found = status();
@@ -210,7 +210,7 @@ function answerer({ status, standsNow }: HttpNode): (line: string) => Promise<st
 
 async function secureServer({ files }: HttpTls): Promise<SecureServer> {
   const read = await readRemoteFiles(files);
-  // Whoever shows a certificate may ask for more; nobody has to.
+  // A client certificate is optional, and gives access to more routes.
   const optional = { requestCert: true, rejectUnauthorized: false };
   return createSecureServer({ ...context, ...read, ...optional, handshakeTimeout: limits.idleMs });
 }
@@ -222,7 +222,7 @@ function listen(server: Server, { host, port }: Endpoint): Promise<void> {
       fail(new E2dError(sentence, { code: 'E2D_HTTP_ADDR', cause }));
     });
     server.listen(port, host, () => {
-      // A connection that cannot be taken up, as without a free file, is that client's to tell.
+      // A failed accept, such as from the open file limit, is left for that client to report.
       server.on('error', () => undefined);
       done();
     });

@@ -2,12 +2,12 @@ import { STATUS_CODES } from 'node:http';
 
 interface Written {
   readonly type?: string;
-  /** The length of a body that follows, where that is not the text. */
+  /** The length of a body that is sent separately from `text`. */
   readonly sizeBytes?: number;
   readonly isHead?: boolean;
 }
 
-/** Returns an answer as HTTP has it. */
+/** Formats an HTTP response. */
 export function written(
   status: number,
   text: string,

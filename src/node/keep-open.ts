@@ -9,15 +9,12 @@ interface Server {
 
 const tryEveryMs = 5_000;
 
-/**
- * Faults that pass: another program has the address, or the machine does not have it yet; or the
- * disk takes no writes.
- */
+/** Temporary errors: the address is in use or not yet assigned, or the disk is not writable. */
 const passing = ['E2D_CONTROL_ADDR', 'E2D_HTTP_ADDR', 'E2D_DISK'];
 
 /**
- * Opens a server, or goes on trying where its place is not to be had: etcd does not wait for it.
- * Rejects with what time does not mend.
+ * Opens a server, and keeps retrying in the background after a temporary error, so that etcd does
+ * not have to wait. Rejects on a permanent error.
  */
 export async function keepOpen(
   open: () => Promise<Server | null>,
@@ -41,7 +38,7 @@ export async function keepOpen(
   };
   if (await attempt()) return { close: async () => server?.close() };
   const look = async () => {
-    // What time does not mend was mended at the first attempt, and may have been broken since.
+    // The first attempt had no permanent error, but something may have broken since.
     const isOpen = await attempt().catch((problem: unknown) => {
       log.warn(textOf(problem));
       return false;

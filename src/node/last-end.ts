@@ -6,10 +6,10 @@ import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
 
-/** Why the last e2d of a state dir ended, by its own word. */
+/** Why the last e2d of a state dir exited, as it recorded itself. */
 export interface LastEnd {
   readonly at: Date;
-  /** The error that it ended with; null where it was told to stop. */
+  /** The error that it exited with, or null for a requested stop. */
   readonly problem: { readonly sentence: string; readonly remedy: string | null } | null;
 }
 
@@ -17,7 +17,7 @@ function pathIn(stateDir: string): string {
   return join(stateDir, 'last-end.json');
 }
 
-/** Leaves word for whoever asks later. `thrown` is null where e2d was told to stop. */
+/** Records why e2d exits. `thrown` is null for a requested stop. */
 export async function writeLastEnd(stateDir: string, thrown: unknown, at: Date): Promise<void> {
   const error = explainDiskTrouble(thrown, stateDir);
   const remedy = error instanceof E2dError ? (error.remedy ?? codes[error.code]?.remedy) : null;
@@ -25,12 +25,12 @@ export async function writeLastEnd(stateDir: string, thrown: unknown, at: Date):
   await writeFileAtomically(pathIn(stateDir), `${JSON.stringify({ at, problem })}\n`);
 }
 
-/** Takes the word back: an e2d that is killed leaves none, and that of an earlier one is wrong. */
+/** Removes the record. A killed e2d writes none, so an earlier one would be misleading. */
 export async function clearLastEnd(stateDir: string): Promise<void> {
   await rm(pathIn(stateDir), { force: true });
 }
 
-/** Returns null where there is no word that can be read. */
+/** Returns null if there is no readable record. */
 export async function readLastEnd(stateDir: string): Promise<LastEnd | null> {
   try {
     const { at, problem } = JSON.parse(await readSmallFile(pathIn(stateDir)));

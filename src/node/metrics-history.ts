@@ -16,7 +16,9 @@ interface Sample extends EtcdMetrics {
   readonly atMs: number;
 }
 
-/** The recent metrics of one member. etcd's counters only tell the present by their differences. */
+/**
+ * The recent metrics of one member. The counters are cumulative, so only their differences matter.
+ */
 export class MetricsHistory {
   #samples: readonly Sample[] = [];
 

@@ -49,7 +49,7 @@ export class MetricsWatch {
     this.stop = startLooking(tick, { clock: parts.clock, firstAfterMs: pollEveryMs.troubled }).stop;
   }
 
-  /** Takes each step of the statechart. Any sign of trouble brings the next poll forward. */
+  /** Receives each step of the statechart. Any sign of trouble brings the next poll forward. */
   note(context: NodeContext): void {
     const before = this.#context;
     this.#context = context;

@@ -4,15 +4,13 @@ import { parseStoreUrl } from '../backup/store/store-url.ts';
 import { e2dVersion } from '../config/e2d-version.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 
-/** The time for which a learner must be close to its leader before it votes (S13). */
+/** How long a learner must stay close to the leader before it is promoted (S13). */
 const learnerSteadyMs = 100;
 const observationGapMs = 5_000;
 const muteGraceMs = 400;
 export const stopGraceMs = 10_000;
 
-/**
- * Returns the input of the chart: the operator's settings, and what is drawn anew at every start.
- */
+/** Returns the chart's input: the operator's settings, and values that are chosen at each start. */
 export function settingsOf(
   config: NodeConfig,
   drawn: Pick<NodeSettings, 'nonce' | 'jitter' | 'machine' | 'zone'>,

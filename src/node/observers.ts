@@ -10,7 +10,6 @@ import { observeLoop } from '../runtime/observe-loop.ts';
 import type { NodeSight } from '../runtime/resources.ts';
 import { claimOnReturn } from '../shutdown/claim-on-return.ts';
 
-/** Collects the observers of all subjects. */
 export function createObservers(resources: NodeSight): Observers {
   return {
     observeLoop: () => observeLoop(resources),

@@ -22,13 +22,13 @@ import type { FoundEtcd, Host } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
 /**
- * Reads the state of this machine. When that fails, all is released again, and it may be retried.
+ * Reads the state of this machine. On failure, it releases everything, so that it can be retried.
  */
 export async function prepareNode(
   resources: NodeResources,
   signal: AbortSignal,
 ): Promise<Prepared> {
-  // An installation of etcd may take minutes, and the chart sees to nothing else meanwhile.
+  // Installing etcd may take minutes, and the chart does nothing else in that time.
   const following = resources.gossipKeys?.follow();
   try {
     return await readMachine(resources, signal);
@@ -55,13 +55,13 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
   resources.etcd = await host.adoptEtcd(identity.name);
   const adoptedPid = resources.etcd?.pid ?? null;
   resources.hasYetToCompare = resources.etcd?.isUncompared === true;
-  // Peers may be met while etcd is looked for; nothing is announced before all is known.
+  // Gossip can start while etcd is being located. Nothing is announced until everything is known.
   const meeting = meetPeers(resources, identity);
   const [found] = await Promise.allSettled([findProgram(host, adoptedPid, signal), meeting]);
   await meeting;
   if (found.status === 'rejected') throw found.reason;
   signal.throwIfAborted();
-  // What it left behind is moved aside by the next launch.
+  // The next launch moves the leftovers of the abandoned start aside.
   if (survey.abandonedStart && adoptedPid === null) identity = beforeLaunch(identity);
   if (survey.data.kind !== 'unknown') {
     identity = withoutOldOrder(await tidy(host, identity), survey.data);
@@ -71,7 +71,7 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
   const isMoved = identity.movedFrom !== undefined && adoptedPid === null && !identity.mayBeCopy;
   if (isMoved && !(await host.hasLastEtcdEnded())) identity = { ...identity, mayBeCopy: true };
   if (identity !== remembered) await host.writeIdentity(identity);
-  // Looked at last of all: etcd may have taken minutes to install, and a disk come meanwhile.
+  // Check the data last: installing etcd may take minutes, and a disk may be mounted meanwhile.
   const { data, occupied } = await host.surveyData();
   const { outdatedFlags, startedWith, fallback } = resources.etcd ?? {};
   const tlsListing = await host.readListing();
@@ -95,12 +95,14 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
   };
 }
 
-/** An installation may take minutes, and the others must not miss a node whose etcd serves. */
+/**
+ * An installation may take minutes, and peers must not consider a node with a serving etcd missing.
+ */
 const programPatienceMs = 60_000;
 
 /**
- * Finds the program of etcd. One that runs already is looked after without it (S16): the program is
- * looked for again before the next launch.
+ * Finds the etcd binary. An etcd that already runs is supervised even without it (S16), and the
+ * search is repeated before the next launch.
  */
 async function findProgram(
   host: Host,
@@ -113,8 +115,8 @@ async function findProgram(
 }
 
 /**
- * S4: a restore that was cut short goes on from what is on the disk. While that cannot be seen,
- * nobody knows whether the old data or the restored one is in place.
+ * S4: an interrupted restore continues from what is on disk. While the disk is unreadable, it is
+ * unknown whether the old or the restored data is in place.
  */
 function refuseHiddenRestore(remembered: Identity | null, data: OwnData): void {
   if (data.kind !== 'unknown' || remembered?.plan?.plan.snapshot === undefined) return;
@@ -123,7 +125,9 @@ function refuseHiddenRestore(remembered: Identity | null, data: OwnData): void {
   throw new E2dError(sentence, { code: 'E2D_DISK', remedy });
 }
 
-/** Clears what earlier restores and moves left in the data dir, but for a restore under way. */
+/**
+ * Removes what earlier restores and moves left in the data dir, except for a restore in progress.
+ */
 async function tidy(host: Host, identity: Identity): Promise<Identity> {
   const restoring = identity.plan?.plan.snapshot === undefined ? null : identity.plan.plan;
   const isStaged = restoring !== null && (await host.hasStaged(restoring));
@@ -133,8 +137,8 @@ async function tidy(host: Host, identity: Identity): Promise<Identity> {
 }
 
 /**
- * Completes the way back from a restore that too few nodes had followed, where it was cut short
- * before the identity was written: what lies there would be taken for the restored data.
+ * Finishes undoing a restore that too few nodes joined, if the undo was interrupted before the
+ * identity was written. The data there would otherwise be mistaken for the restored data.
  */
 async function wayBackDone(host: Host, identity: Identity): Promise<Identity> {
   if (!hasDeparted(identity)) return identity;
@@ -142,7 +146,7 @@ async function wayBackDone(host: Host, identity: Identity): Promise<Identity> {
   return owner === null ? identity : backInLineage(identity, owner);
 }
 
-/** A cluster of one has no peers, and does without gossip. */
+/** A single-node cluster has no peers and needs no gossip. */
 async function meetPeers(resources: NodeResources, identity: Identity): Promise<void> {
   if (resources.config.requiredSize === 1 && seatsOf(identity) === 1) return;
   const { host, unheard } = resources;
@@ -150,7 +154,9 @@ async function meetPeers(resources: NodeResources, identity: Identity): Promise<
   resources.gossip = await resources.meetPeers(identity);
 }
 
-/** Returns who this node is. Throws where it is started as another than the others know. */
+/**
+ * Returns this node's identity. Throws if its flags contradict the identity that its peers know.
+ */
 function identify(
   { config, host }: NodeResources,
   remembered: Identity | null,

@@ -11,20 +11,20 @@ import type { Log } from '../log/create-log.ts';
 import type { GossipKeys } from '../peers/gossip-keys.ts';
 import { ownChartHash } from './chart-hash.ts';
 
-/** Opens the keys of gossip; null where it is not encrypted. */
+/** Loads the gossip keys. Null if gossip is not encrypted. */
 export async function openGossipKeys(config: NodeConfig, log: Log): Promise<GossipKeys | null> {
   if (config.gossipKeyFile === null && config.caKeyFile === null) return null;
   const { GossipKeys } = await import('../peers/gossip-keys.ts');
   return GossipKeys.open(config, { scheduler: asyncScheduler, log });
 }
 
-/** Acts as soon as `signal` is aborted, unless `until` is before. */
+/** Calls `act` as soon as `signal` is aborted, unless `until` is aborted first. */
 export function whenAborted(signal: AbortSignal, act: () => void, until?: AbortSignal): void {
   if (signal.aborted) act();
   else signal.addEventListener('abort', act, { once: true, ...(until && { signal: until }) });
 }
 
-/** Returns what is drawn anew at every start. */
+/** Returns the random values that are chosen at each start. */
 export function drawn() {
   return {
     nonce: randomBytes(8).toString('hex'),
@@ -32,10 +32,10 @@ export function drawn() {
   };
 }
 
-/** Somebody reads the log of an e2d that only observes as a whole, after weeks. */
+/** An observing e2d keeps a larger event log, because an operator reviews all of it weeks later. */
 const observerLogBytes = 256 * 1024 * 1024;
 
-/** The event log: every step is in it before any of its effects begins. */
+/** Opens the event log. Every step is recorded before any of its effects starts. */
 export function recordingOf(config: NodeConfig, settings: NodeSettings, log: Log): Journal {
   return openJournal({
     folder: recordingsOf(config.stateDir),

@@ -48,7 +48,7 @@ import { statusReport } from './reports/status.ts';
 import { drawn, openGossipKeys, recordingOf, recordingWarnings, whenAborted } from './run-parts.ts';
 import { standsNow } from './stands-now.ts';
 
-/** The signals that end the process: first in order, then at once. */
+/** The signals that stop the process: first cleanly, then immediately. */
 export interface StopSignals {
   readonly orderly: AbortSignal;
   readonly hurry: AbortSignal;
@@ -56,13 +56,13 @@ export interface StopSignals {
 
 export interface RunParts extends Pick<Waiting, 'reload'> {
   readonly stop: StopSignals;
-  /** May have answered already, while the configuration was waited for. */
+  /** It may already have served requests while the node waited for its configuration. */
   readonly control: NodeControl;
 }
 
 /**
- * Runs a node until it is told to stop (resolves to 0) or cannot go on (throws an `E2dError`). It
- * gives back all that it took: lock, sockets, timers; etcd only as `--on-exit` says.
+ * Runs a node until it is asked to stop (resolves to 0) or cannot continue (throws an `E2dError`).
+ * It releases its lock, sockets and timers. What happens to etcd depends on `--on-exit`.
  */
 export async function runNode(
   first: NodeConfig,
@@ -101,15 +101,15 @@ export async function runNode(
   }
 }
 
-/** Takes the state dir, and checks what the node is to run with. */
+/** Locks the state dir, and checks the node's prerequisites. */
 async function prepare(
   config: NodeConfig,
   { log, control }: Pick<LifeParts, 'log' | 'control'>,
 ): Promise<void> {
-  // First the outer one of the two: a remedy for the inner one alone would lead to the next error.
+  // Check the outer directory first. Fixing only the inner one would lead to another error.
   await ensureDataDir(config.dataDir);
   await control.takeStateDir(config.stateDir);
-  // First of all: the rest may need the room.
+  // Clean up first, because the later steps may need the disk space.
   await clearProvingFolder(config.stateDir).catch((problem: unknown) =>
     log.warn({ rule: 'S19' }, `What is left of a proof stays for now: ${textOf(problem)}`),
   );
@@ -252,16 +252,14 @@ function openHost(config: NodeConfig, parts: RealHostParts, owned: Owned): RealH
   return host;
 }
 
-/**
- * Returns the present revision, raft term and raft index of the cluster, after a linearizable read.
- */
+/** Returns the cluster's current revision, raft term and raft index, after a linearizable read. */
 async function logPositionNow(own: EtcdEndpoint): Promise<LogPosition> {
   await own.get(clusterRecordKey);
   const { revision, raftTerm, raftAppliedIndex: raftIndex } = await own.status();
   return { revision, raftTerm, raftIndex };
 }
 
-/** Returns the present warnings of a part of the node; none where the node does without it. */
+/** Returns the current warnings of a component, or none if the node does not have it. */
 function warned(part: WarningSource): readonly string[] {
   return part?.warnings() ?? [];
 }
@@ -287,7 +285,7 @@ function overHttp(asked: Asked): Pick<HttpNode, 'standsNow' | 'backups'> {
   return { standsNow: (standing) => standsNow(own, standing), backups: () => backupsOf(asked) };
 }
 
-/** Returns null where no store is configured, and where operators are of another authority. */
+/** Returns null if there is no backup store, or if operator certificates use a different CA. */
 function backupsOf({ config, driver, host, resources, log }: Asked): BackupParts | null {
   const { remoteControl, tls } = config;
   const { snapshots } = host;
@@ -324,14 +322,14 @@ function restoreMethods(
 }
 
 /**
- * Returns the reason why an order would be refused now, or null. A command asks for it before it
- * has a person confirm the order.
+ * Returns why a restore request would be refused now, or null. The CLI checks this before it asks
+ * the operator for confirmation.
  */
 function obstacleTo(driver: Driver, order: RestoreOrder | undefined): string | null {
   return order === undefined ? 'no order is given' : refuseOrder(driver.snapshot.context, order);
 }
 
-/** Passes an operator's order to the chart, or throws `E2D_RESTORE_REFUSED` with the reason. */
+/** Passes an operator's request to the chart, or throws `E2D_RESTORE_REFUSED` with the reason. */
 function takeOrder(driver: Driver, order: RestoreOrder | undefined): { readonly accepted: true } {
   const obstacle = obstacleTo(driver, order);
   if (order === undefined || obstacle !== null) {
@@ -343,7 +341,7 @@ function takeOrder(driver: Driver, order: RestoreOrder | undefined): { readonly 
 
 const refusedRemedy = 'Nothing was done. "e2d status" says what this node does, and waits for.';
 
-/** Loaded late: a cluster of one does without gossip. */
+/** Loaded lazily, because a single-node cluster needs no gossip. */
 async function meetPeers(
   config: NodeConfig,
   identity: Identity,
@@ -358,7 +356,7 @@ type CloudWork = Pick<
   'publishEndpoints' | 'awaitMachinesGone' | 'isTerminated' | 'ownPlace'
 >;
 
-/** Loaded late: few nodes have to do with Kubernetes, or ask their cloud about machines. */
+/** Loaded lazily, because few nodes use Kubernetes or query their cloud about machines. */
 function cloudWork(log: Log, machine: OwnMachine | null): CloudWork {
   return {
     ownPlace: () => machine?.place,
@@ -377,7 +375,9 @@ function cloudWork(log: Log, machine: OwnMachine | null): CloudWork {
   };
 }
 
-/** Loaded late, where the other nodes are found by a cloud. Whoever has data waits for nobody. */
+/**
+ * Loaded lazily, only if discovery is configured. A node with data does not wait for the answer.
+ */
 async function inItsCloud(
   config: NodeConfig,
   { log, stop, control }: Pick<LifeParts, 'log' | 'stop' | 'control'>,

@@ -40,12 +40,15 @@ export function causeWarnings(
   ].filter((warning) => warning !== null);
 }
 
-/** Tells whether etcd rejected e2d's latest probe for its user; null if etcd did not answer. */
+/**
+ * Returns true if etcd denied e2d's latest probe for lack of credentials. Null if it did not
+ * answer.
+ */
 export function isAccessDenied({ probe }: Pick<NodeContext, 'probe'>): boolean | null {
   return probe?.linearizable === 'ok' ? probe.pauseIsHidden === true : null;
 }
 
-/** Some etcd versions do not even tell their status to a client without credentials. */
+/** Some etcd versions do not even report their status to a client without credentials. */
 export function isStatusDenied(context: NodeContext): boolean {
   return isAccessDenied(context) === true && ownStatus(context) === null;
 }

@@ -42,12 +42,12 @@ import { witnessesNow } from './witnesses.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'event' | 'snapshot' | 'effects'>;
 
-/** The longest time without quorum that counts as a mere election. */
+/** A loss of quorum that is shorter than this counts as an ordinary election. */
 const electionMs = 5_000;
 
 /**
- * Returns a function that finds the news of the cluster in each step of the chart, as this node
- * sees it: each occurrence once, with names.
+ * Returns a function that derives cluster events, as this node sees them, from each step of the
+ * chart. Each event is reported once, and names the members involved.
  */
 export function newsTeller(): (step: Step) => readonly News[] {
   const tellers = [
@@ -72,12 +72,12 @@ export function newsTeller(): (step: Step) => readonly News[] {
 function quorumNews(): (step: Step) => readonly News[] {
   let lostAtMs: number | null = null;
   let told: 'quorum.lost' | 'etcd.silent' | null = null;
-  /** Set once this e2d has seen quorum: only then does it know since when quorum was lost. */
+  /** Set once this e2d has seen quorum. Only then does it know when quorum was lost. */
   let hadQuorum = false;
   return ({ atMs, snapshot }) => {
     const { context } = snapshot;
     if (snapshot.matches({ active: { running: { quorum: 'lost' } } })) {
-      // That is told by itself; where there is only one member, nobody else serves meanwhile.
+      // A defragmentation has its own event. A single-member cluster cannot serve while it runs.
       const isAtWork = snapshot.matches({ active: { running: { space: 'defragmenting' } } });
       if (isAtWork && context.identity.requiredSize === 1) return [];
       lostAtMs ??= atMs;
@@ -91,7 +91,8 @@ function quorumNews(): (step: Step) => readonly News[] {
       told = 'etcd.silent';
       return [{ level: 'warn', news: told, sentence: silentEtcd(context, witnesses) }];
     }
-    // Between the two nothing is known: the trouble lasts until there is quorum again (S24).
+    // Between `lost` and `held` the state is unknown, so the problem lasts until quorum is back
+    // (S24).
     if (!snapshot.matches({ active: { running: { quorum: 'held' } } })) return [];
     const [was, lasted] = [told, wholeSeconds(atMs - (lostAtMs ?? atMs))];
     const isBack = hadQuorum;
@@ -120,7 +121,7 @@ function quorumNews(): (step: Step) => readonly News[] {
   };
 }
 
-/** Describes an etcd that is hung or cut off, while the cluster goes on without it. */
+/** Describes an etcd that is hung or partitioned while the cluster continues without it. */
 function silentEtcd(context: NodeContext, witnesses: readonly string[]): string {
   const trouble = ownStatus(context) === null ? 'does not answer' : 'is cut off from the others';
   const say = witnesses.length === 1 ? 'says' : 'say';
@@ -180,7 +181,7 @@ function peerNews(): (step: Step) => readonly News[] {
   };
 }
 
-/** Only a cluster with quorum removes a member, and admits a new node in its place. */
+/** Only a cluster with quorum can remove a member and admit a replacement. */
 function mayReplace(members: readonly Member[], peers: readonly Peer[]): boolean {
   const away = peers.filter(({ liveness }) => liveness === 'failed' || liveness === 'left');
   const voters = votersOf(members);
@@ -188,14 +189,11 @@ function mayReplace(members: readonly Member[], peers: readonly Peer[]): boolean
   return here.length >= quorumOf(voters.length);
 }
 
-/** Tells of removed members, by the member list: every node tells it, whichever had it done. */
+/** Reports removed members from the member list, so every node logs it, whichever one did it. */
 function removalNews(): (step: Step) => readonly News[] {
   let before: { readonly clusterId: string; readonly members: readonly Member[] } | null = null;
   let asked: { readonly memberId: MemberId; readonly why: string } | null = null;
-  /**
-   * The members whose removal was told. A list that was asked for before a removal may come in
-   * after it.
-   */
+  /** Removals that were already reported. A list requested before a removal may arrive after it. */
   const told = new Set<MemberId>();
   return ({ snapshot: { context }, effects }) => {
     asked = removalAsked(effects) ?? asked;
@@ -235,15 +233,13 @@ function removalAsked(
   return { memberId: change.memberId, why };
 }
 
-/**
- * Tells of a loss of all data, as soon as it is recognised, and of the snapshot in every restore.
- */
+/** Reports the loss of all data as soon as it is detected, and the snapshot that a restore uses. */
 function restoreNews(): (step: Step) => readonly News[] {
   let isTold = false;
   return ({ event, snapshot: { context } }) => {
     const { identity, data } = context;
     const outlook = data.kind === 'readable' ? null : outlookOfLoss(context);
-    // Nodes may come and go until they agree: the loss is the same until there is data again.
+    // Nodes may come and go until they agree. It counts as one loss until there is data again.
     const isNew = outlook !== null && !isTold;
     isTold = outlook !== null || (isTold && data.kind !== 'readable');
     const snapshot = identity.plan?.plan.snapshot;
@@ -261,12 +257,12 @@ function restoreNews(): (step: Step) => readonly News[] {
   };
 }
 
-/** The revision of the full snapshot alone, as its name tells it. */
+/** Returns the revision of the full snapshot alone, from its name. */
 function revisionOf({ id, revision }: Pick<PinnedSnapshot, 'id' | 'revision'>): number {
   return parseSnapshotId(parseMomentName(id).id)?.revision ?? revision;
 }
 
-/** The changes behind a snapshot that come back with it; empty where there are none. */
+/** Describes the change log that is restored after the snapshot. Empty if there is none. */
 function changesWith({ id, revision }: PinnedSnapshot): string {
   return revision > revisionOf({ id, revision })
     ? ` and the changes after it, up to revision ${revision}`
@@ -274,8 +270,8 @@ function changesWith({ id, revision }: PinnedSnapshot): string {
 }
 
 /**
- * Returns what will happen to a cluster that lost all its data; null when it did not. Members that
- * are away may still have the data (S2).
+ * Returns what will happen to a cluster that lost all its data, or null if it did not. Unreachable
+ * members may still have the data (S2).
  */
 function outlookOfLoss({ decision, data, order }: NodeContext): string | null {
   if (decision?.kind === 'act' && decision.path === 'restore-from-snapshot') {
@@ -286,16 +282,16 @@ function outlookOfLoss({ decision, data, order }: NodeContext): string | null {
 }
 
 /**
- * Tells whether an operator gave up the data of a cluster that is alive, at least in part: it goes
- * back to a snapshot, or is rebuilt.
+ * Returns true if an operator chose to discard some or all data of a live cluster, by a rollback or
+ * a rebuild.
  */
 function isGivenUp(order: RestoreOrder | null): boolean {
   return order?.kind === 'goBack' || order?.kind === 'rebuild';
 }
 
 /**
- * Tells when the store cannot be read, and when it works again. Each snapshot that fails has a log
- * line of its own.
+ * Reports when the backup store becomes unreadable, and when it works again. Each failed snapshot
+ * has its own log line.
  */
 function storeNews(): (step: Step) => readonly News[] {
   let failures = 0;
@@ -303,7 +299,7 @@ function storeNews(): (step: Step) => readonly News[] {
   let isToldAway = false;
   return ({ event, snapshot: { context } }) => {
     const { store, backup, storeSentence } = context;
-    // A restore that fails has a line of its own, and the store is read anew after it.
+    // A failed restore has its own log line, and the backup store is read again afterwards.
     if (event.type === 'store.read' && store === 'unreadable' && !isToldAway) {
       isToldAway = true;
       wasUnreadable = true;
@@ -321,7 +317,7 @@ function storeNews(): (step: Step) => readonly News[] {
   };
 }
 
-/** Tells of a lasting condition when it begins; the status shows it as it is now. */
+/** Reports a lasting condition once, when it begins. The status shows its current state. */
 function warningNews(
   news: News['news'],
   rule: RuleId | null,
@@ -337,7 +333,7 @@ function warningNews(
   };
 }
 
-/** Tells that the members' data differs, and again once it is known whose. */
+/** Reports that the members' data differs, and again once the damaged member is known. */
 function corruptNews(): (step: Step) => readonly News[] {
   let before: string | null = null;
   return ({ snapshot: { context } }) => {
@@ -348,7 +344,7 @@ function corruptNews(): (step: Step) => readonly News[] {
   };
 }
 
-/** Tells of each step of each member on the way from plain HTTP to TLS, or back. */
+/** Reports each member's steps in a migration to or from TLS. */
 function tlsNews(): (step: Step) => readonly News[] {
   let before: string | null = null;
   return ({ snapshot: { context } }) => {

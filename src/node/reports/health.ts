@@ -7,9 +7,9 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 export const exitOf = { well: 0, degraded: 1, down: 3 } as const;
 
 /**
- * `degraded`: the cluster serves, but a member is missing or ill, or this node waits for something.
- * `down`: this node serves no clients, or the cluster has no quorum or takes no writes. Backups
- * that fail are no trouble of the cluster (S19): a rolling update must not stop at them.
+ * `degraded`: the cluster serves, but a member is missing or unhealthy, or this node is waiting for
+ * something. `down`: this node serves no clients, or the cluster has no quorum or rejects writes.
+ * Failing backups do not count (S19), because they must not stop a rolling update.
  */
 export type Health = keyof typeof exitOf;
 
@@ -23,7 +23,7 @@ export function healthOf(report: Judged): Health {
   );
   if (etcd.state !== 'healthy' || quorum.state !== 'held' || refusesWrites) return 'down';
   const voters = members.filter(({ health, learner }) => !learner && health === 'healthy');
-  // While it grows it is no worse than before, and what it shrinks to is all that it needs.
+  // A growing cluster is no worse than before, and a shrinking one needs only its target size.
   const { requiredSize, wantedSize = requiredSize } = cluster;
   const needed = Math.min(requiredSize, wantedSize);
   const isWhole = voters.length === members.length && voters.length >= needed;

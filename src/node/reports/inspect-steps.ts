@@ -6,9 +6,8 @@ import type { DriverEntry } from '../../runtime/driver.ts';
 import { summaryOf } from './inspect-summary.ts';
 
 export interface StepBounds {
-  /** The most steps that are kept. */
   readonly steps: number;
-  /** The most steps among them that changed nothing: probes must not push out what happened. */
+  /** The most steps kept that changed nothing, so that probes do not displace important steps. */
   readonly quiet: number;
 }
 
@@ -30,10 +29,7 @@ export class InspectSteps {
     this.#forget();
   }
 
-  /**
-   * Returns the steps that happened after the one with this number, or had such a later one folded
-   * into them.
-   */
+  /** Returns the steps after `seq`, including earlier ones into which a later step was folded. */
   after(seq: number): readonly InspectedStep[] {
     return this.#steps.filter(({ lastSeq }) => lastSeq > seq);
   }
@@ -64,8 +60,8 @@ export class InspectSteps {
   }
 
   /**
-   * Folds a quiet step into an earlier one that says the same, if nothing has happened since. Tells
-   * whether it did.
+   * Folds a quiet step into an equal earlier one, if nothing has happened since. Returns true if
+   * so.
    */
   #fold({ event, summary, lastSeq, lastAtMs }: InspectedStep): boolean {
     for (let index = this.#steps.length - 1; index >= 0; index -= 1) {

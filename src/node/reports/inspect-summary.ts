@@ -6,8 +6,8 @@ import { leaderStatus } from '../../../machines/quorum.ts';
 import { timerNameOf } from '../../../machines/runtime/timers.ts';
 
 /**
- * Describes an event in one line for a person. Leaves out what differs from one probe to the next
- * without meaning anything (revisions, indexes), so that events with equal summaries say the same.
+ * Describes an event in one line. It omits routine differences between probes (revisions, indexes),
+ * so that events with equal summaries mean the same.
  */
 export function summaryOf(event: AnyEventObject): string {
   const timer = timerNameOf(event.type);
@@ -62,7 +62,7 @@ function gossipSummary(peers: readonly Peer[]): string {
   return `gossip shows ${seen.join(', ')}`;
 }
 
-/** An event that a later chart may know. */
+/** The fallback for an event type that has no summary. */
 function otherSummary({ type }: { readonly type: string }): string {
   return type;
 }

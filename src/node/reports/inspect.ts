@@ -17,10 +17,10 @@ import { StateSince } from './state-since.ts';
 /** The inputs of a report besides the steps. */
 export interface InspectInputs {
   readonly status: StatusReport;
-  /** The running delays of the chart, from the driver. */
+  /** The chart's pending timers, from the driver. */
   readonly timers: readonly PendingTimer[];
   readonly recording: RecordingReport;
-  /** The number of the step after which `recent` begins; absent for all steps that are kept. */
+  /** `recent` begins after this step number. If absent, it has all retained steps. */
   readonly since?: number | undefined;
 }
 
@@ -33,7 +33,7 @@ interface RunningActor {
 const defaultBounds: StepBounds = { steps: 500, quiet: 100 };
 
 /**
- * The running charts, as a projection of the driver's steps. It must be given each of them, in
+ * A view of the running charts, built from the driver's steps. It must receive all of them, in
  * order.
  */
 export class Inspection {
@@ -50,7 +50,7 @@ export class Inspection {
     this.#steps = new InspectSteps(bounds);
   }
 
-  /** The times since which the chart has been in its states. A status report needs them too. */
+  /** When the chart entered its current states. The status report needs this too. */
   get since(): StateSince {
     return this.#since;
   }

@@ -2,8 +2,7 @@ import type { NodeContext } from '../../../machines/context.ts';
 import { keptMemberOf } from '../../../machines/membership/due-removal.ts';
 
 /**
- * Returns the warning that a member is gone and is not removed, with what a person can do; null
- * when there is none.
+ * Returns a warning, with a remedy, if a member is gone but is not being removed. Otherwise null.
  */
 export function keptWarning(context: NodeContext): string | null {
   const kept = keptMemberOf(context);

@@ -16,8 +16,7 @@ import { serviceNews } from './service-news.ts';
 import { stuck } from './waiting-for.ts';
 
 /**
- * Turns steps of the chart into lines for a person: decisions, and the news of the cluster. States
- * and effects have lines at level `debug`.
+ * Logs the chart's decisions and cluster events. States and effects are logged at `debug` level.
  */
 export function logSteps(
   log: Log,
@@ -37,7 +36,7 @@ export function logSteps(
     const sentence = (text: string) => asSentence(text, [...namesIn(context), ...members]);
     const decided = context.decision;
     const said = decided === null ? '' : `${decided.kind} ${decided.rule} ${decided.reason}`;
-    // A refusal is the node's last word, and is said once: by the error that ends it.
+    // A refusal is logged only once, as the error that the node exits with.
     if (decided !== null && decided.kind !== 'refuse' && said !== decision) {
       const { kind, rule, reason, facts } = decided;
       const path = kind === 'act' ? { path: decided.path } : {};
@@ -64,7 +63,7 @@ export function logSteps(
       log.debug({ effect: effect.id, rule: why.rule, reason: why.sentence }, 'Effect begins.');
     }
     if (event.type === 'etcd.exited') logExit(log, snapshot, sentence);
-    // What ends the node is said once: by the error that it ends with.
+    // A fatal failure is logged only once, as the error that the node exits with.
     const isNew = isNewFailure(entry);
     if (event.type.startsWith('xstate.error.actor.') && !snapshot.matches('failed')) {
       const fault = event['error'];
@@ -80,19 +79,19 @@ export function logSteps(
     const effect = event['actorId'];
     if (!outcome) return;
     const words = wordsOf(outcome, { effect, context });
-    // Only a person helps before the hour is over (S14); the chart asks again every minute.
+    // Only an operator can help before the hour is over (S14). The chart retries every minute.
     const isCapped =
       effect !== 'freeSpace' && outcome.kind === 'refused' && outcome.refusal.rule === 'S14';
     const level = isCapped && words !== capped ? 'warn' : 'info';
-    // A pause may last for days, and every hour it is told by itself.
+    // A pause may last for days, and has its own hourly reminder.
     log['isPaused' in outcome && level === 'info' ? 'debug' : level]({ effect, outcome }, words);
     capped = isCapped ? words : '';
   };
 }
 
 /**
- * Tells why etcd ended, and what a person can do where it does not run until then. One whose member
- * left the cluster by an operator's order has met with no accident.
+ * Logs why etcd exited, with a remedy if it stays down until an operator acts. An exit after a
+ * requested removal is not a failure.
  */
 function logExit(log: Log, snapshot: NodeSnapshot, sentence: (text: string) => string): void {
   const { lastExit, identity } = snapshot.context;
@@ -117,8 +116,8 @@ function logExit(log: Log, snapshot: NodeSnapshot, sentence: (text: string) => s
 const remindEveryMs = 3_600_000;
 
 /**
- * Returns a function that tells whether a step is a failure that is to be read: not one that an
- * effect repeats with the same words until it succeeds, but for a reminder now and then.
+ * Returns a function that says whether a step is a failure worth logging. A retried effect that
+ * fails with the same message is logged again only as an occasional reminder.
  */
 function failureMemory(): (entry: DriverEntry) => boolean {
   const told = new Map<string, { readonly message: string; readonly atMs: number }>();
@@ -137,16 +136,16 @@ function failureMemory(): (entry: DriverEntry) => boolean {
   };
 }
 
-/** A member follows its cluster, whatever size it was started for; the flag may be put right. */
+/**
+ * A member uses its cluster's size and ignores its own flag, which the operator may want to fix.
+ */
 function unheededSize({ settings, identity }: NodeContext): string | null {
   const { requiredSize, memberId } = identity;
   if (memberId === null || settings.requiredSize === requiredSize) return null;
   return `-n ${settings.requiredSize} is not heeded: the cluster is of ${requiredSize}, which "e2d cluster set --size ${settings.requiredSize}" changes.`;
 }
 
-/**
- * Makes a text a sentence: with a capital letter, unless it begins with a name, and a full stop.
- */
+/** Adds a full stop, and capitalizes the text unless it begins with a name. */
 function asSentence(text: string, names: readonly string[]): string {
   const [first = ''] = text.split(/[ ,:’]/, 1);
   const begun = names.includes(first) ? text : text.charAt(0).toUpperCase() + text.slice(1);
@@ -184,8 +183,8 @@ function reasonIn(outcome: ChangeOutcome): string {
 }
 
 /**
- * Returns the log line for the outcome of a change. A lock outlives an attempt that was cut short:
- * if it is this node's own, the line says so.
+ * Returns the log message for the outcome of a change. A lock outlives an interrupted attempt, so
+ * the message says if it is this node's own.
  */
 function wordsOf(
   outcome: ChangeOutcome,

@@ -15,8 +15,8 @@ import { memberReports, namesOf } from '../../membership/member-reports.ts';
 import { witnessesNow } from './witnesses.ts';
 
 /**
- * Returns the reason why this node has no quorum, which lies in its own etcd or in the whole
- * cluster; null unless quorum is lost.
+ * Explains why this node has no quorum: because of its own etcd or of the whole cluster. Null
+ * unless quorum is lost.
  */
 export function withoutQuorum(snapshot: NodeSnapshot): WaitReport | null {
   if (!snapshot.matches({ active: { running: { quorum: 'lost' } } })) return null;
@@ -37,8 +37,8 @@ function amongDamaged(context: NodeContext): WaitReport | null {
 }
 
 /**
- * Explains a loss of quorum after this member's address has changed. One member that can be found
- * at its old address is enough: the others are then listed at their new ones.
+ * Explains a loss of quorum after this member's address changed. It is enough for one member to
+ * return to its old address: the member list is then updated with the others' new addresses.
  */
 function atOldAddress({ identity: { movedFrom }, peers }: NodeContext): WaitReport | null {
   if (movedFrom === undefined) return null;
@@ -57,7 +57,7 @@ function atOldAddress({ identity: { movedFrom }, peers }: NodeContext): WaitRepo
   };
 }
 
-/** Explains trouble of our own etcd while the cluster has quorum: there is nothing to recover. */
+/** Explains a problem of the local etcd while the cluster has quorum and needs no recovery. */
 function besideQuorum(context: NodeContext): WaitReport | null {
   const witnesses = witnessesNow(context);
   if (witnesses.length === 0) return null;
@@ -77,8 +77,8 @@ function ownTrouble(context: NodeContext): string {
 }
 
 /**
- * Returns why quorum does not come back by itself, with the command that helps, once too many
- * voters have lost their data; null until then.
+ * Once too many voters have lost their data, returns why quorum will not return automatically and
+ * the command that helps. Otherwise null.
  */
 export function quorumForGood(
   snapshot: NodeSnapshot,
@@ -100,7 +100,7 @@ export function quorumForGood(
   return voters > 0 && voters - emptied < quorumOf(voters) ? { ...wait, command } : null;
 }
 
-/** Returns the voters, as they answered last; null where etcd has not told them since its start. */
+/** Returns the voters as last observed. Null if etcd has not listed them since it started. */
 function votersSeen(context: NodeContext): readonly MemberReport[] | null {
   const members = memberReports(context, context.observedAtMs ?? 0);
   const voters = members.filter(({ learner }) => !learner);
@@ -146,8 +146,8 @@ function withoutMajority(context: NodeContext): WaitReport {
 }
 
 /**
- * Explains a loss of quorum when the members are not known: an etcd that was started without a
- * majority does not even tell who they are.
+ * Explains a loss of quorum when the members are unknown. An etcd that started without a majority
+ * does not even list them.
  */
 function withoutMembers(context: NodeContext): WaitReport {
   const { data, identity } = context;
@@ -170,7 +170,7 @@ function withoutMembers(context: NodeContext): WaitReport {
   };
 }
 
-/** Names the members that the data here lists, and of which gossip has not heard. */
+/** Names the members that the local data lists, but that gossip has not seen. */
 function unheardInWords({ data, identity, peers }: NodeContext): string {
   const listed = data.kind === 'readable' ? (data.members ?? []) : [];
   const urls = listed.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
@@ -199,8 +199,8 @@ export function othersInWords(context: NodeContext): string {
 }
 
 /**
- * Returns the advice to run `e2d recover`, or null: only if it would be carried out, and no
- * majority is coming back by itself.
+ * Returns the advice to run `e2d recover`, but only if it would be accepted and no majority is
+ * returning automatically. Otherwise null.
  */
 function recovery(context: NodeContext, present: number, voters: number): Advice | null {
   return present < quorumOf(voters) && mayRebuild(context)
@@ -220,8 +220,8 @@ function mayRebuild(context: NodeContext): boolean {
 }
 
 /**
- * Tells whether the machine of a voter is here, but has lost its data. A majority of such voters
- * never has quorum again.
+ * Returns true if a voter's machine is up but has lost its data. If a majority is in that state,
+ * quorum never returns.
  */
 function isEmptied(voter: MemberReport, context: NodeContext): boolean {
   return withoutData(context).some((peer) => isBesideReported(peer, voter));
@@ -238,7 +238,7 @@ function isTended(voter: MemberReport, context: NodeContext): boolean {
   return comingBack(context).some((peer) => isBesideReported(peer, voter));
 }
 
-/** Returns the nodes that are here with their data, and start etcd from it by themselves. */
+/** Returns the nodes that are up with their data, and will start etcd automatically. */
 function comingBack({ peers, identity }: NodeContext): readonly Peer[] {
   return peers.filter(
     (peer) =>

@@ -9,10 +9,10 @@ import { isStuck } from './outlook.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 
-/** A restart of etcd or of e2d takes less, and is no news. */
+/** A restart of etcd or e2d is shorter than this, and is not reported. */
 const lastsMs = 10_000;
 
-/** What can be wrong with another member while one half of its node is well. */
+/** The problems of another member where only one of etcd and e2d works. */
 const troubles = {
   etcd: {
     begins: (name: string) =>
@@ -38,17 +38,17 @@ interface Trouble {
 }
 
 /**
- * Tells of other members of which only etcd or only e2d is missing, so that the log of each node
- * says what its status says. A node that is dead as a whole is told by gossip.
+ * Reports other members where only etcd or only e2d is missing, so that each node's log matches its
+ * status. A node that is completely down is reported from gossip.
  */
 export function memberNews(): (step: Step) => readonly News[] {
   const known = new Map<MemberId, Trouble>();
   return ({ atMs, snapshot }) => {
-    // Without quorum everybody may be silent, and that is told by itself.
+    // Without quorum, every member may be unresponsive. That has its own event.
     if (!snapshot.matches({ active: { running: { quorum: 'held' } } })) return [];
     return othersOf(snapshot.context, atMs).flatMap(({ member, kind: found }): readonly News[] => {
       const before = known.get(member.id);
-      // Whoever needs a person tries again now and then, and seems to do without for a moment.
+      // A node that needs an operator retries occasionally, and briefly appears not to need one.
       const kind = before?.kind === 'stuck' && found === 'etcd' ? 'stuck' : found;
       const name = namesOf([member]);
       if (kind === 'none' || kind === 'gone') {
@@ -69,7 +69,7 @@ export function memberNews(): (step: Step) => readonly News[] {
 
 interface Found {
   readonly member: MemberReport;
-  /** `gone`: neither etcd nor e2d is there. */
+  /** `gone`: neither etcd nor e2d answers. */
   readonly kind: Trouble['kind'] | 'none' | 'gone';
 }
 
@@ -81,7 +81,7 @@ function othersOf(context: NodeContext, nowMs: number): readonly Found[] {
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
   const kindOf = (member: MemberReport): Found['kind'] => {
     if (untended.has(member.id)) return 'e2d';
-    // One that has no name yet has never served.
+    // A member without a name has never served.
     if (member.health !== 'unhealthy' || member.name === '') return 'none';
     const beside = alive.filter((peer) => isBesideReported(peer, member));
     if (beside.length === 0) return 'gone';

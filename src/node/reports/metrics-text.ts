@@ -12,12 +12,11 @@ interface Sample {
   readonly value: number;
 }
 
-/** A gauge, or a counter, and its meaning. It has no samples when nothing is known. */
+/** A gauge or a counter. It has no samples if its value is unknown. */
 interface Gauge {
   readonly name: string;
   readonly help: string;
   readonly samples: readonly Sample[];
-  /** True for a sum that only grows: Prometheus takes its rate. */
   readonly isCounter?: boolean;
 }
 
@@ -27,9 +26,8 @@ const etcdAlarms = ['nospace', 'corrupt'] as const;
 const snapshotStates = ['idle', 'resting', 'taking', 'taken', 'thinning', 'failing'] as const;
 
 /**
- * Writes a node's status in the text format of Prometheus; `report` is null when e2d does not
- * answer. A value that is not known has no sample: a made-up one would silence an alert, or raise
- * one.
+ * Formats a node's status as Prometheus text. `report` is null if e2d does not answer. An unknown
+ * value has no sample, because an invented one could silence or trigger an alert.
  */
 export function metricsText(report: StatusReport | null): string {
   const up = upGauge(report === null ? 0 : 1);
@@ -43,7 +41,7 @@ export function metricsText(report: StatusReport | null): string {
     .join('');
 }
 
-/** Writes what there is to say of a node that still waits for what it needs to run. */
+/** Returns the metrics of a node that is still waiting for its prerequisites. */
 export function metricsWhileWaiting(): string {
   return [upGauge(1), waitingGauge(1)].map(textOf).join('');
 }
@@ -57,8 +55,8 @@ function waitingGauge(value: number): Gauge {
 }
 
 /**
- * Names the cluster in each sample: a collector may give the machines of several clusters one job,
- * and the health of one must not hide the trouble of another.
+ * Adds the cluster label to each sample. A collector may scrape several clusters in one job, and a
+ * healthy cluster must not hide another's problems.
  */
 function ofCluster(one: Gauge, cluster: string | null): Gauge {
   if (cluster === null) return one;
@@ -123,7 +121,7 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
   ];
 }
 
-/** Returns the gauges for how the node came to see what it sees, and what that is worth. */
+/** Returns the gauges for the node's view of the cluster, and how fresh that view is. */
 function sightGauges(report: StatusReport): readonly Gauge[] {
   const { node, decision, quorum, members, membersAgeMs, peers } = report;
   const voters = members.filter(({ learner }) => !learner);
@@ -228,8 +226,8 @@ function certificateGauge({ certificates }: StatusReport): Gauge {
 }
 
 /**
- * Returns the gauges for snapshots. A node that does not take them reports only its state and
- * backup health: the rest of what it knows may be old.
+ * Returns the snapshot gauges. A node that does not take the snapshots reports only its state and
+ * backup health, because its other figures may be stale.
  */
 function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Gauge[] {
   if (snapshots === null) return [];

@@ -19,14 +19,14 @@ import { keptWarning } from './kept-warning.ts';
 /** The rest of the report, which the outlook must not contradict. */
 export interface Reported extends Judged, Pick<StatusReport, 'snapshots' | 'warnings'> {
   readonly untended: readonly MemberReport[];
-  /** The last step of an installation of etcd; null when none is under way. */
+  /** The latest step of an etcd installation in progress, or null. */
   readonly installing: string | null;
   readonly timers: readonly PendingTimer[];
 }
 
 /**
- * Returns what happens next, and who does it, for the most serious problem in the whole cluster, as
- * far as it is known here. Says that all is well only when there is no problem.
+ * Returns what happens next, and who does it, for the most serious problem that this node knows of
+ * in the cluster. It says that all is well only if there is no problem.
  */
 export function outlookOf(snapshot: NodeSnapshot, reported: Reported): string {
   return (
@@ -56,7 +56,7 @@ function unsettled({ members }: Reported): string {
     : `wait for ${namesOf(awaited)} to be confirmed as healthy and voting`;
 }
 
-/** Says what ends here: whoever waits for an etcd that is being ended waits in vain. */
+/** Reports a shutdown in progress first, so that no operator waits for an etcd that is stopping. */
 function ownEnd(snapshot: NodeSnapshot): string | null {
   if (snapshot.matches({ active: 'yielding' })) {
     if (takeoverOf(snapshot.context) !== null) {
@@ -100,7 +100,7 @@ function ownStart(snapshot: NodeSnapshot, { installing }: Reported): string | nu
   return installing === null ? 'get etcd to serve' : `install etcd, and start it (${installing})`;
 }
 
-/** Tells how far a restore is that this node takes part in. */
+/** Describes the progress of a restore that this node takes part in. */
 function stepOfRestore(snapshot: NodeSnapshot): string | null {
   if (!snapshot.matches({ active: 'restoringFromSnapshot' })) return null;
   const state = statePath(snapshot.value).replace(/^active\./, '');
@@ -111,8 +111,8 @@ function stepOfRestore(snapshot: NodeSnapshot): string | null {
 }
 
 /**
- * Says what happens about a full database. A node that needs a person may be the one that makes
- * room, and has found none to be made.
+ * Describes what happens about a full database. A peer that needs an operator may be the one that
+ * tried to free space and found nothing to free.
  */
 function roomToMake(snapshot: NodeSnapshot): string | null {
   const { space } = snapshot.context;
@@ -125,14 +125,14 @@ function roomToMake(snapshot: NodeSnapshot): string | null {
     : `e2d makes room in the database, and etcd refuses writes until then${held}`;
 }
 
-/** S14: whatever is wrong with the members, e2d leaves it to the person who paused the cluster. */
+/** S14: while the cluster is paused, e2d leaves all member problems to the operator. */
 function endOfPause({ context }: NodeSnapshot): string | null {
   return pauseSeen(context)
     ? 'nothing by itself while the cluster is paused; "e2d cluster resume" ends that'
     : null;
 }
 
-/** Says what happens to a member under suspicion: one that is gone comes before a learner. */
+/** Describes what happens to a suspected member. A missing member takes priority over a learner. */
 function changeOfMembers({ context }: NodeSnapshot, { members }: Reported): string | null {
   const { suspicions, settings } = context;
   const suspicion = suspicions.find(({ ground }) => ground === 'gone') ?? suspicions[0];
@@ -174,9 +174,7 @@ function silentMembers({ context }: NodeSnapshot, { members, etcd }: Reported): 
     : `wait for ${namesOf(tended)} to answer: the e2d on that machine sees to its etcd`;
 }
 
-/**
- * Says who fills missing seats of the cluster: every node that could take one does so by itself.
- */
+/** Describes how the cluster reaches its desired size. Any eligible node joins automatically. */
 function emptySeats({ context }: NodeSnapshot, { members }: Reported): string | null {
   const wanted = seatsOf(context.identity);
   if (context.identity.wantedSize !== undefined && members.length > wanted) {
@@ -196,7 +194,7 @@ function emptySeats({ context }: NodeSnapshot, { members }: Reported): string | 
     : `nothing by itself: ${seats}, and ${namesOf(sentAway)} ${sentAway.length === 1 ? 'was' : 'were'} told to leave; start e2d on another machine, or run "e2d node return ${first.name}"`;
 }
 
-/** Says who restarts for settings that an operator ordered for all members. */
+/** Describes the pending restarts for cluster-wide settings that an operator requested. */
 function restartsToCome({ context }: NodeSnapshot): string | null {
   const { left = [], refusedBy = [], obstacle } = restartsUnderWay(context) ?? {};
   if (refusedBy.length > 0) {
@@ -207,7 +205,7 @@ function restartsToCome({ context }: NodeSnapshot): string | null {
     : `restart etcd on ${left.join(', ')}, one at a time, by an operator's order (rule S14)${obstacle === undefined ? '' : `; for now ${obstacle}`}`;
 }
 
-/** An e2d that was just started, beside an etcd that runs, knows nothing of the others yet. */
+/** An e2d that has just adopted a running etcd knows nothing about the other members yet. */
 function firstLook({ context }: NodeSnapshot): string | null {
   return context.observation === null
     ? 'look at the members of the cluster, which is not done yet: ask again in a moment'

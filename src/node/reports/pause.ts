@@ -6,7 +6,7 @@ import { wholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import type { News } from '../../runtime/news.ts';
 
-/** Returns the pause of the cluster for a report, which says nothing where nobody can tell. */
+/** Returns the pause for a report. The field is absent if the pause state is unknown. */
 export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusReport, 'pause'> {
   const pause = pauseSeen(context);
   if (pause === undefined) return {};
@@ -15,15 +15,15 @@ export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusRep
   return { pause: { ...told, leftMs: untilMs === null ? null : Math.max(0, untilMs - nowMs) } };
 }
 
-/** Nobody may forget that a cluster is paused: no member that dies is replaced meanwhile. */
+/** Operators need a reminder, because no dead member is replaced while the cluster is paused. */
 const remindEveryMs = 3_600_000;
 
-/** Tells that the cluster is paused, again every hour, and when that is over. */
+/** Reports when the cluster is paused, again every hour, and when it is resumed. */
 export function pauseNews(): (step: Pick<DriverEntry, 'atMs' | 'snapshot'>) => readonly News[] {
   let told: { readonly words: string; readonly atMs: number } | null = null;
   return ({ atMs, snapshot: { context } }) => {
     const { pause } = pauseReport(context, atMs);
-    // What cannot be read now is as it was.
+    // If the pause state cannot be read, assume that it is unchanged.
     if (pause === undefined || (pause === null && told === null)) return [];
     if (pause === null) {
       told = null;

@@ -4,10 +4,10 @@ import { quorumForGood } from './lost-quorum.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 
-/** The time for which it must be so: a node that starts may yet tell of data. */
+/** The condition must last this long, because a starting node may still report data. */
 const lastsMs = 5_000;
 
-/** Tells once that a lost quorum does not come back by itself, and what a person can do. */
+/** Reports once that a lost quorum will not return automatically, with the remedy. */
 export function recoveryNews(): (step: Step) => readonly News[] {
   let sinceMs: number | null = null;
   let isTold = false;

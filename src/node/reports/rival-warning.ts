@@ -3,8 +3,8 @@ import { rivalsOf } from '../../../machines/lifecycle/succession.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 
 /**
- * Returns the warning that two clusters of one origin take writes, or soon may, with the names of
- * the nodes that run the other one; null when there is no other one.
+ * Returns a warning if another cluster of the same origin accepts writes or soon may, with the
+ * names of its nodes. Otherwise null.
  */
 export function rivalWarning(context: NodeContext): string | null {
   const rivals = rivalsOf(context);

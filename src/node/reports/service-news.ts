@@ -6,8 +6,8 @@ import type { News } from '../../runtime/news.ts';
 type Step = Pick<DriverEntry, 'snapshot'>;
 
 /**
- * Tells of what goes as it should, so that a log without trouble shows a cluster at work: where
- * etcd serves, which member leads, and which ones joined.
+ * Reports normal activity, so that a healthy log still shows the cluster working: where etcd
+ * serves, which member is the leader, and which members joined.
  */
 export function serviceNews(): (step: Step) => readonly News[] {
   const tellers = [serving(), leading(), joining()];
@@ -16,7 +16,7 @@ export function serviceNews(): (step: Step) => readonly News[] {
 
 type Teller = (step: Step) => News | readonly News[] | null;
 
-/** Once for each process: a short silence is no news. */
+/** Reports once per etcd process, and not again after a short outage. */
 function serving(): Teller {
   let toldPid: number | null = null;
   return ({ snapshot }) => {
@@ -44,7 +44,7 @@ function leading(): Teller {
 
 function joining(): Teller {
   let before: readonly Member[] = [];
-  /** Also those that were removed: a list that was asked for before that may come in after it. */
+  /** Includes removed members, because a list requested before a removal may arrive after it. */
   const was = new Map<MemberId, Member>();
   return ({ snapshot: { context } }) => {
     const members = context.observation?.members ?? before;
@@ -56,7 +56,7 @@ function joining(): Teller {
       const known = was.get(member.id);
       was.set(member.id, member);
       if (isFirstLook) return [];
-      // A voter that was given a seat, and has not started, has no name.
+      // A voter that was added but has not started has no name.
       if (!member.learner && member.name === '') return [];
       const isKnown = known !== undefined && (known.learner || known.name !== '');
       if (isKnown && known.learner === member.learner) return [];

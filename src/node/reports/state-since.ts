@@ -3,11 +3,11 @@ import { statePath, withoutRegions } from '../../../machines/state-path.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import type { StatusInputs } from './status.ts';
 
-/** The times since which the chart has been in its states, and that of its last failure. */
+/** Tracks when the chart entered its states, and when it last failed. */
 export class StateSince {
   readonly #now: () => number;
   #state = { text: '', atMs: 0 };
-  /** The state as a person is told it, without its parallel regions, which may change meanwhile. */
+  /** The state as displayed, without its parallel regions, which may change more often. */
   #stage = { text: '', atMs: 0 };
   #quorum = { text: '', atMs: 0 };
   #fault: { fault: Fault | null; atMs: number } = { fault: null, atMs: 0 };
@@ -28,7 +28,7 @@ export class StateSince {
     if (quorum !== this.#quorum.text) this.#quorum = { text: quorum, atMs };
   }
 
-  /** Returns the times for a status report. The failure is the last that the chart remembers. */
+  /** Returns the ages for a status report. The failure is the last one that the chart remembers. */
   ages(): Pick<StatusInputs, 'stateSinceMs' | 'quorumSinceMs' | 'faultAgeMs'> {
     return {
       stateSinceMs: this.#since(this.#stage.atMs),

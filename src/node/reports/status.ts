@@ -66,7 +66,7 @@ import { witnessesNow } from './witnesses.ts';
 /** The inputs of a status report besides the chart itself. */
 export interface StatusInputs extends BackupInputs {
   readonly processId: number;
-  /** The time since the chart entered its state; the next field is the same for quorum. */
+  /** The time since the chart entered its state. The next field is the same for quorum. */
   readonly stateSinceMs: number;
   readonly quorumSinceMs: number;
   /** The time since the last failure that the chart remembers. */
@@ -75,23 +75,23 @@ export interface StatusInputs extends BackupInputs {
   readonly certificates: readonly CertificateReport[];
   /** The peers with quorum whose TLS handshake with this node fails. */
   readonly distrusted?: readonly Peer[];
-  /** Null where there is no gossip. */
+  /** Null if the node has no gossip. */
   readonly search: GossipSearch | null;
-  /** Null while etcd does not tell. */
+  /** Null while etcd does not report it. */
   readonly room: RoomReport | null;
   readonly diskFreeBytes?: number | null;
-  /** The last step of an installation of etcd that is under way. */
+  /** The latest step of an etcd installation in progress. */
   readonly installing?: string | null;
   readonly loopDelayMs?: number;
   readonly memberMetrics?: readonly MemberMetricsReport[];
   readonly storeAges?: StoreAges;
-  /** The running delays of the chart. */
+  /** The chart's pending timers. */
   readonly timers?: readonly PendingTimer[];
   /** The clock that ages are measured by. */
   readonly clock: Pick<Clock, 'nowMs' | 'wallTime'>;
 }
 
-/** Returns the orders about the cluster that have yet to be carried out. */
+/** Returns the cluster changes that were requested but are not complete. */
 function underWay(context: NodeContext): Pick<StatusReport['cluster'], 'wantedSize' | 'restarts'> {
   const { wantedSize } = context.identity;
   const restarts = restartsUnderWay(context);
@@ -101,7 +101,7 @@ function underWay(context: NodeContext): Pick<StatusReport['cluster'], 'wantedSi
   };
 }
 
-/** Returns the status report of a node, as a projection of its chart. */
+/** Builds a node's status report from its chart. */
 export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport {
   const { context } = snapshot;
   const { identity, decision } = context;
@@ -145,7 +145,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     cluster: {
       id: status?.clusterId ?? known.clusterId,
       lineage: known.lineage,
-      // Before the state dir was read, only the flags tell.
+      // Until the state dir has been read, only the flag is known.
       requiredSize: identity.requiredSize || context.settings.requiredSize,
       ...underWay(context),
       successor: successorKnown(context),
@@ -166,8 +166,9 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
 }
 
 /**
- * Returns the gravest warning first: it says what comes next where nothing else does. Who takes the
- * snapshots knows of a failed proof by itself, and by the store as every node does.
+ * Returns the warnings, most serious first, because the first is the fallback for `next`.
+ * Duplicates are removed: the node that takes snapshots learns of a failed restore test both
+ * directly and from the backup store.
  */
 function allWarnings(
   snapshot: NodeSnapshot,
@@ -193,8 +194,8 @@ function allWarnings(
 }
 
 /**
- * The other members are asked only now and then; our own etcd all the time. While the latest round
- * is from before quorum was lost here, our own member does not pass for a healthy one.
+ * The local etcd is probed continuously, but the member list only occasionally. If that list
+ * predates a local loss of quorum, the local member must not be shown as healthy.
  */
 function withOwnHealth(
   members: readonly MemberReport[],
@@ -213,9 +214,7 @@ function withOwnHealth(
   });
 }
 
-/**
- * Warns a node that waits for others that it may look for them at wrong addresses, or they for it.
- */
+/** Warns a node that waits for peers that it may have wrong addresses for them, or they for it. */
 function searchWarnings(
   { context, hasTag }: NodeSnapshot,
   { search }: StatusInputs,
@@ -250,8 +249,7 @@ function warningsOfPeers({ peers }: NodeContext): readonly string[] {
 }
 
 /**
- * Returns the reason why etcd still trusts other authorities than its files name, and the last
- * fault of the certificates.
+ * Returns why etcd still trusts CAs other than those in its files, and the last certificate error.
  */
 function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
   const { lastTurn, fault } = context.restart;
@@ -335,7 +333,9 @@ function ageOf(atMs: number | null, clock: Pick<Clock, 'nowMs'>): number | null 
   return atMs === null ? null : Math.max(0, clock.nowMs() - atMs);
 }
 
-/** Returns the name of the leader, by our own etcd, or by the others while that one is silent. */
+/**
+ * Returns the leader's name according to the local etcd, or to the others if it does not answer.
+ */
 function leaderName(context: NodeContext): string | null {
   const own = ownStatus(context);
   const { members = [], statuses = {} } = context.observation ?? {};
@@ -397,7 +397,7 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
 /** The time after which a failure is left out of the status; the log still has it. */
 const faultCountsMs = 600_000;
 
-/** Returns what is worth knowing, and needs nobody at once. */
+/** Returns warnings that need no immediate action. */
 function mildWarnings(context: NodeContext, { faultAgeMs }: StatusInputs): readonly string[] {
   const progress = tlsProgress(context);
   const fault =
@@ -432,8 +432,8 @@ function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly 
 }
 
 /**
- * Returns the latest size of the database with its quota. Every answer of etcd has the size; the
- * quota is read now and then.
+ * Returns the latest database size with its quota. Every status from etcd has the size, but the
+ * quota is read only occasionally.
  */
 function roomNow(context: NodeContext, { room }: StatusInputs): RoomReport | null {
   const use = ownStatus(context);

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../../machines/context.ts';
 
-/** S22: names the nodes of other clusters that share this gossip; nothing where there are none. */
+/** S22: warns about nodes of other clusters in this gossip pool, if there are any. */
 export function strangersWarning({ strangers }: Pick<NodeContext, 'strangers'>): readonly string[] {
   if (strangers.length === 0) return [];
   const names = strangers.map(({ name, clusterId }) => `${name} (cluster ${clusterId})`);

@@ -16,7 +16,7 @@ import { fullOfLiveData } from '../../defrag/database-news.ts';
 import { withoutQuorum } from './lost-quorum.ts';
 import { rivalWarning } from './rival-warning.ts';
 
-/** Returns what a node waits for, and the rule that demands it; null while it goes on. */
+/** Returns what a node is waiting for, and the rule that requires it. Null if it is not waiting. */
 export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
   return (
     undecided(snapshot) ??
@@ -50,9 +50,7 @@ function unplanned({ context }: NodeSnapshot): WaitReport | null {
   return { rule: 'S7', sentence: planStep.reason, ...wayOut(context) };
 }
 
-/**
- * Explains why a restore does not go on: it waits for another node's word, or a step has failed.
- */
+/** Explains why a restore is not progressing: it waits for another node, or a step has failed. */
 function unrestored(snapshot: NodeSnapshot): WaitReport | null {
   const { planStep, fault, order, identity } = snapshot.context;
   if (snapshot.matches({ active: { restoringFromSnapshot: 'faltering' } })) {
@@ -118,7 +116,7 @@ function wayOut({ identity, peers }: NodeSnapshot['context']): Advice | { readon
 }
 
 /**
- * Explains a refused change, only while that very change is still wanted: an old refusal explains
+ * Explains a refused change, but only while that change is still wanted. An old refusal explains
  * nothing (S24).
  */
 function refused(snapshot: NodeSnapshot): WaitReport | null {
@@ -183,7 +181,7 @@ function withoutVote(snapshot: NodeSnapshot): WaitReport | null {
   return { ...wait, remedies: [start] };
 }
 
-/** Explains why a cluster that is to go back has not done so yet. It serves on meanwhile. */
+/** Explains why a requested rollback has not happened yet. The cluster keeps serving meanwhile. */
 function boundToGoBack(snapshot: NodeSnapshot): WaitReport | null {
   const { identity } = snapshot.context;
   if (!snapshot.matches({ active: 'running' }) || !isBoundToGoBack(identity)) return null;
@@ -196,7 +194,7 @@ function boundToGoBack(snapshot: NodeSnapshot): WaitReport | null {
   };
 }
 
-/** Explains why this node holds up an order to go back that another one got. */
+/** Explains why this node delays a rollback that was requested on another node. */
 function unableToGoBack(snapshot: NodeSnapshot): WaitReport | null {
   const { failedRestores, fault } = snapshot.context;
   const orderer = claimantOf(snapshot.context);
@@ -208,7 +206,9 @@ function unableToGoBack(snapshot: NodeSnapshot): WaitReport | null {
   };
 }
 
-/** Explains what a person has to do about a rival cluster. Both clusters serve on meanwhile. */
+/**
+ * Explains what an operator must do about a rival cluster. Both clusters keep serving meanwhile.
+ */
 function contested(snapshot: NodeSnapshot): WaitReport | null {
   const isContested = snapshot.matches({ active: { running: { succession: 'contested' } } });
   const sentence = isContested ? rivalWarning(snapshot.context) : null;
@@ -219,7 +219,7 @@ function contested(snapshot: NodeSnapshot): WaitReport | null {
   return sentence === null ? null : { rule: 'S15', sentence, ...advise(choose) };
 }
 
-/** Explains what a person has to mend before this node, or its etcd, goes on. */
+/** Explains what an operator must fix before this node or its etcd can continue. */
 export function stuck({
   context: { lastExit, fault },
   hasTag,

@@ -4,9 +4,9 @@ import { quorumWitnesses } from '../../../machines/member/status.ts';
 import { isBeside, quorumOf, votersOf } from '../../../machines/quorum.ts';
 
 /**
- * S24: returns the nodes that say that the cluster has quorum without us, as far as that can be
- * true. Gossip repeats the last word of a node for seconds after its death, and too few voters that
- * are heard at all can have none.
+ * S24: returns the nodes that report quorum without this node, if that is plausible. Gossip keeps a
+ * node's last announcement for seconds after its death, so the reports are ignored if too few
+ * voters are reachable to form a quorum.
  */
 export function witnessesNow(context: NodeContext): readonly Peer[] {
   const { observation, peers, identity } = context;

@@ -8,8 +8,8 @@ import { pause } from '../../clock/pause.ts';
 const lookEveryMs = 1_000;
 
 /**
- * Waits until the world is as an effect would have made it: whoever made it so, the chart goes on
- * from there. `look` returns the effect's output then, and undefined before.
+ * Waits until the world looks as if an effect had run, whoever caused that, so that the chart can
+ * continue. `look` returns the effect's output at that point, and undefined before.
  */
 export async function cameTrue<Output>(
   look: (signal: AbortSignal) => Promise<Output | undefined>,
@@ -27,7 +27,7 @@ export async function cameTrue<Output>(
   }
 }
 
-/** Tells whether a member list shows a change of it, or that there is nothing left to change. */
+/** Returns `done` if the member list shows the change, and `moot` if it is no longer needed. */
 export function shows(
   change: MembershipChange,
   { members }: Pick<MemberList, 'members'>,
@@ -54,7 +54,7 @@ function removalIsMoot(
   return ground.kind === 'staleLearner' && !learner ? 'moot' : null;
 }
 
-/** Returns the member that is to go because it is silent, whose answer would be news; or null. */
+/** Returns the member that the change removes for being unreachable, or null. */
 export function silentIn(change: MembershipChange): MemberId | null {
   return change.kind === 'remove' && change.ground.kind === 'gone' ? change.memberId : null;
 }

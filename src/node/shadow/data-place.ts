@@ -11,13 +11,13 @@ const noteSchema = z.object({
   dataDir: z.string(),
   mountPoint: z.string().nullable(),
   isApart: z.boolean(),
-  /** False when an etcd served while its data was not in the data dir. */
+  /** False if etcd was serving while its data was not in the data dir. */
   isHere: z.boolean(),
 });
 
 /**
- * What a shadow remembers of the place of the data, in its own state dir. Without that, data whose
- * disk is mounted late, or that another manager keeps elsewhere by now, would count as lost (S1).
+ * An observing e2d records the location of etcd's data in its own state dir. Otherwise data would
+ * count as lost if its disk is mounted late, or if the other manager has moved it (S1).
  */
 export class DataPlace {
   readonly #dataDir: string;
@@ -29,14 +29,14 @@ export class DataPlace {
   }
 
   /**
-   * Notes it while an etcd serves here, whose data is somewhere. Returns what is wrong with the
-   * data dir, as a clause; null when nothing is.
+   * Records the location while etcd serves here, when its data is known to exist. Returns what is
+   * wrong with the data dir as a clause, or null.
    */
   async note(): Promise<string | null> {
     const dataDir = this.#dataDir;
     const isHere = await stat(join(dataDir, 'member')).then(
       () => true,
-      // Somebody who may not look there knows nothing of it.
+      // A permission error does not mean that the data is missing.
       ({ code }) => code !== 'ENOENT',
     );
     await mkdir(dirname(this.#path), { recursive: true });
@@ -45,7 +45,7 @@ export class DataPlace {
     return isHere ? null : `etcd runs, and its data is not in ${dataDir}`;
   }
 
-  /** Returns why an empty data dir is no proof that its data is lost; null for no reason. */
+  /** Returns why an empty data dir does not prove that the data is lost, or null. */
   async findDoubt(): Promise<MissingDisk | null> {
     const text = await readSmallFile(this.#path).catch(() => '');
     const note = noteSchema.safeParse(jsonOrNull(text)).data;
@@ -56,5 +56,5 @@ export class DataPlace {
   }
 }
 
-/** What to do about data that is elsewhere. */
+/** The remedy if the data is elsewhere. */
 export const nameFolder = 'give --data-dir the folder that has "member" in it now';

@@ -14,16 +14,16 @@ import { judgeChange } from './judge-change.ts';
 import { prepareShadow } from './prepare-shadow.ts';
 import type { ShadowResources } from './shadow-host.ts';
 
-/** Told of an effect that e2d would carry out now, if it acted. */
+/** Receives an effect that e2d would run now if it were not only observing. */
 export type OnWish = <Name extends keyof NodeEffects>(
   effect: Name,
   input: NodeEffects[Name]['input'],
 ) => void;
 
 /**
- * Creates the effects of a shadow. They change nothing: each waits until another manager has made
- * the world as it would have made it, and the chart goes on from there. An effect that is not named
- * here, as any new one, does nothing at all, and never ends by itself.
+ * Creates the effects of an observing e2d, which change nothing. Each waits until the other manager
+ * has produced the same result, and then the chart continues. Any effect that is not listed here,
+ * including a new one, does nothing and never completes.
  */
 export function createShadowEffects(resources: ShadowResources, onWish: OnWish): Effects {
   const idle = Object.keys(effectSentences).map((name) => [
@@ -48,7 +48,7 @@ type OwnNote =
   | 'recordCluster'
   | 'meetPeers';
 
-/** What the chart needs to be written down is a shadow's own affair, or counts as written. */
+/** Bookkeeping effects, which write only the observer's own state or pretend to succeed. */
 function ownNotes(resources: ShadowResources): Pick<Effects, OwnNote> {
   const { host, own } = resources;
   return {
@@ -59,7 +59,7 @@ function ownNotes(resources: ShadowResources): Pick<Effects, OwnNote> {
     },
     rememberListing: async ({ tlsListing }) => ({ tlsListing }),
     moveDataAside: async () => ({ movedTo: null }),
-    // Where etcd has users, a shadow may not be one of those who may read it.
+    // With auth enabled, an observing e2d may not be allowed to read the record.
     recordCluster: async ({ record }, signal) =>
       (await readClusterRecord(own, { signal }).catch(() => null)) ?? record,
     meetPeers: async ({ identity }) => {
@@ -119,7 +119,7 @@ function memberWishes(
   onWish: OnWish,
 ): Pick<Effects, 'addLearner' | 'replaceMember' | 'changeMembership'> {
   const { clock } = resources;
-  /** Judges a change until it is allowed, and then waits until somebody else has made it. */
+  /** Evaluates a change until it is allowed, and then waits for the other manager to make it. */
   const wished = async (
     change: Change,
     request: Request,
@@ -170,7 +170,7 @@ function memberWishes(
   };
 }
 
-/** Returns the membership of an etcd that another manager has started here; undefined for none. */
+/** Returns the membership of an etcd that the other manager started here, or undefined if none. */
 async function membershipHere(
   resources: ShadowResources,
   signal: AbortSignal,
@@ -183,7 +183,7 @@ async function membershipHere(
   return list === null ? undefined : { kind: 'done', ...list, memberId: neighbour.owner.memberId };
 }
 
-/** Returns what became of a change of the member list; undefined while it is still to be made. */
+/** Returns the outcome of a membership change, or undefined while it is still pending. */
 async function changeMade(
   { endpoints }: ShadowResources,
   { change, endpoints: urls }: NodeEffects['changeMembership']['input'],

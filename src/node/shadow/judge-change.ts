@@ -9,7 +9,7 @@ import { observe, restsOnSilence } from '../../etcd/membership/change-membership
 import { boundsOf, leaderTimeoutMs } from '../../etcd/membership/locked-work.ts';
 import { type NodeSight, peersOf } from '../../runtime/resources.ts';
 
-/** As whoever has taken the lock would find it: a shadow takes none, and has counted nothing. */
+/** A stand-in for the lock. An observing e2d takes no lock and has counted no changes. */
 const unlocked = {
   leaseId: 'none',
   removedLastHour: [],
@@ -22,7 +22,9 @@ export type Verdict =
   | { readonly kind: 'allowed' }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
   | { readonly kind: 'failed'; readonly fault: Fault }
-  /** Nothing was written since the member fell silent: nobody can say whether it follows. */
+  /**
+   * Nothing was written since the member stopped answering, so it is unknown whether it follows.
+   */
   | { readonly kind: 'undecided' };
 
 type Request = Pick<
@@ -31,8 +33,8 @@ type Request = Pick<
 >;
 
 /**
- * Asks the rules about a change, on evidence gathered afresh, as e2d does before it makes one. That
- * one writes something first, and sees who takes part in it; a shadow waits for others to write.
+ * Checks a change against the rules with fresh evidence, as e2d does before making one. An active
+ * e2d first writes an entry to see who replicates it. An observing e2d must wait for other writers.
  */
 export async function judgeChange(
   change: MembershipChange,
@@ -64,8 +66,8 @@ export async function judgeChange(
 }
 
 /**
- * Returns the leader's account as it would be if something were written now, and reached those who
- * answer; null where something was written between the looks, which then tell enough.
+ * Returns the raft progress as it would be if a write now reached all answering members. Null if
+ * there was a real write between the two samples, which are then sufficient.
  */
 export function afterOneWrite(
   { first, second }: RaftLooks,

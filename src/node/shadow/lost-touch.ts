@@ -3,15 +3,15 @@ import type { Clock } from '../../clock/clock.ts';
 import { startLooking } from '../../clock/keep-looking.ts';
 import type { Neighbour } from './neighbour.ts';
 
-/** The time that the chart gets to take up an etcd that answers, first and at most. */
+/** How long the chart gets to pick up an etcd that answers: initially, and at most. */
 const patience = { firstMs: 10_000, mostMs: 600_000 };
 const lookEveryMs = 1_000;
 
 const isUp = { active: { running: { etcd: 'up' } } } as const;
 
 /**
- * Tells whether the world has gone on without the chart: an etcd serves here that it waits for, or
- * would never have started, or that is of another cluster than the one that it knows.
+ * Returns true if the chart is out of sync with reality: an etcd serves here that the chart still
+ * waits for, would never have started, or expects to belong to another cluster.
  */
 export function isLeftBehind(snapshot: NodeSnapshot, neighbour: Neighbour): boolean {
   if (neighbour.kind !== 'answers' || snapshot.status !== 'active') return false;
@@ -20,13 +20,13 @@ export function isLeftBehind(snapshot: NodeSnapshot, neighbour: Neighbour): bool
   return isOther || !snapshot.matches(isUp);
 }
 
-/** What tells how long a chart is waited for, from one life of it to the next. */
+/** State that survives restarts of the chart, and determines how long to wait for it. */
 export interface Touch {
-  /** The number of lives in a row that have not come to terms with what runs here. */
+  /** The number of consecutive chart runs that did not catch up with the local etcd. */
   vainLives: number;
 }
 
-/** Calls `onLost`, once, when the chart was left behind for good. */
+/** Calls `onLost` once if the chart stays out of sync for too long. */
 export function watchTouch(
   touch: Touch,
   {

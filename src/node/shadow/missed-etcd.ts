@@ -1,9 +1,9 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
 
-/** What the chart is at while e2d would get an etcd to run. */
+/** The etcd states in which an active e2d would be starting etcd. */
 const starts = ['launching', 'backingOff'];
 
-/** Returns the report of a shadow, which says of an etcd that is missed that nobody starts it. */
+/** Adjusts an observing e2d's report to say that it does not start a missing etcd. */
 export function withMissedEtcd(report: StatusReport): StatusReport {
   if (!starts.includes(report.etcd.state)) return report;
   return {
