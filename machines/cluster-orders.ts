@@ -1,39 +1,39 @@
-/** The orders of operators that a cluster's record holds, and each member's identity with it. */
+/** The desired state that operators requested. The cluster record and each identity hold a copy. */
 export interface ClusterOrders {
-  /** The number of voters that the cluster was made for, or has reached since. */
+  /** The number of voters that the cluster was created with, or has reached since. */
   readonly requiredSize: number;
-  /** The number that it is to have by an operator's order; absent once that is reached. */
+  /** The size that an operator requested. Absent once it is reached. */
   readonly wantedSize?: number;
-  /** The sizes that it had before; absent where it never had another. */
+  /** The cluster's previous sizes. Absent if it was never resized. */
   readonly formerSizes?: readonly number[];
-  /** The members that an operator told to leave, also once they are gone; absent for none. */
+  /** The members that an operator asked to leave, even after they are gone. Absent if none. */
   readonly leaving?: readonly LeavingMember[];
-  /** Grows with each order, for clients may write an old record back; absent before the first. */
+  /** Increases with each request, because clients may write an old record back. Absent at first. */
   readonly edition?: number;
-  /** The settings that every member's etcd runs with; absent where none were ever ordered. */
+  /** The settings that every member's etcd runs with. Absent if none were ever requested. */
   readonly settings?: EtcdSettings;
-  /** Those that they are to run with by an operator's order; absent once all of them do. */
+  /** The settings that an operator requested. Absent once all members run with them. */
   readonly wantedSettings?: EtcdSettings;
 }
 
 export interface LeavingMember {
   readonly id: string;
   readonly name: string;
-  /** Its node may join again as a new member; absent: only once that is allowed. */
+  /** Its node may rejoin as a new member. If absent, an operator must allow that first. */
   readonly mayReturn?: true;
-  /** It leaves because its node ends, and stays if that runs again. */
+  /** It is leaving because its node is stopping, and stays if the node starts again. */
   readonly isEnding?: true;
 }
 
-/** The settings that the etcd of all members share. They outrank the flags of a node. */
+/** The cluster-wide etcd settings. They take precedence over a node's own flags. */
 export interface EtcdSettings {
-  /** Flags of etcd and their values, without dashes, in the order of their names. */
+  /** etcd flags, without dashes, and their values, sorted by name. */
   readonly flags: Readonly<Record<string, string>>;
-  /** The version of etcd, such as `3.6.14`; absent where each node has its own. */
+  /** The etcd version, such as `3.6.14`. Absent if each node chooses its own. */
   readonly version?: string;
-  /** The versions to pass through on the way to that one, in this order; absent for none. */
+  /** The intermediate versions on the way to `version`, in order. Absent if there are none. */
   readonly via?: readonly string[];
-  /** By member: the number of the latest order to restart its etcd. Absent before the first. */
+  /** By member, the number of the latest request to restart its etcd. Absent before the first. */
   readonly restarts?: Readonly<Record<string, number>>;
 }
 
@@ -47,7 +47,7 @@ const names = {
   wantedSettings: true,
 } as const satisfies Record<keyof ClusterOrders, true>;
 
-/** Returns the orders alone, always in the same order of fields. */
+/** Returns only the desired-state fields, always in the same order. */
 export function ordersIn(orders: ClusterOrders): ClusterOrders {
   const given = Object.keys(names)
     .map((name) => [name, orders[name as keyof ClusterOrders]] as const)

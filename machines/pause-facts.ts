@@ -1,16 +1,19 @@
-/** A person's word that e2d changes nothing in the cluster for now, as etcd holds it. */
+/** An operator's request that e2d make no changes to the cluster for now, as stored in etcd. */
 export interface Pause {
-  /** Who gave it, and what for. Both are null where what etcd holds cannot be read: it counts. */
+  /**
+   * Who paused the cluster, and why. Both are null if the value is unreadable. The pause still
+   * applies.
+   */
   readonly by: string | null;
   readonly why: string | null;
-  /** When it was ordered, by that person's clock; absent where that was not written down. */
+  /** When it was requested, by the operator's clock. Absent if that was not recorded. */
   readonly at?: string;
 }
 
-/** The pause of our cluster as it was last seen. */
+/** The cluster's pause, as it was last observed. */
 export interface SeenPause extends Pause {
-  /** The time at which it ends by itself, on this node's clock; null where that is not known. */
+  /** When the pause expires, on this node's clock. Null if that is unknown. */
   readonly untilMs: number | null;
-  /** It has no lease: a client wrote an old one back, and only a person ends it. */
+  /** It has no lease, because a client wrote an old value back. Only an operator can end it. */
   readonly isEndless?: true;
 }

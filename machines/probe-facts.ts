@@ -3,39 +3,41 @@ import type { ClusterRecord, Fault, MemberStatus } from './facts.ts';
 import type { DataVerdict } from './membership/judge-data.ts';
 import type { SeenPause } from './pause-facts.ts';
 
-/** One probe of the node's own etcd. A field that failed holds its fault. */
+/** One probe of the node's own etcd. A check that failed has its error in its field. */
 export interface OwnProbe {
   readonly status: MemberStatus | Fault;
   readonly linearizable: 'ok' | Fault;
   readonly serializable: 'ok' | Fault;
   readonly alarms: readonly string[];
-  /** Absent while the cluster is not paused, and where the read through quorum failed. */
+  /** Absent if the cluster is not paused, or if the linearizable read failed. */
   readonly pause?: SeenPause;
-  /** As the cluster's record says; absent where there is none, or it could not be read. */
+  /** The desired state from the cluster record. Absent if the record is missing or unreadable. */
   readonly size?: RecordedOrders;
-  /** etcd does not let this e2d read whether there is one. */
+  /** etcd does not allow this e2d to read whether the cluster is paused. */
   readonly pauseIsHidden?: true;
-  /** For long, no new snapshot has come into the store, though the cluster has written on. */
+  /** No new snapshot has reached the backup store for a long time, although there were writes. */
   readonly snapshotsAreMissed?: true;
-  /** When the latest time of the schedule of snapshots had come; absent for none. */
+  /** When the snapshot schedule was last due. Absent if it has not been. */
   readonly scheduledAtMs?: number;
-  /** Whose data differs; absent while no alarm says that some does, and until it was compared. */
+  /** Which members have different data. Present only once an alarm led to a comparison. */
   readonly dataVerdict?: DataVerdict;
   /** The free space on the disk of the data directory, rounded down. Absent if unknown. */
   readonly diskFreeBytes?: number;
-  /** Where this node is in its cloud, if the cloud says so only after the start of e2d. */
+  /** This node's cloud location, if the cloud reported it only after e2d started. */
   readonly place?: CloudPlace;
 }
 
-/** The orders in a cluster's record, and the lineage that this is the record of. */
+/** The desired state in a cluster record, and the record's lineage. */
 export type RecordedOrders = ClusterOrders & Pick<ClusterRecord, 'lineage'>;
 
-/** What a cloud says of one of its machines. */
+/** What a cloud provider reports about a machine. */
 export interface CloudPlace {
-  /** The id of the machine, by which the cloud can say later that it is gone for good. */
+  /**
+   * The instance id, with which the cloud can later confirm that the machine is permanently gone.
+   */
   readonly machine?: string;
-  /** The cloud is asked for that id, and has yet to tell it. */
+  /** The cloud has been asked for that id and has not answered yet. */
   readonly machineIsUnknown?: true;
-  /** The zone that it is in: machines of one may fail together. */
+  /** The machine's zone. Machines in one zone may fail together. */
   readonly zone?: string;
 }

@@ -19,8 +19,8 @@ export function learnersOf(members: readonly Member[]): readonly Member[] {
 }
 
 /**
- * Describes the voters and their addresses as one string, and which of them have no name yet. A
- * snapshot must name them, to tell later who may still have data.
+ * Describes the voters, their addresses and which have no name yet, as one string. A snapshot must
+ * record the voters, so that a later restore knows who may still have data.
  */
 export function electorateOf(
   members: readonly Pick<Member, 'id' | 'learner' | 'name' | 'peerUrls'>[],
@@ -35,7 +35,7 @@ export function electorateOf(
     .join('; ');
 }
 
-/** Names a member as people know it; one that never started, by its address. */
+/** Returns a member's display name. A member that never started is named by its address. */
 export function memberName({ name, peerUrls, id }: Omit<Member, 'learner' | 'clientUrls'>): string {
   return name || peerUrls[0] || id;
 }
@@ -48,7 +48,7 @@ export function healthyVoters(
   return votersOf(members).filter((member) => (statuses[member.id]?.leaderId ?? null) !== null);
 }
 
-/** The member that is listed at this address: at this very URL, or else by the other scheme. */
+/** Returns the member that is listed at this URL, or else at this address with the other scheme. */
 export function memberAt(members: readonly Member[], peerUrl: string): Member | undefined {
   return (
     members.find((member) => member.peerUrls.includes(peerUrl)) ??
@@ -56,24 +56,25 @@ export function memberAt(members: readonly Member[], peerUrl: string): Member | 
   );
 }
 
-/** The same host and port: only the scheme may be another one, or be written otherwise. */
+/** Tells whether two URLs have the same host and port, ignoring the scheme. */
 export function isSameAddress(a: string, b: string): boolean {
   return a.replace(/^https?:/i, '') === b.replace(/^https?:/i, '');
 }
 
-/** Tells whether a URL is a loopback address: every machine has it, so it identifies none. */
+/** Tells whether a URL is a loopback address. Every machine has that, so it identifies none. */
 export function isEverybodys(url: string): boolean {
   return /^https?:\/\/(127\.0\.0\.1|localhost|\[::1\])(:|\/|$)/i.test(url);
 }
 
-/** Tells whether a member is listed at this address, by whatever scheme. */
+/** Tells whether a member is listed at this address, with any scheme. */
 export function isListedAt({ peerUrls }: Pick<Member, 'peerUrls'>, peerUrl: string): boolean {
   return peerUrls.some((url) => isSameAddress(url, peerUrl));
 }
 
 /**
- * Tells whether a node's etcd is this member. The member's client URL comes from its own etcd; its
- * peer URL was listed by others, and may name the same machine in another way.
+ * Tells whether a node's etcd is this member. The client URL is compared too, because the member's
+ * own etcd announces it. The peer URL was listed by others, and may name the same machine
+ * differently.
  */
 export function isBeside(
   { peerUrl, clientUrl }: Pick<Peer, 'peerUrl' | 'clientUrl'>,
@@ -82,20 +83,20 @@ export function isBeside(
   return isListedAt(member, peerUrl) || member.clientUrls.includes(clientUrl);
 }
 
-/** Tells whether a node runs with quorum: only then does it say that it runs. */
+/** Tells whether a node has quorum. It announces `running` only while it does. */
 export function runsWithQuorum({ liveness, status }: Pick<Peer, 'liveness' | 'status'>): boolean {
   return liveness === 'alive' && status === 'running';
 }
 
 /**
- * The entries that a healthy follower of a busy cluster may lack at any moment. A leader keeps
- * about so many for followers: whoever lacks more may need the whole database.
+ * How many entries a healthy follower of a busy cluster may lag. A leader retains about this many
+ * for followers, so a member that lags further may need the whole database.
  */
 export const usualLagEntries = 5_000;
 
 /**
- * Returns the index up to which the log is committed: the leader's word or, where the leader does
- * not answer us, that of the follower who knows most, which is a heartbeat older.
+ * Returns the commit index from the leader. If the leader is unreachable, it returns that of the
+ * most advanced follower, which is one heartbeat older.
  */
 export function committedIndex(
   statuses: Readonly<Record<MemberId, MemberStatus>>,
@@ -107,7 +108,7 @@ export function committedIndex(
   return leaderStatus(statuses)?.raftIndex ?? (known.length > 0 ? Math.max(...known) : undefined);
 }
 
-/** Returns the leader's own status; undefined while no member that answered leads. */
+/** Returns the leader's own status, or undefined if no member that answered is the leader. */
 export function leaderStatus(
   statuses: Readonly<Record<MemberId, MemberStatus>>,
 ): MemberStatus | undefined {

@@ -8,40 +8,42 @@ import type { RetentionPolicy } from './snapshot-record.ts';
 
 export interface RetentionRequest {
   readonly entries: readonly SnapshotEntry[];
-  /** Nothing of another lineage is ever let go (S6). */
+  /** Only snapshots of this lineage are ever pruned (S6). */
   readonly lineage: string;
   readonly policy: RetentionPolicy;
   readonly nowMs: number;
-  /** The newest snapshot that was verified by other means than a proof in the store. */
+  /** The newest snapshot that was verified by other means than a stored restore test. */
   readonly newestVerifiedId?: string | null;
-  /** The snapshots since which changes are stored. */
+  /** The ids of the snapshots that have a change log. */
   readonly chained?: ReadonlySet<string>;
-  /** An operator's word: go on where the plan would be refused. */
+  /** An operator has asked to prune even if the plan would be refused. */
   readonly force?: boolean;
 }
 
 export interface Verdict {
   readonly id: string;
   readonly keep: boolean;
-  /** A sentence. */
+  /** A full sentence. */
   readonly reason: string;
 }
 
 export interface RetentionPlan {
-  /** One for each snapshot that e2d took of the lineage, the newest first. */
+  /** One for each snapshot that e2d took of the lineage, newest first. */
   readonly verdicts: readonly Verdict[];
-  /** The snapshots whose changes go, all of them: their time is over, or the snapshot goes. */
+  /**
+   * The snapshots whose whole change log is deleted, because it expired or the snapshot is pruned.
+   */
   readonly unchained: readonly string[];
-  /** A sentence on why nothing may be removed although the policy asks for it; null when it may. */
+  /** Why nothing may be pruned although the policy calls for it, or null. */
   readonly refusal: string | null;
 }
 
-/** The facts that do not depend on a policy. The entries are of one lineage, the newest first. */
+/** The facts that do not depend on a policy. The entries are from one lineage, newest first. */
 interface LineageFacts {
   readonly entries: readonly E2dEntry[];
   readonly nowMs: number;
   readonly agesMs: ReadonlyMap<E2dEntry, number>;
-  /** The snapshots that always stay, each with the reason. */
+  /** The snapshots that are always kept, each with the reason. */
   readonly always: ReadonlyMap<E2dEntry, string>;
   readonly chained: ReadonlySet<string>;
   readonly firstOfHour: ReadonlySet<E2dEntry>;
@@ -50,15 +52,15 @@ interface LineageFacts {
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** The number of snapshots below which a sudden removal is no alarm, whatever their share. */
+/** Pruning fewer snapshots than this at once is never refused, whatever share of them it is. */
 const ALARMING_COUNT = 5;
 
 /**
- * Decides which snapshots stay: all of the latest time, then the earliest in each hour, then the
- * earliest in each day (UTC), and of these the newest `count`. The plan is refused if it would
- * suddenly remove most of the snapshots although the policies under which they were taken still
- * keep them. The snapshot that was written last is the newest, whatever its date, and no clock
- * makes a snapshot old by itself: see `agesOf`.
+ * Decides which snapshots to keep: all recent ones, then the first of each hour, then the first of
+ * each day (UTC), and of these the newest `count`. The plan is refused if it would suddenly prune
+ * most snapshots although the policies under which they were taken still keep them. The snapshot
+ * that was written last is the newest, regardless of its date. A wrong clock alone never makes a
+ * snapshot old (see `agesOf`).
  */
 export function planRetention(request: RetentionRequest): RetentionPlan {
   const { policy, lineage, force = false } = request;
@@ -122,12 +124,13 @@ function factsOf(request: RetentionRequest): LineageFacts {
 }
 
 /**
- * Returns the age that each snapshot has for certain: the time that passed from it to now by the
- * dates of all that were taken since, without the longest step between two of them. One reading of
- * one clock makes one such step, however wrong it is, and so costs nothing. No snapshot is taken to
- * be later than a newer one: a clock that is ahead makes one step too, however often it comes back.
- * Where clocks are off by several different times, each further step counts for a day at most.
- * After a pause in which nothing was written, the older ones stay for longer.
+ * Returns the minimum age of each snapshot, in a way that tolerates wrong clocks. The age is the
+ * sum of the gaps between the dates of all later snapshots up to now, minus the longest gap.
+ *
+ * One wrong clock reading creates one such gap, however wrong it is, and so has no effect. No
+ * snapshot counts as later than a newer one, so a clock that is ahead also creates only one gap,
+ * however often it is used. If clocks are off by several different amounts, each further gap counts
+ * for at most a day. After a period without writes, the older snapshots are kept for longer.
  */
 export function agesOf<Dated extends Pick<SnapshotEntry, 'takenAt'>>(
   newestFirst: readonly Dated[],
@@ -143,14 +146,14 @@ export function agesOf<Dated extends Pick<SnapshotEntry, 'takenAt'>>(
     earliestMs = Math.min(earliestMs, timeMs);
     passedMs += stepMs;
     longestMs = Math.max(longestMs, stepMs);
-    // One that is dated in the future would else be new until its date has come.
+    // Otherwise a snapshot that is dated in the future would count as new until that date.
     const mostMs = timeMs > nowMs ? Number.POSITIVE_INFINITY : nowMs - timeMs;
     ages.set(entry, Math.min(passedMs - longestMs, mostMs));
   }
   return ages;
 }
 
-/** Finds, for each hour or day, the snapshot that was taken first of those that are dated in it. */
+/** Finds, for each hour or day, the first snapshot taken among those that are dated in it. */
 function firstOfEach(unitMs: number, newestFirst: readonly E2dEntry[]): Iterable<E2dEntry> {
   const firsts = new Map(
     newestFirst.map((entry) => [Math.floor(takenAtMs(entry) / unitMs), entry]),
@@ -189,17 +192,17 @@ function whyByAge(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts)
 }
 
 /**
- * Changes are kept for as long as one snapshot an hour: all since a snapshot, or none. They end
- * where the next snapshot begins, and so are as old as that.
+ * A change log is kept, whole or not at all, for as long as the hourly snapshots. It ends where the
+ * next snapshot begins, so it has that snapshot's age.
  */
 function keepsChanges(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts): boolean {
   const next = facts.entries[facts.entries.indexOf(entry) - 1];
   if (next === undefined || isYounger(next, policy.hourlyMs, facts)) return true;
-  // They may still go on, whatever others are taken meanwhile.
+  // The newest change log may still be growing, even if other snapshots were taken since.
   return entry === facts.entries.find(({ id }) => facts.chained.has(id));
 }
 
-/** A tier of no length keeps nothing. */
+/** A retention period of zero keeps nothing. */
 function isYounger(entry: E2dEntry, tierMs: number, { agesMs }: LineageFacts): boolean {
   return tierMs > 0 && (agesMs.get(entry) ?? 0) <= tierMs;
 }
@@ -215,7 +218,9 @@ function whyDropped(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFact
   return `It is older than ${inWords(longestMs)}.`;
 }
 
-/** Counts the snapshots that would go although the policy of their time still keeps them. */
+/**
+ * Counts the snapshots that would be pruned although the policy they were taken under keeps them.
+ */
 function withdrawnFrom(facts: LineageFacts, kept: ReadonlyMap<E2dEntry, string>): number {
   const under = new Map<string, ReadonlyMap<E2dEntry, string>>();
   return facts.entries.filter((entry) => {

@@ -3,18 +3,18 @@ import { currentLineage } from './lineages.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, goesBack, isE2dEntry, takenAtMs } from './snapshot-order.ts';
 
-/** A cluster went on from an older state, because its disks were put back to an older copy. */
+/** A cluster continued from an older state, because its disks were reverted to an older copy. */
 export interface RollBack {
-  /** The last snapshot of what it had written before. */
+  /** The last snapshot from before the rollback. */
   readonly abandoned: E2dEntry;
-  /** The first snapshot since then that is still there. */
+  /** The oldest remaining snapshot from after the rollback. */
   readonly since: E2dEntry;
 }
 
-/** The time for which a person is told that a cluster was rolled back, maybe by mistake. */
+/** How long an operator is warned about a rollback, which may have been a mistake. */
 const toldForMs = 7 * 86_400_000;
 
-/** Finds every time that a cluster was rolled back in its history, the latest first. */
+/** Finds all rollbacks in a cluster's history, latest first. */
 export function rollBacksIn(newestFirst: readonly E2dEntry[]): readonly RollBack[] {
   return newestFirst.flatMap((since, place) => {
     const abandoned = newestFirst[place + 1];
@@ -23,9 +23,9 @@ export function rollBacksIn(newestFirst: readonly E2dEntry[]): readonly RollBack
 }
 
 /**
- * Returns the latest roll-back of a running cluster, or of the one that it was restored from, while
- * a person should be told of it; else null. Nobody but the operator knows whether it was meant, and
- * if all disks are lost, what was written since is what comes back.
+ * Returns the latest rollback of a running cluster, or of the one it was restored from, if it is
+ * recent enough to warn about. Only the operator knows whether it was intended. If all disks are
+ * lost, the history after the rollback is the one that gets restored.
  */
 export function recentRollBack(
   entries: readonly SnapshotEntry[],

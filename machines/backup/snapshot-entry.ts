@@ -1,8 +1,8 @@
 import type { ProofRecord, SnapshotRecord } from './snapshot-record.ts';
 
-/** A snapshot that is complete in the store, whoever put it there. */
+/** A complete snapshot in the backup store, written by e2d or by another tool. */
 export type SnapshotEntry = {
-  /** The folder's name; for a single object its key or path. */
+  /** The name of its directory or, for a single object, its key or path. */
   readonly id: string;
   /** UTC, ISO 8601. */
   readonly takenAt: string;
@@ -11,29 +11,29 @@ export type SnapshotEntry = {
   | {
       readonly kind: 'e2d';
       readonly record: SnapshotRecord;
-      /** Its latest proof; null where there was none. */
+      /** Its latest restore test, or null if it has had none. */
       readonly proof: ProofRecord | null;
       /**
-       * The last revision of which its lineage has stored changes. It is looked up only where
-       * another lineage may have taken over from this snapshot, and absent where none came later.
+       * The last revision in its lineage's change log. It is looked up only if another lineage may
+       * have taken over from this snapshot, and is absent if no later changes are stored.
        */
       readonly changesUpTo?: number;
     }
-  /** Put there by an etcd-manager: its lineage, revision and hash are not known beforehand. */
+  /** Written by etcd-manager. Its lineage, revision and hash are not known in advance. */
   | { readonly kind: 'etcd-manager'; readonly etcdVersion: string }
-  /** The one object of the first e2d. */
+  /** The single snapshot object that the original e2d wrote. */
   | { readonly kind: 'single' }
 );
 
-/** An entry that may be a snapshot too, but whose content could not be learned. */
+/** An entry that may be a snapshot, but whose metadata could not be read. */
 export interface UnknownSnapshot {
   readonly id: string;
   /** True when e2d took it. */
   readonly isOwn: boolean;
-  /** As its `e2d.begun.json` tells; null: it does not. */
+  /** The lineage from its `e2d.begun.json`, or null if that does not provide one. */
   readonly lineage: string | null;
-  /** True when its description is damaged; false when it may be readable at another time. */
+  /** True if its metadata is damaged. False if it may be readable later. */
   readonly isBroken: boolean;
-  /** A sentence. */
+  /** A full sentence. */
   readonly problem: string;
 }

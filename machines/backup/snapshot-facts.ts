@@ -4,9 +4,10 @@ import type { CleanShutdown } from '../shutdown/facts.ts';
 import type { ProofRecord, SnapshotRecord } from './snapshot-record.ts';
 
 /**
- * The state of the snapshot store, as far as it is known. `unread` until its listing was tried;
- * `inDoubt` when a snapshot may be missing that is newer than all that can be restored (S1);
- * `ambiguous` when it holds snapshots of several lineages, none of which continues the other (S6).
+ * What is known about the backup store:
+ * - `unread`: no listing was attempted yet.
+ * - `inDoubt`: a snapshot that is newer than all restorable ones may be missing (S1).
+ * - `ambiguous`: it holds several lineages, and none of them continues the others (S6).
  */
 export type StoreFact =
   | 'none'
@@ -17,30 +18,32 @@ export type StoreFact =
   | 'inDoubt'
   | 'ambiguous';
 
-/** A store as it was read, with the sentence that goes with it. */
+/** The result of listing the backup store, with a message that describes it. */
 export interface StoreReading {
   readonly fact: Exclude<StoreFact, 'none' | 'unread'>;
   readonly sentence: string;
-  /** A digest of all that the store lists: nodes of one store read the same. */
+  /** A digest of the whole listing. Nodes that share a backup store get the same digest. */
   readonly content?: string;
-  /** The origin of the snapshot that would be restored; absent where it does not tell. */
+  /**
+   * The origin of the snapshot that would be restored. Absent if the snapshot does not record it.
+   */
   readonly origin?: SnapshotOrigin;
-  /** What other tools have left there to be restored; absent where they are not heeded. */
+  /** Restore commands that other tools have left there. Absent if control files are not enabled. */
   readonly commands?: readonly ControlCommand[];
-  /** The lineage of the cluster for which these are; absent where none is named. */
+  /** The lineage of the cluster that the commands are for. Absent if none is named. */
   readonly commandsFor?: string;
-  /** The latest time at which a snapshot there was taken; given with commands. */
+  /** When the newest snapshot was taken. Present together with `commands`. */
   readonly newestTakenAt?: string;
 }
 
-/** The cluster that a snapshot is of, as it was when the snapshot was taken. */
+/** The cluster that a snapshot was taken from, as it was at that time. */
 export interface SnapshotOrigin {
   readonly requiredSize: number;
-  /** As in its record. */
+  /** See `SnapshotRecord.settings`. */
   readonly settings?: SnapshotRecord['settings'];
   /** Absent for a snapshot of another tool. */
   readonly lineage?: string;
-  /** Where the log of the member was from which it was taken. */
+  /** The raft index of the member from which the snapshot was taken. */
   readonly raftIndex?: number;
   /** Present if the cluster shut down cleanly and has not run since (S29). */
   readonly shutdown?: CleanShutdown;
@@ -48,14 +51,14 @@ export interface SnapshotOrigin {
     readonly id?: MemberId;
     readonly name: string;
     readonly peerUrls: readonly string[];
-    /** The id of its machine in its cloud; absent where it was not known. */
+    /** The cloud instance id of its machine. Absent if it was unknown. */
     readonly machine?: string;
   }[];
 }
 
 /**
- * A snapshot that was taken; `skipped` when the store holds one of this very revision, `continued`
- * when changes are to be stored behind one that is there.
+ * The result of taking a snapshot. `skipped` means that the backup store already has one of this
+ * revision. `continued` means that the change log of an existing one will be continued.
  */
 export interface TakenSnapshot {
   readonly kind: 'taken' | 'skipped' | 'continued';
@@ -64,29 +67,29 @@ export interface TakenSnapshot {
   /** Absent in event logs of earlier versions. */
   readonly raftIndex?: number;
   /**
-   * The voters that it names, as `electorateOf` gives them. Absent in event logs of earlier
+   * The snapshot's voters, in the format of `electorateOf`. Absent in event logs of earlier
    * versions.
    */
   readonly electorate?: string;
   readonly storedBytes: number;
   /** On the monotonic clock of the node that took it. */
   readonly atMs: number;
-  /** Set where the store has clearly more snapshots of the lineage than are to be kept. */
+  /** Set if the backup store has clearly more snapshots of the lineage than retention allows. */
   readonly isOneTooMany?: true;
 }
 
 /** How far this node has followed the changes since a full snapshot. */
 export interface FollowedChanges {
   readonly snapshotId: string;
-  /** The last revision that lies ready for the store, or is there. */
+  /** The last revision that is buffered for upload, or already uploaded. */
   readonly revision: number;
-  /** The size of all of them; absent in event logs of earlier versions. */
+  /** The total size of these changes. Absent in event logs of earlier versions. */
   readonly storedBytes?: number;
-  /** True when something lies ready. */
+  /** True if changes are waiting for upload. */
   readonly waits: boolean;
-  /** True while they cannot be read or written down, which may pass. */
+  /** True while changes cannot be read or buffered, which may be temporary. */
   readonly isStuck?: true;
-  /** A clause on why they cannot be followed on from this snapshot; absent while they can. */
+  /** Why this snapshot's change log cannot continue, as a clause. Absent while it can. */
   readonly ended?: string;
   /** Set if it ended because segments were lost: the last revision that it can still restore. */
   readonly restorableUpTo?: number;
@@ -96,36 +99,36 @@ export interface FollowedChanges {
   readonly isSuperseded?: true;
 }
 
-/** The changes that were brought into the store. */
+/** The result of an upload of changes to the backup store. */
 export interface StoredChanges {
   readonly snapshotId: string;
-  /** The last revision of them. */
+  /** The last uploaded revision. */
   readonly revision: number;
   /** On the monotonic clock of the node that stored them. */
   readonly atMs: number;
 }
 
-/** The latest proof of a snapshot of the lineage: restored into a scratch etcd and compared. */
+/** The lineage's latest restore test: a snapshot was restored into a scratch etcd and compared. */
 export interface SnapshotProof
   extends Pick<ProofRecord, 'outcome' | 'sentence' | 'provenAt' | 'rtoMs'> {
   readonly snapshotId: string;
 }
 
-/** The latest proof of the lineage, and its newest snapshot, which is the next to be proven. */
+/** The lineage's latest restore test, and its newest snapshot, which is the next to be tested. */
 export interface ProofStatus {
   readonly latest: SnapshotProof | null;
-  /** The age of the latest proof, by this node's wall clock; null when nothing was ever proven. */
+  /** The age of the latest restore test, by this node's wall clock. Null if there was none. */
   readonly ageMs: number | null;
   readonly newestId: string | null;
 }
 
-/** The result of applying the rules of retention to the snapshots of the lineage. */
+/** The result of applying the retention rules to the snapshots of the lineage. */
 export interface PruneResult {
   readonly atMs: number;
   readonly kept: number;
   readonly removed: number;
-  /** The time of the oldest moment that changes lead to; absent where no changes are stored. */
+  /** The earliest point in time that can be restored from changes. Absent if none are stored. */
   readonly reachableFrom?: string;
-  /** A sentence on why nothing was removed although something is due; else null. */
+  /** Why nothing was pruned although pruning is due, or null. */
   readonly refusal: string | null;
 }

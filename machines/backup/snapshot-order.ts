@@ -5,8 +5,8 @@ import type { SnapshotRecord } from './snapshot-record.ts';
 export type E2dEntry = Extract<SnapshotEntry, { kind: 'e2d' }>;
 
 /**
- * The position of a cluster in its history, now or at a snapshot. Histories are compared by it, and
- * not by any clock.
+ * A cluster's position in its history, now or at a snapshot. Histories are compared by position,
+ * never by time.
  */
 export type LogPosition = Pick<SnapshotRecord, 'revision' | 'raftTerm' | 'raftIndex'>;
 
@@ -18,15 +18,15 @@ export function takenAtMs(entry: SnapshotEntry): number {
   return Date.parse(entry.takenAt);
 }
 
-/** For `sort`, among those that tell nothing but a time: the latest first. */
+/** Sorts snapshots that have only a timestamp, latest first. */
 export function byTime(a: SnapshotEntry, b: SnapshotEntry): number {
   return takenAtMs(b) - takenAtMs(a) || (a.id < b.id ? 1 : -1);
 }
 
 /**
- * For `sort`, in one lineage: the newest of its history first, whatever the clocks said. A cluster
- * that was rolled back goes on from an older state: what it writes then is newer than all that it
- * had written before, at whatever revision.
+ * Sorts the snapshots of one lineage by history, newest first, regardless of clocks. A cluster that
+ * was rolled back continues from an older state. What it writes then is newer than everything it
+ * wrote before, whatever the revision.
  */
 export function byHistory({ record: a, id }: E2dEntry, { record: b, id: other }: E2dEntry): number {
   return (
@@ -38,22 +38,21 @@ export function byHistory({ record: a, id }: E2dEntry, { record: b, id: other }:
   );
 }
 
-/** Tells whether no roll-back lies between two snapshots: then revisions say which is newer. */
+/** Tells whether no rollback lies between two snapshots, so that their revisions are comparable. */
 export function areOfOneHistory({ record: a }: E2dEntry, { record: b }: E2dEntry): boolean {
   return a.lineage === b.lineage && a.ordinal === b.ordinal;
 }
 
 /**
- * Tells whether a cluster was rolled back between a snapshot and the one before it. A history is
- * also numbered anew, in a greater step, where a snapshot could not be read: then only the position
- * tells.
+ * Tells whether a cluster was rolled back between a snapshot and the previous one. The ordinal also
+ * grows, by a larger step, when a snapshot was unreadable. Then only the position shows a rollback.
  */
 export function goesBack({ record: since }: E2dEntry, { record: before }: E2dEntry): boolean {
   const steps = since.lineage === before.lineage ? since.ordinal - before.ordinal : 0;
   return steps === 1 || (steps > 1 && isBehind(since, before));
 }
 
-/** Returns the newest snapshot, and those before it since the last restore or roll-back. */
+/** Returns the newest snapshot and those before it, back to the last restore or rollback. */
 export function latestHistory(newestFirst: readonly E2dEntry[]): readonly E2dEntry[] {
   const end = newestFirst.findIndex((since, place) => {
     const before = newestFirst[place + 1];
@@ -93,7 +92,7 @@ export function inOrder(entries: readonly SnapshotEntry[]): readonly SnapshotEnt
   return ordered;
 }
 
-/** No history goes back: a cluster that is behind its own snapshot was rolled back since. */
+/** A history never goes backwards, so a cluster that is behind its own snapshot was rolled back. */
 export function isBehind(
   now: LogPosition,
   { revision, raftTerm, raftIndex }: LogPosition,
@@ -102,8 +101,9 @@ export function isBehind(
 }
 
 /**
- * Tells whether nothing was changed since. The same revision alone may be that of another history;
- * and changes to users and roles raise no revision, but are entries in raft's log like all others.
+ * Tells whether nothing has changed between two positions. The revision alone is not enough,
+ * because another history may have the same one. Also, changes to users and roles add raft entries
+ * but do not raise the revision.
  */
 export function isUnchanged(now: LogPosition, then: LogPosition): boolean {
   const { revision, raftTerm, raftIndex } = then;

@@ -2,62 +2,67 @@ import type { EtcdSettings } from '../cluster-orders.ts';
 import type { Member } from '../facts.ts';
 import type { LineageParent } from '../lineage-facts.ts';
 
-/** The times for which snapshots are kept, in milliseconds from when they were taken. */
+/** How long snapshots are kept, in milliseconds from when they were taken. */
 export interface RetentionPolicy {
   readonly allMs: number;
   readonly hourlyMs: number;
   readonly dailyMs: number;
-  /** The largest number of snapshots to keep of a lineage, the newest ones; null: any number. */
+  /** The maximum number of snapshots per lineage. The newest are kept. Null means no limit. */
   readonly count: number | null;
 }
 
-/** The record of a snapshot, complete from the moment it was taken: `e2d.json` beside its data. */
+/** A snapshot's metadata, stored as `e2d.json` alongside its data. It is complete when written. */
 export interface SnapshotRecord {
   readonly version: 1;
-  /** The name of its folder. */
+  /** The name of its directory. */
   readonly id: string;
   /** UTC, ISO 8601, whole seconds. */
   readonly takenAt: string;
   readonly lineage: string;
-  /** The lineage and snapshot that it was restored from; null for one that was bootstrapped. */
+  /** The lineage and snapshot that the cluster was restored from. Null if it was bootstrapped. */
   readonly parent: LineageParent | null;
-  /** The store revision that is certainly in it. */
+  /** The etcd revision that the snapshot is certain to contain. */
   readonly revision: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
   /**
-   * The number of its history within the lineage. After the cluster was rolled back, it is one more
-   * than any before in the store. Versions of e2d that did not tell histories apart leave it out.
+   * The number of its history within the lineage. After a rollback, it is one more than any earlier
+   * ordinal in the backup store. Versions of e2d that did not distinguish histories omit it.
    */
   readonly ordinal: number;
   readonly members: readonly (Member & {
-    /** The id of its machine in its cloud. */
+    /** The cloud instance id of its machine. */
     readonly machine?: string;
   })[];
   readonly requiredSize: number;
   /**
-   * Differs after every change of etcd's users and roles, which no stored change tells of. Absent
-   * where changes are not stored.
+   * Changes whenever etcd's users or roles change, which the change log does not record. Absent
+   * without continuous backup.
    */
   readonly usersMark?: string;
-  /** The settings that the etcd of all members shared; absent where none were ever ordered. */
+  /** The cluster-wide etcd settings. Absent if none were ever requested. */
   readonly settings?: Pick<EtcdSettings, 'flags'>;
   readonly etcdVersion: string;
   readonly e2dVersion: string;
-  /** Of `etcd.backup.gz` as it is stored; checked by reading it back before the snapshot shows. */
+  /**
+   * Describes `etcd.backup.gz` as stored. It is read back and checked before the snapshot is
+   * listed.
+   */
   readonly stored: Content;
-  /** Of what etcd gave: its database, and 32 bytes of SHA-256 behind it. */
+  /** Describes what etcd produced: its database, followed by a 32-byte SHA-256. */
   readonly content: Content;
   readonly compression: 'gzip' | 'none';
-  /** The id of the encryption key, which does not reveal the key; null: not encrypted. */
+  /** The id of the encryption key, which does not reveal the key. Null if it is not encrypted. */
   readonly encryptionKeyId: string | null;
-  /** `HashKV` of the live cluster at `revision`, to prove a restore by; null: not asked for. */
+  /**
+   * The live cluster's `HashKV` at `revision`, to verify a restore. Null if it was not requested.
+   */
   readonly hashKv: {
     readonly revision: number;
     readonly compactRevision: number;
     readonly hash: number;
   } | null;
-  /** The policy in force when it was taken: a later one may not take it away unnoticed. */
+  /** The policy in force when it was taken, so that a later policy cannot prune it unnoticed. */
   readonly retention: RetentionPolicy;
   readonly trigger: 'interval' | 'request' | 'before-change' | 'after-restore';
 }
@@ -68,19 +73,19 @@ interface Content {
   readonly sha256: string;
 }
 
-/** The result of a proof of a snapshot: `e2d.proof-<utc>.json` beside its data. */
+/** The result of a restore test, stored as `e2d.proof-<utc>.json` alongside the snapshot. */
 export interface ProofRecord {
   readonly version: 1;
   readonly provenAt: string;
-  /** `inconclusive`: etcd serves it, and the hash that was recorded cannot be compared with it. */
+  /** `inconclusive` means that etcd serves the data, but the recorded hash cannot be compared. */
   readonly outcome: 'proven' | 'inconclusive' | 'failed';
-  /** A sentence: what was compared, or what was wrong. */
+  /** Says what was compared, or what was wrong. */
   readonly sentence: string;
   readonly keys: number | null;
   readonly revision: number | null;
-  /** The time from the beginning of the download to an etcd that serves. */
+  /** The time from the start of the download until etcd served. */
   readonly rtoMs: number | null;
   readonly etcdVersion: string;
-  /** A sentence, where the changes after the snapshot could not be proven with it. */
+  /** Present if the snapshot's change log could not be verified with it, and says why. */
   readonly withoutChanges?: string;
 }

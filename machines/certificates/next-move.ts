@@ -6,7 +6,7 @@ import {
   stepOf,
 } from './progress.ts';
 
-/** A certificate to reissue, together with those that follow it in its file. */
+/** A certificate to reissue, together with the certificates that follow it in its file. */
 export interface ToReissue {
   readonly member: string;
   readonly role: string;
@@ -15,18 +15,18 @@ export interface ToReissue {
   readonly certificate: string;
 }
 
-/** A rotation in one of its phases. */
+/** A CA rotation and its current phase. */
 export interface RotationMoment {
   readonly id: string;
   readonly phase: RotationPhase;
 }
 
-/** What a member's latest report says of its part in a rotation. */
+/** What a member last reported about its progress in a CA rotation. */
 export interface ReportedPart {
-  /** What the report is about; null where there is none, or none that can be read. */
+  /** The rotation and phase of the report. Null if there is no readable report. */
   readonly reportedIn: RotationMoment | null;
   readonly standing: RotationProgress | null;
-  /** The member's certificates of the old authority that can be reissued now. */
+  /** The member's certificates from the old CA that can be reissued now. */
   readonly reissuable: readonly ToReissue[];
 }
 
@@ -36,8 +36,8 @@ export type RotationMove =
   | { readonly kind: 'advance'; readonly to: RotationPhase };
 
 /**
- * Returns the next part of a member's work. It is `unheard` until the member has reported in this
- * very phase: a report from before counts for nothing.
+ * Returns a member's next step. It is `unheard` until the member has reported in the current phase,
+ * because earlier reports do not count.
  */
 export function reportedStep(
   { id, phase }: RotationMoment,
@@ -48,8 +48,8 @@ export function reportedStep(
 }
 
 /**
- * Returns the next move for the holder of the new authority's key. A phase is over only when every
- * member has reported that it has done its part.
+ * Returns the next action for the holder of the new CA's key. A phase ends only when every member
+ * has reported that it is done.
  */
 export function nextMove(rotation: RotationMoment, members: readonly ReportedPart[]): RotationMove {
   const to = phaseAfter(rotation.phase);
@@ -62,8 +62,8 @@ export function nextMove(rotation: RotationMoment, members: readonly ReportedPar
 }
 
 /**
- * Tells whether the old authority may go: every member shows certificates of the new one, so that
- * clients can be given theirs.
+ * Tells whether the old CA may be dropped: every member presents certificates from the new CA, so
+ * clients can be given new ones too.
  */
 export function oldMayGo(rotation: RotationMoment, members: readonly ReportedPart[]): boolean {
   const { phase } = rotation;

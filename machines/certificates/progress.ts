@@ -1,9 +1,9 @@
 import type { RotationWork } from './facts.ts';
 
 /**
- * The way from one authority to another: every member trusts both, then every member shows
- * certificates of the new one alone, then nobody trusts the old one any more. Only before anything
- * was issued anew is there a way back, `abort`. `done` and `aborted` are ends.
+ * The phases of a CA rotation. First every member trusts both CAs, then every member presents only
+ * certificates from the new CA, and then the old CA is dropped. `abort` is possible only before any
+ * certificate was reissued. `done` and `aborted` are final.
  */
 export const rotationPhases = [
   'trust-both',
@@ -16,22 +16,22 @@ export const rotationPhases = [
 export type RotationPhase = (typeof rotationPhases)[number];
 
 /**
- * Which of the two authorities a list holds; `neither`: it is about another authority; `unread`:
- * the file could not be read, or holds none.
+ * Which of the two CAs a trust list contains. `neither` means that it is for an unrelated CA.
+ * `unread` means that the file is unreadable or has no CA.
  */
 export type Trust = 'old' | 'new' | 'both' | 'neither' | 'unread';
-/** The authority that signed a certificate; `other`: one that is not changed. */
+/** The CA that signed a certificate. `other` is a CA that is not being rotated. */
 export type Issuer = 'old' | 'new' | 'other' | 'unread';
 
 /** A node's progress in a rotation. */
 export interface RotationProgress {
   readonly files: readonly Trust[];
-  /** The authorities that the running etcd was started with; null while none runs. */
+  /** The CAs that the running etcd started with. Null while etcd is not running. */
   readonly etcd: readonly Trust[] | null;
   readonly certificates: readonly Issuer[];
 }
 
-/** The part of a node's work that is next in the present phase, or `done`. */
+/** A node's next step in the current phase, or `done`. */
 export type RotationStep = 'files' | 'etcd' | 'certificates' | 'done';
 
 const wanted = {
@@ -50,17 +50,17 @@ const following = {
   abort: 'aborted',
 } as const satisfies Partial<Record<RotationPhase, RotationPhase>>;
 
-/** The phase after this one, once every member has done its part; null at an end. */
+/** Returns the phase that follows once every member is done, or null after a final phase. */
 export function phaseAfter(phase: RotationPhase): RotationPhase | null {
   return phase === 'done' || phase === 'aborted' ? null : following[phase];
 }
 
-/** Tells whether nodes still have something to do for the change. */
+/** Tells whether nodes still have work to do for the rotation. */
 export function isUnderWay(phase: RotationPhase): boolean {
   return phaseAfter(phase) !== null;
 }
 
-/** Returns the next part of a node's work, as others see it. */
+/** Returns a node's next step, as the other nodes see it. */
 export function stepOf(progress: RotationProgress, phase: RotationPhase): RotationStep {
   const areCertificatesNew = areCertificatesDone(progress, phase);
   if (!areCertificatesNew && phase === 'drop-old') return 'certificates';
@@ -70,9 +70,9 @@ export function stepOf(progress: RotationProgress, phase: RotationPhase): Rotati
 }
 
 /**
- * Returns the next thing that a node does, one at a time; null for nothing, or nothing yet. New
- * certificates are taken only once the node itself trusts them, etcd included: its own e2d is shown
- * them, too.
+ * Returns a node's next action, or null if it has nothing to do now. It installs new certificates
+ * only once both its files and its running etcd trust them, because its own e2d must accept them
+ * too.
  */
 export function rotationWork(phase: RotationPhase, mine: RotationProgress): RotationWork | null {
   switch (phase) {
@@ -86,7 +86,7 @@ export function rotationWork(phase: RotationPhase, mine: RotationProgress): Rota
     case 'drop-old':
       if (!areCertificatesDone(mine, phase)) return 'take-certificates';
       return areFilesDone(mine, phase) ? null : 'drop-old';
-    // A member that was away has files of before, which trust what everybody has given up.
+    // A member that was down still has old files, which trust the CA that all others have dropped.
     case 'done':
       return areFilesDone(mine, phase) || !areCertificatesDone(mine, phase) ? null : 'drop-old';
     case 'abort':
@@ -95,14 +95,14 @@ export function rotationWork(phase: RotationPhase, mine: RotationProgress): Rota
   }
 }
 
-/** The work that a change of authorities asks of this node; null when it asks for nothing more. */
+/** The work that a CA rotation needs from this node. Null if it needs nothing more. */
 export type RotationDemand = { readonly work: RotationWork | null } | null;
 
-/** What a node knows of its own part besides. */
+/** What else a node knows about its own part in the rotation. */
 export interface OwnPart {
-  /** True once the node has reported that it was rid of the authority that goes. */
+  /** True once the node has reported that it dropped the outgoing CA. */
   readonly hasFinished: boolean;
-  /** True when there are new certificates for the node to take. */
+  /** True if new certificates are ready for the node. */
   readonly isReissued: boolean;
 }
 
@@ -116,7 +116,7 @@ export function rotationDemand(
   return { work: work === 'take-certificates' && !isReissued ? null : work };
 }
 
-/** Tells whether an authority that the cluster has given up is back in the files of this node. */
+/** Tells whether a CA that the cluster has dropped is back in this node's files. */
 export function isBroughtBack(
   phase: RotationPhase,
   mine: RotationProgress,
@@ -126,16 +126,17 @@ export function isBroughtBack(
 }
 
 /**
- * Tells whether a node's files are rid of the authority that goes. Once the node has reported that,
- * an ended change asks nothing more of it: who brings that authority back later means to.
+ * Tells whether a node's files no longer use the outgoing CA. Once the node has reported that, a
+ * finished rotation needs nothing more from it. If that CA returns later, it is taken as
+ * deliberate.
  */
 export function isRidOfOther(phase: RotationPhase, mine: RotationProgress): boolean {
   return wanted[phase] !== 'both' && areFilesDone(mine, phase) && areCertificatesDone(mine, phase);
 }
 
 /**
- * Tells whether a node has gone beyond the phase in which a change can be called off, as after a
- * restore amid it: nobody gives it certificates of the old authority back.
+ * Tells whether a node is past the phase in which a rotation can be aborted, as may happen after a
+ * restore during the rotation. It cannot get certificates from the old CA back.
  */
 export function isBeyondReturn({ files, certificates }: RotationProgress): boolean {
   return files.includes('new') || certificates.includes('new');
@@ -145,7 +146,7 @@ function areFilesDone({ files }: RotationProgress, phase: RotationPhase): boolea
   return isAll(files, phase);
 }
 
-/** The running etcd read its files of authorities when it started. */
+/** The running etcd read its CA files when it started. */
 function isEtcdDone({ etcd }: RotationProgress, phase: RotationPhase): boolean {
   return etcd !== null && isAll(etcd, phase);
 }
@@ -157,8 +158,8 @@ function areCertificatesDone({ certificates }: RotationProgress, phase: Rotation
 }
 
 /**
- * A member may trust the new authority alone already, as one that was away and was given new files,
- * or all after a restore amid the change: it is ahead, and must not hold the others up.
+ * A member may already trust only the new CA, because it was down and was given new files, or after
+ * a restore during the rotation. Such a member is ahead, and must not block the others.
  */
 function isAll(lists: readonly Trust[], phase: RotationPhase): boolean {
   const isAhead = (list: Trust) => wanted[phase] === 'both' && list === 'new';

@@ -1,59 +1,60 @@
 import type { Fault } from '../facts.ts';
 
-/** What a cluster is to be, as etcd-manager's tools write it into its store. */
+/** The desired state of a cluster, as etcd-manager's tools write it to the backup store. */
 export interface ClusterSpec {
-  /** 0 where it is not said. */
+  /** 0 if not specified. */
   readonly memberCount: number;
-  /** Empty where it is not said. */
+  /** Empty if not specified. */
   readonly etcdVersion: string;
 }
 
-/** A command that one of those tools has left in the store: to restore a backup. */
+/** A command to restore a backup, which one of those tools has left in the backup store. */
 export interface ControlCommand {
-  /** The key of its file in the store. */
+  /** The key of its file in the backup store. */
   readonly key: string;
   /** The name of the backup, which is the id of a snapshot. */
   readonly backup: string;
-  /** By the clock of whoever gave it, in Unix nanoseconds: the order of commands, and no more. */
+  /** Unix nanoseconds on the sender's clock. It only gives the order of commands. */
   readonly timestamp: string;
   readonly clusterSpec: ClusterSpec | null;
-  /** The lineage that its giver gives up (S2); null where none is named. */
+  /** The lineage that the sender agrees to discard (S2), or null if none is named. */
   readonly lineage: string | null;
 }
 
-/** What lies in `control/` of a store. */
+/** The content of `control/` in a backup store. */
 export interface ControlFiles {
-  /** Null where there is none; `unreadable` where the file is not what such a tool writes. */
+  /** Null if there is no such file, and `unreadable` if its format is wrong. */
   readonly spec: ClusterSpec | 'unreadable' | null;
   /**
-   * The lineage of the cluster that heeds them: several may have one store. Null where none does
-   * yet, `unreadable` where that is not told, absent in event logs of earlier versions.
+   * The lineage of the cluster that follows these files, because clusters may share a backup store.
+   * Null if none does yet, and `unreadable` if the owner file does not say. Absent in event logs of
+   * earlier versions.
    */
   readonly owner?: string | null;
-  /** False also where the mark is there and empty, which those tools take for an error. */
+  /** Also false if the marker exists but is empty, which those tools treat as an error. */
   readonly isMarkedCreated: boolean;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly commands: readonly ControlCommand[];
-  /** A sentence for each file that is not what such a tool writes. */
+  /** A message for each file whose format is wrong. */
   readonly problems: readonly string[];
 }
 
-/** What file and cluster said when they last said the same, as this lineage knows it. */
+/** The spec on which the file and the cluster last agreed, as this lineage remembers it. */
 export interface AgreedSpec {
-  /** Null where they never did. */
+  /** Null if they never agreed. */
   readonly spec: ClusterSpec | null;
 }
 
-/** The control files, and what the cluster itself says, both as they were at one time. */
+/** The control files and the cluster's own desired state, read at the same time. */
 export type ControlReading =
   | {
       readonly files: ControlFiles;
-      /** Null until this lineage has looked at the files for the first time. */
+      /** Null until this lineage has read the files for the first time. */
       readonly agreed: AgreedSpec | null;
-      /** What was ordered of the cluster; the version is empty where none ever was. */
+      /** The cluster's desired state. The version is empty if none was ever requested. */
       readonly ordered: ClusterSpec;
-      /** The snapshot that this lineage was restored from; absent for none. */
+      /** The snapshot that this lineage was restored from, if any. */
       readonly restoredFrom?: string;
     }
-  /** They could not be read. */
+  /** The files could not be read. */
   | Fault;

@@ -7,30 +7,30 @@ import type {
   ControlReading,
 } from './control-files.ts';
 
-/** One step that brings the control files and the cluster together. */
+/** One step towards agreement between the control files and the cluster. */
 export type ControlStep =
-  /** No other cluster heeds the files: from now on this one does. */
+  /** No other cluster follows the files, so this one claims them. */
   | { readonly kind: 'claim' }
-  /** This lineage has not looked yet: the commands that lie there are older than it is. */
+  /** This lineage reads the files for the first time, so the existing commands predate it. */
   | {
       readonly kind: 'begin';
       readonly commands: readonly ControlCommand[];
-      /** One of them may have had this restored. */
+      /** The snapshot that this lineage was restored from, possibly by one of these commands. */
       readonly restoredFrom: string | null;
     }
-  /** The mark is missing by which other managers know that the cluster was created. */
+  /** The marker that tells other managers that the cluster exists is missing. */
   | { readonly kind: 'mark' }
-  /** The cluster has changed, or there is no file: it is written. */
+  /** The cluster has changed or the file is missing, so the file is written. */
   | { readonly kind: 'write'; readonly spec: ClusterSpec }
-  /** Both say the same: that is remembered. */
+  /** The file and the cluster agree, which is recorded. */
   | { readonly kind: 'agree'; readonly spec: ClusterSpec }
-  /** The file has changed: `wanted` is ordered of the cluster. */
+  /** The file has changed, so `wanted` is requested from the cluster. */
   | {
       readonly kind: 'order';
       readonly spec: ClusterSpec;
       readonly wanted: Partial<ClusterSpec>;
     }
-  /** A command is not carried out, and its giver is told why. */
+  /** A command is refused, and the reason is reported to its sender. */
   | { readonly kind: 'refuse'; readonly command: ControlCommand; readonly why: string }
   | {
       readonly kind: 'restore';
@@ -38,31 +38,31 @@ export type ControlStep =
       readonly order: RestoreOrder;
     };
 
-/** What is to be done about the control files, and what keeps something there from being done. */
+/** The next step for the control files, or what blocks them. */
 export interface ControlVerdict {
   readonly step: ControlStep | null;
-  /** A sentence; null for nothing. */
+  /** Null if nothing is wrong. */
   readonly problem: string | null;
 }
 
 export interface ControlledCluster {
   readonly lineage: string;
-  /** The lineages that this one took the place of. */
+  /** The lineages that this one replaced. */
   readonly ancestors: readonly string[];
-  /** The version that its members run; empty while it is not known. */
+  /** The version that its members run. Empty while it is unknown. */
   readonly version: string;
-  /** Returns a sentence on why a restore cannot be carried out now; null when it can. */
+  /** Returns why a restore cannot be carried out now, or null if it can. */
   readonly refuse: (order: RestoreOrder) => string | null;
 }
 
 export const nothingToDo: ControlVerdict = { step: null, problem: null };
 
-/** Decides on the next step; a file that cannot be read is never taken for an order (S1). */
+/** Decides on the next step. An unreadable file never counts as a request (S1). */
 export function judgeControl(reading: ControlReading, cluster: ControlledCluster): ControlVerdict {
   if (isFault(reading)) return held(`they cannot be read (${reading.message})`);
   const { files, agreed, ordered, restoredFrom = null } = reading;
   const { owner = cluster.lineage } = files;
-  // Whoever was restored by one of these commands is whom they are for.
+  // A cluster that was restored by one of these commands is the one that the files are for.
   const isMeant = agreed === null && files.commands.some(({ backup }) => backup === restoredFrom);
   if (owner !== null && !isMeant && ![cluster.lineage, ...cluster.ancestors].includes(owner)) {
     return held(othersFiles(owner));
@@ -89,7 +89,7 @@ function held(problem: string): ControlVerdict {
   return { step: null, problem };
 }
 
-/** S25: a copy of a cluster has the same store, and nobody means both by one order. */
+/** S25: a copy of a cluster has the same backup store, and a request is never meant for both. */
 function othersFiles(owner: string): string {
   const whose =
     owner === 'unreadable'
@@ -98,7 +98,7 @@ function othersFiles(owner: string): string {
   return `e2d.owner.json beside them ${whose}: give this one a store of its own, or remove that file once the other cluster is gone for good`;
 }
 
-/** S2: whoever has a living cluster go back names what he gives up. */
+/** S2: a rollback of a running cluster must name the lineage that it discards. */
 function answerTo(command: ControlCommand, { lineage, refuse }: ControlledCluster): ControlStep {
   const { backup } = command;
   if (command.lineage === null) {
@@ -113,7 +113,7 @@ function answerTo(command: ControlCommand, { lineage, refuse }: ControlledCluste
 const fields = ['memberCount', 'etcdVersion'] as const;
 type Field = (typeof fields)[number];
 
-/** Whose value of a field is the later one. */
+/** Which side has the more recent value of a field. */
 type Side = 'same' | 'file' | 'cluster' | 'both';
 
 function judgeSpec(
@@ -142,7 +142,7 @@ function judgeSpec(
   return isKnown ? nothingToDo : toDo({ kind: 'agree', spec });
 }
 
-/** A field that a file leaves out says nothing. */
+/** A field that the file omits counts as unchanged. */
 function sideOf<Value>(file: Value, agreed: Value | undefined, own: Value): Side {
   if (!file || file === own) return 'same';
   if (file === agreed) return 'cluster';

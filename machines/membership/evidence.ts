@@ -3,19 +3,22 @@ import type { ClusterId, Member, MemberId, MemberStatus, Peer, RaftProgress } fr
 import type { Pause } from '../pause-facts.ts';
 import type { Place } from './zones.ts';
 
-/** A change to etcd's member list, as data. A removal names its ground (S11, S12 or S13). */
+/** A change to etcd's member list, as data. A removal names its reason (S11, S12 or S13). */
 export type MembershipChange =
   | { readonly kind: 'addLearner'; readonly peerUrl: string }
   | { readonly kind: 'promote'; readonly memberId: MemberId }
-  /** From now on the others find the member at another address; it remains the same member. */
+  /** The member gets a new address, and keeps its id. */
   | {
       readonly kind: 'move';
       readonly memberId: MemberId;
       readonly peerUrl: string;
-      /** True when the others cannot have heard its etcd there: if they do, this is a copy. */
+      /**
+       * True if its etcd cannot have reached the others from there. If they do hear it, this is a
+       * copy.
+       */
       readonly isUnheard: boolean;
     }
-  /** The others look for the member by other schemes from now on, at the address where it is. */
+  /** The member keeps its address, but is listed with other URL schemes. */
   | { readonly kind: 'relist'; readonly memberId: MemberId; readonly peerUrls: readonly string[] }
   | {
       readonly kind: 'remove';
@@ -24,26 +27,25 @@ export type MembershipChange =
     };
 
 export type RemovalGround =
-  /** Gone for the whole time-out by the evidence of S11, which has held for `heldMs`. */
+  /** The evidence of S11 has shown it gone for `heldMs`, which covers the whole timeout. */
   | { readonly kind: 'gone'; readonly heldMs: number }
   /** The caller owns the member's peer URL, and has lost its data (S12). */
   | { readonly kind: 'sameAddress'; readonly peerUrl: string }
-  /** A learner that did not catch up, or never started, within its time-out (S13). */
+  /** A learner that did not catch up, or never started, within its timeout (S13). */
   | { readonly kind: 'staleLearner'; readonly heldMs: number }
-  /** An operator wants the cluster to have fewer members, or this one to leave (S25). */
+  /** An operator requested a smaller cluster, or asked this member to leave (S25). */
   | { readonly kind: 'ordered' };
 
 /**
- * The leader's account of all logs, read twice after something was written. By the second reading,
- * a member that lives holds all that was committed at the first, or at least more than it held
- * then.
+ * The leader's view of all logs, read twice after a write. At the second reading, a live member has
+ * everything that was committed at the first, or at least more than it had then.
  */
 export interface RaftLooks {
   readonly first: RaftProgress;
   readonly second: RaftProgress;
 }
 
-/** The members that were replaced at one address within the hour, and the time since the last. */
+/** The members that were replaced at one address in the last hour, and the time since the last. */
 export interface LostBefore {
   readonly memberIds: readonly MemberId[];
   readonly sinceMs: number;
@@ -52,40 +54,37 @@ export interface LostBefore {
 /** The cluster as freshly observed by the node that is about to change it (S10). */
 export interface ClusterEvidence {
   readonly clusterId: ClusterId;
-  /** From a linearizable read, made after the change lock was taken. */
+  /** From a linearizable read, made after the membership lock was taken. */
   readonly members: readonly Member[];
-  /**
-   * The answers of each member's own endpoints just now; members that did not answer are missing.
-   */
+  /** The current status from each member's own endpoints. Unreachable members are missing. */
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
   /** The other nodes as gossip shows them now, left and failed ones included. */
   readonly peers: readonly Peer[];
-  /** Where the members' machines are; absent: as the peers say, who do not tell of our own. */
+  /**
+   * The zones of the members' machines. If absent, those of `peers` are used, which omit our own.
+   */
   readonly places?: readonly Place[];
-  /** Null where it was not asked for, or where the leader cannot be asked. */
+  /** Null if it was not requested, or if the leader is unreachable. */
   readonly raft: RaftLooks | null;
   /**
-   * True when the cloud says that the machine of the member in question was terminated: it is asked
-   * only where the leader cannot be.
+   * True if the cloud reports the member's machine as terminated. The cloud is asked only if the
+   * leader is unreachable.
    */
   readonly isTerminated?: boolean;
-  /** These are as in the cluster's record. */
+  /** These fields are copied from the cluster record. */
   readonly requiredSize: number;
   readonly wantedSize?: number;
   readonly formerSizes?: readonly number[];
   readonly leaving?: readonly LeavingMember[];
-  /**
-   * False where the database is full: then nobody can take the lock on membership, and nobody else
-   * holds it.
-   */
+  /** False if the database is full. No node can then take or hold the membership lock. */
   readonly isLocked: boolean;
-  /** The voters that were removed automatically within the hour, as the cluster itself counts. */
+  /** The voters that were removed automatically in the last hour, as recorded in the cluster. */
   readonly removedLastHour: readonly MemberId[];
-  /** For a replacement (S12): how often the same disk was lost within the hour. */
+  /** For a replacement (S12): how often the same disk was lost in the last hour. */
   readonly lostBefore?: LostBefore;
-  /** The peer URLs of the learners that were added within the hour and have not become voters. */
+  /** The peer URLs of the learners that were added in the last hour and have not become voters. */
   readonly unfinishedAdditions: readonly string[];
-  /** Set while a person has the cluster paused. */
+  /** Set while an operator has paused the cluster. */
   readonly pause?: Pause;
 }
 
@@ -94,6 +93,6 @@ export interface MembershipPolicy {
   readonly healthCheckTimeoutMs: number;
   readonly learnerTimeoutMs: number;
   readonly maxRemovalsPerHour: number;
-  /** Entries a learner may be behind its leader when it is promoted. */
+  /** The maximum number of entries that a learner may lag behind the leader when it is promoted. */
   readonly learnerLagMaxEntries: number;
 }

@@ -1,35 +1,34 @@
 import { quorumOf } from '../quorum.ts';
 
-/** What the hashes of all members' data say, taken at one revision. */
+/** The result of comparing the hashes of all members' data at one revision. */
 export type DataVerdict =
-  /** All have the same data. */
   | { readonly kind: 'same' }
   /**
-   * Most members have the same data, and these another. With `copies` that does not tell which is
-   * right: without these members there is no majority.
+   * A majority has the same data, and `names` differ. If `copies` is set, the majority depends on
+   * those possible copies, so it does not show which data is correct.
    */
   | {
       readonly kind: 'differing';
       readonly names: readonly string[];
       readonly copies?: readonly string[];
     }
-  /** They differ, and no majority has the same data: nobody can tell which is right. */
+  /** The members differ and no majority agrees, so it is unknown which data is correct. */
   | { readonly kind: 'disputed' }
-  /** Those that could be compared have the same data, and not all could be. */
+  /** The members that could be compared agree, but not all could be compared. */
   | { readonly kind: 'unknown' };
 
 export interface HashedMember {
   readonly name: string;
-  /** Null where it could not be had. */
+  /** Null if the hash could not be obtained. */
   readonly hash: number | null;
   /**
-   * S2: it may have been sent the database of the leader, which may be the damaged one. That it has
-   * the same data then says nothing.
+   * S2: it may have received its database from the leader, which may be the damaged member. A
+   * matching hash then proves nothing.
    */
   readonly mayBeCopy?: true;
 }
 
-/** Compares the members of a cluster, the silent ones included: a majority is one of them all. */
+/** Compares the members' hashes. A majority is counted over all members, even unreachable ones. */
 export function judgeData(members: readonly HashedMember[]): DataVerdict {
   const hashes = members.flatMap(({ hash }) => hash ?? []);
   if (new Set(hashes).size < 2) {
@@ -45,14 +44,14 @@ export function judgeData(members: readonly HashedMember[]): DataVerdict {
   return { kind: 'differing', names, copies: copies.map(({ name }) => name) };
 }
 
-/** Tells whether the members differ, and nobody can tell which of them are right. */
+/** Tells whether the members differ and it is unknown which of them are correct. */
 export function isUndecided(verdict: DataVerdict): boolean {
   return verdict.kind === 'disputed' || (verdict.kind === 'differing' && 'copies' in verdict);
 }
 
 /**
- * Tells whether the data of a member may be the wrong one: most others have another, or it cannot
- * be had while they agree; or no majority has the same.
+ * Tells whether a member's data may be wrong. That is so if it differs from the majority, if its
+ * hash is unknown while the majority agrees, or if the members differ without a majority.
  */
 export function isSuspect(name: string, members: readonly HashedMember[]): boolean {
   const own = members.find((one) => one.name === name)?.hash ?? null;
@@ -66,7 +65,7 @@ export function isOfMost(name: string, members: readonly HashedMember[]): boolea
   return own !== null && own === provenHash(members);
 }
 
-/** Returns the hash of most members; where any has another one, copies do not count. */
+/** Returns the majority's hash. If any member differs, possible copies are not counted. */
 function provenHash(members: readonly HashedMember[]): number | undefined {
   const most = hashOfMost(members);
   if (members.every(({ hash }) => hash === null || hash === most)) return most;

@@ -3,12 +3,12 @@ import { memberName, quorumMargin, votersOf } from '../quorum.ts';
 import { servingVoters } from './signs-of-life.ts';
 import { departingMember, type SizeSight, seatsOf } from './size.ts';
 
-/** One step on the way to another size. */
+/** One step of a resize. */
 export interface SizeStep {
   readonly kind: 'joins' | 'leaves';
-  /** The node of this step; null where it has yet to be started. */
+  /** The node that joins or leaves. Null if it has not been started yet. */
   readonly name: string | null;
-  /** The members after it, and how many of them may fail then; negative without quorum. */
+  /** The number of members after this step. `margin` of them may fail (negative without quorum). */
   readonly members: number;
   readonly margin: number;
 }
@@ -20,9 +20,8 @@ export interface SizePlan {
 }
 
 /**
- * Plans how a cluster gets to the size that it is to have, as it is seen now: nodes that stand by
- * join one by one, or members leave as S25 has them. Whoever carries it out plans anew before each
- * step.
+ * Plans a resize from the current state. Standby nodes join one at a time, or members leave
+ * according to S25. The node that carries it out plans again before each step.
  */
 export function planSize(sight: SizeSight, standingBy: readonly string[]): SizePlan {
   const seats = seatsOf(sight);

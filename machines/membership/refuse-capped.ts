@@ -5,8 +5,8 @@ import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence, LostBefore, MembershipPolicy } from './evidence.ts';
 
 /**
- * S14: the removals of an hour are capped. An earlier attempt on the same member is none, and one
- * disk that is lost again and again counts once.
+ * S14: removals per hour are capped. An earlier attempt on the same member does not count, and a
+ * disk that is lost repeatedly counts once.
  */
 export function refuseCapped(
   { id }: Member,
@@ -32,7 +32,7 @@ function raiseCap(cap: number, text: string): Remedy {
 
 const minuteMs = 60_000;
 
-/** A machine that goes on losing its disk has it replaced after pauses that grow to 16 minutes. */
+/** A machine that keeps losing its disk is replaced with a back-off of up to 16 minutes. */
 function refuseHasty(lost: LostBefore | undefined, cap: number): Refusal | null {
   const times = lost?.memberIds.length ?? 0;
   if (lost === undefined || times < cap) return null;

@@ -34,8 +34,8 @@ import { refuseDeparture, seatsOf } from './size.ts';
 type Removal = Extract<MembershipChange, { kind: 'remove' }>;
 
 /**
- * Says which rule forbids a membership change, or null when every rule allows it. The effect that
- * makes the change asks it, under the lock and on evidence gathered afresh: the last word (S10 to
+ * Returns the rule that forbids a membership change, or null if all rules allow it. The effect that
+ * makes the change calls this under the lock and with fresh evidence, as the final check (S10 to
  * S14).
  */
 export function refuseChange(
@@ -67,9 +67,9 @@ export function refuseChange(
   }
 }
 
-/** S10: more than half of the required nodes, ourselves included, are alive in gossip. */
+/** S10: more than half of the required nodes, including this one, must be alive in gossip. */
 export function refuseWithoutMajority({ peers, ...size }: ClusterEvidence): Refusal | null {
-  // One that is to shrink needs no more nodes than it is to have.
+  // A shrinking cluster counts only its desired size.
   const requiredSize = Math.min(size.requiredSize, seatsOf(size));
   const alive = 1 + peers.filter((peer) => peer.liveness === 'alive').length;
   if (alive >= quorumOf(requiredSize)) return null;
@@ -80,10 +80,10 @@ export function refuseWithoutMajority({ peers, ...size }: ClusterEvidence): Refu
 }
 
 /**
- * S10: while the database is full, nobody can take the lock. Two managers at once are harmless
- * then: etcd orders the changes one by one, refuses a second learner, and never gives a removed id
- * to anybody else; and no rule here removes a voter that lives. Removals cannot be counted either
- * (S14): while the place of the last removed member is empty, there is no other removal.
+ * S10: while the database is full, no node can take the lock. Two concurrent managers are still
+ * harmless: etcd serializes the changes, refuses a second learner and never reuses a removed id,
+ * and no rule here removes a live voter. But removals cannot be counted (S14), so no member is
+ * removed until the last removed one has been replaced.
  */
 function refuseUncounted(
   change: MembershipChange,
@@ -98,7 +98,7 @@ function refuseUncounted(
   };
 }
 
-/** S11: the started, healthy voters are a quorum before anything is changed. */
+/** S11: the started, healthy voters must form a quorum before anything is changed. */
 function refuseWithoutQuorum(evidence: ClusterEvidence): Refusal | null {
   const voters = votersOf(evidence.members).length;
   const healthy = servingVoters(evidence).length;
@@ -138,9 +138,9 @@ function refuseAddition(peerUrl: string, evidence: ClusterEvidence): Refusal | n
 }
 
 /**
- * S13: a newcomer must find the others. A member that is alone may be listed at an address where
- * only itself finds it, and corrects that first. Several members find one another as they are
- * listed, and stay there.
+ * S13: a new member must be able to reach the others. A sole member may be listed at an address
+ * that only it can reach, and must correct that first. Several members already reach each other at
+ * their listed addresses, so those stay.
  */
 function refuseBesideMisplaced(
   [member, ...others]: readonly Member[],
@@ -156,7 +156,9 @@ function refuseBesideMisplaced(
   };
 }
 
-/** S13: etcd starts no newcomer beside two members at one address, as one that moved may leave. */
+/**
+ * S13: etcd starts no new member while two members share an address, as can happen after a move.
+ */
 function refuseBesideSharedAddress(members: readonly Member[]): Refusal | null {
   for (const [at, member] of members.entries()) {
     const url = member.peerUrls.find((url) =>
@@ -169,7 +171,7 @@ function refuseBesideSharedAddress(members: readonly Member[]): Refusal | null {
   return null;
 }
 
-/** S13: never more than one learner; it also marks a change in flight (S14). */
+/** S13: there is never more than one learner. A learner also marks a change in progress (S14). */
 function refuseSecondLearner(members: readonly Member[], except?: string): Refusal | null {
   const learner = learnersOf(members).find((member) => member.id !== except);
   if (!learner) return null;
@@ -251,7 +253,7 @@ function silentVoters(evidence: ClusterEvidence): readonly Member[] {
   return votersOf(evidence.members).filter((member) => isSilent(member, evidence));
 }
 
-/** S11: three independent kinds of evidence, held for the whole time-out. */
+/** S11: a removal needs three independent kinds of evidence, held for the whole timeout. */
 function refuseUnprovenGone(
   member: Member,
   heldMs: number,
@@ -277,8 +279,8 @@ function refuseUnprovenGone(
 }
 
 /**
- * Third kind of evidence: by the leader's account, its log stands still while others grow; or its
- * machine is gone, by the word of its cloud.
+ * The third kind of evidence: the leader reports that the member's log is stalled while others
+ * grow, or the cloud reports that its machine is gone.
  */
 function refuseHeardByLeader(
   member: Member,
@@ -298,9 +300,7 @@ function refuseHeardByLeader(
   };
 }
 
-/**
- * S12: only the owner of the address may have its own dead member replaced without the time-out.
- */
+/** S12: only the owner of the address may replace its own dead member without the timeout. */
 function refuseForeignAddress(
   member: Member,
   peerUrl: string,
@@ -323,7 +323,7 @@ function refuseForeignAddress(
     const sentence = `member ${memberName(member)} has its data on ${node.name}, which is at ${node.peerUrl} now`;
     return { rule: 'S12', sentence };
   }
-  // A host name passes on to another machine while the old one, unheard by us, still votes.
+  // A host name may pass to a new machine while the old one, unreachable from here, still votes.
   if (isHeardByOthers(member.id, { statuses, raft })) {
     return {
       rule: 'S12',
@@ -339,7 +339,7 @@ function refuseForeignAddress(
   return null;
 }
 
-/** S12: a voter is replaced, not only removed: its successor must be free to join. */
+/** S12: a voter is replaced and not just removed, so its replacement must be able to join. */
 function refuseWithoutSuccessor(
   member: Member,
   peerUrl: string,
@@ -366,9 +366,9 @@ function refuseYoungLearner(
 }
 
 /**
- * S11: the remaining members have quorum, with the same margin as before or a better one. As the
- * rules stand, every ground for removal implies that. It is checked all the same, because nothing
- * may ever be removed against it.
+ * S11: the remaining members must have quorum, with at least the same margin as before. Every
+ * current reason for removal already implies that. It is still checked, because no removal may ever
+ * violate it.
  */
 export function refuseLostMargin(
   member: Member,

@@ -7,8 +7,8 @@ import type { ClusterEvidence } from './evidence.ts';
 type Sight = Pick<ClusterEvidence, 'members' | 'statuses'>;
 
 /**
- * S23: says why no member may be defragmented now; null where any may. `refuseRestart` says whether
- * one may be away at all.
+ * S23: returns the hazard that forbids defragmenting any member now, or null. `refuseRestart`
+ * decides whether a member may be unavailable at all.
  */
 export function refuseDefragmentation(sight: Sight): Refusal | null {
   const concern = blockedBy('defragmentation', versionsOf(sight));
@@ -21,7 +21,7 @@ export function refuseDefragmentation(sight: Sight): Refusal | null {
   };
 }
 
-/** A leader sends its whole database to those that lack more of the log than it keeps. */
+/** A leader sends its whole database to a member that lacks more log entries than it retains. */
 function mayReceiveSnapshot({ id, learner }: Member, { statuses }: Sight): boolean {
   const own = statuses[id];
   const committed = committedIndex(statuses);
@@ -29,7 +29,7 @@ function mayReceiveSnapshot({ id, learner }: Member, { statuses }: Sight): boole
   return committed - own.raftAppliedIndex > usualLagEntries;
 }
 
-/** S23: says why the peer URLs of these members may not be changed now; null where they may. */
+/** S23: returns why the peer URLs of these members may not be changed now, or null. */
 export function refuseUpdateOf(members: readonly Member[], sight: Sight): Refusal | null {
   const learner = members.find((member) => member.learner);
   const concern = learner && blockedBy('learner', versionsOf(sight));
@@ -42,8 +42,8 @@ export function refuseUpdateOf(members: readonly Member[], sight: Sight): Refusa
 }
 
 /**
- * S23: explains why etcd has refused to add a member; null where no hazard does. etcd alone knows
- * whether it hears the others, so it is asked first.
+ * S23: returns the hazard that explains why etcd refused to add a member, or null. Only etcd knows
+ * whether it can reach the other members, so the addition is tried first.
  */
 export function whyNoAddition(sight: Sight): string | null {
   const silent = votersOf(sight.members).find(({ id }) => sight.statuses[id] === undefined);

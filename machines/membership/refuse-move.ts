@@ -6,8 +6,8 @@ import { refuseUpdateOf } from './refuse-hazard.ts';
 import { followsLeader, hasData, nodeOf } from './signs-of-life.ts';
 
 /**
- * S22: a copy of a member looks like a member that has moved, and two of one member would vote
- * twice. So a member is listed at a new address only if nobody hears of it from elsewhere.
+ * S22: a copy of a member looks like a member that has moved, and two instances would vote twice.
+ * So a member gets a new address only if no node still hears from it elsewhere.
  */
 export function refuseMove(
   { memberId, peerUrl, isUnheard }: Extract<MembershipChange, { kind: 'move' }>,
@@ -16,10 +16,10 @@ export function refuseMove(
   const { members, statuses, raft } = evidence;
   const member = members.find(({ id }) => id === memberId);
   if (!member) return { rule: 'S11', sentence: `member ${memberId} is not in the member list` };
-  // Whoever is listed at that very URL has it respelled.
+  // A member that is listed at exactly this URL is updated too, with another spelling of it.
   const holders = members.filter(({ peerUrls }) => peerUrls.includes(peerUrl));
   const hazard = refuseUpdateOf([member, ...holders], evidence);
-  // Whoever asks is where the member is looked for, so that he is heard of from nowhere else.
+  // The caller is already at the listed address, so the member cannot be running elsewhere.
   if (isListedAt(member, peerUrl)) return hazard;
   const listed = member.peerUrls.join(', ');
   if (isUnheard && (statuses[memberId] || (raft && followsLeader(memberId, raft)))) {
@@ -39,8 +39,8 @@ export function refuseMove(
 }
 
 /**
- * S12: a member may take over an address once the member that is listed there has left it: that
- * one's node is found at another address, or nothing is heard of it.
+ * S12: a member may take over an address once the member that is listed there has left it. That
+ * member's node must be seen at another address, or not at all.
  */
 function refuseTakenAddress(
   member: Member,
@@ -61,7 +61,7 @@ function refuseTakenAddress(
   return null;
 }
 
-/** S10: only the schemes may change: at another address the others would lose the member. */
+/** S10: only the schemes may change. At another address, the others could not reach the member. */
 export function refuseRelisting(
   { memberId, peerUrls }: Extract<MembershipChange, { kind: 'relist' }>,
   evidence: Pick<ClusterEvidence, 'members' | 'statuses'>,

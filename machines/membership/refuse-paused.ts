@@ -3,7 +3,7 @@ import { advise, runCommand } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import type { PauseReport } from '../status-report.ts';
 
-/** S14: while a person works on the cluster by hand, that work is the one change in flight. */
+/** S14: while the cluster is paused, the operator's manual work is the one change in progress. */
 export function refusePaused({ pause }: { readonly pause?: Pause }): Refusal | null {
   if (pause === undefined) return null;
   return {
@@ -13,9 +13,7 @@ export function refusePaused({ pause }: { readonly pause?: Pause }): Refusal | n
   };
 }
 
-/**
- * ` for another 2h`: completes a sentence before `byWhom`. It is empty where the end is not known.
- */
+/** Returns text such as ` for another 2h`, to precede `byWhom`. Empty if the end is unknown. */
 export function howLong(
   { leftMs, isEndless, at }: PauseReport,
   inWords: (spanMs: number) => string,
@@ -24,7 +22,7 @@ export function howLong(
   return leftMs === null ? '' : ` for another ${inWords(leftMs)}`;
 }
 
-/** `by ann@db1 (moving racks)`: completes a sentence on a pause. */
+/** Returns text such as `by ann@db1 (moving racks)`, for a message about a pause. */
 export function byWhom({ by, why }: Pause): string {
   return `by ${by ?? 'somebody'} (${why ?? 'what for cannot be read'})`;
 }

@@ -6,22 +6,24 @@ import { refuseWithoutMajority } from './refuse-change.ts';
 import { refusePaused } from './refuse-paused.ts';
 import { seatsOf } from './size.ts';
 
-/** What the authorities and certificates that an etcd would start with now mean for the others. */
+/**
+ * How a restart with the current CAs and certificates would affect connections to other members.
+ */
 export interface TrustReport {
-  /** Set when there are members that it could not talk to. */
+  /** Set if the restarted etcd could not connect to some members. */
   readonly refusal: Refusal | null;
-  /** The members that it could talk to, while the running etcd refuses them. */
+  /** The members that the running etcd rejects, but the restarted one would accept. */
   readonly trustedAnew: readonly MemberId[];
 }
 
-/** For a restart that changes nothing about whom etcd trusts. */
+/** For a restart that does not change which CAs etcd trusts. */
 const asBefore: TrustReport = { refusal: null, trustedAnew: [] };
 
 /**
- * Says which rule forbids that a healthy member is restarted now, or null when every rule allows
- * it. The effect asks it under the lock, on evidence gathered afresh: no voter may be away beside
- * the one that restarts (S14). One that is away because the others do not trust it yet is no
- * reason: the restart is what brings it back.
+ * Returns the rule that forbids restarting a healthy member now, or null if all rules allow it. The
+ * effect calls this under the lock and with fresh evidence. No other voter may be down during the
+ * restart (S14). A voter that is down only because it is not trusted yet does not count, because
+ * the restart brings it back.
  */
 export function refuseRestart(evidence: ClusterEvidence, trust = asBefore): Refusal | null {
   return (
@@ -32,7 +34,7 @@ export function refuseRestart(evidence: ClusterEvidence, trust = asBefore): Refu
   );
 }
 
-/** S14: says why no member may be away for a moment, or null: all others have to be well. */
+/** S14: a member may be briefly unavailable only if all others are healthy. Null if it may. */
 export function refuseSecondAway(evidence: ClusterEvidence, trust = asBefore): Refusal | null {
   return (
     refuseChangeUnderWay(evidence) ??
@@ -41,7 +43,7 @@ export function refuseSecondAway(evidence: ClusterEvidence, trust = asBefore): R
   );
 }
 
-/** Without one of two voters nobody can write: where a third is about to join, others wait. */
+/** With two voters, stopping one blocks writes. If a third is about to join, other work waits. */
 function refuseBeforeNewcomer({
   members,
   peers,

@@ -7,12 +7,12 @@ import type { ClusterEvidence } from './evidence.ts';
 import { isMeantFor, seatsOf } from './size.ts';
 
 /**
- * The cap on vain additions of one node in an hour. A learner takes no quorum away, so the
- * operator's cap on removals does not apply to additions.
+ * The hourly cap on additions of one node that never reach promotion. A learner does not affect
+ * quorum, so the operator's cap on removals does not apply to additions.
  */
 const maxVainAdditionsPerHour = 12;
 
-/** S14: a node that is added again and again, and never gets to vote, is left to a person. */
+/** S14: a node that is added repeatedly and never becomes a voter needs an operator. */
 export function refuseVainAddition(
   peerUrl: string,
   { unfinishedAdditions }: Pick<ClusterEvidence, 'unfinishedAdditions'>,
@@ -32,15 +32,15 @@ export function refuseVainAddition(
 }
 
 /**
- * S13: of two members, none may fail: a cluster of one that is to grow waits until two nodes are
- * there, and passes quickly through that number.
+ * S13: a cluster of two tolerates no failure. So a single member that should grow waits until two
+ * more nodes are present, and then passes through that size quickly.
  */
 export function refusePair(
   peerUrl: string,
   { members, peers, ...size }: ClusterOrders & Pick<ClusterEvidence, 'members' | 'peers'>,
 ): Refusal | null {
   if (members.length > 1 || size.requiredSize > 1 || seatsOf(size) === 2) return null;
-  // It asks for a place at the same time, and is no spare for that moment.
+  // The third node may be trying to join at the same time, and is then briefly not a spare.
   const isThird = (peer: Peer) =>
     peer.liveness === 'alive' &&
     (peer.status === 'surveying' || peer.status === 'starting') &&

@@ -8,13 +8,13 @@ import { clusterVersionOf, misfitBeside } from '../versions/fit.ts';
 import type { ClusterEvidence } from './evidence.ts';
 import { isMeantFor, wasSentAway } from './size.ts';
 
-/** The facts that tell what a cluster gains by a removal. */
+/** The facts that show what a cluster gains by a removal. */
 export type Seats = ClusterOrders & Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>;
 
 /**
- * S11: a member that is gone may come back with its data, and be the one that quorum needs by then.
- * So it goes only where the cluster gains by it: another node can take its place, or fewer voters
- * are a quorum without all that are `gone`.
+ * S11: a dead member may return with its data, and quorum may need it by then. So it is removed
+ * only if the cluster gains: another node can replace it, or the quorum gets smaller without all
+ * `gone` members.
  */
 export function refuseVainRemoval(
   member: Member,
@@ -38,10 +38,10 @@ export function refuseVainRemoval(
   };
 }
 
-/** Tells whether a node waits for a place in the cluster, and is free to take this member's. */
+/** Tells whether a peer is waiting to join the cluster, and could replace this member. */
 function canReplace(peer: Peer, member: Member, seats: Seats): boolean {
   const others = seats.members.filter((one) => one !== member);
-  // A copy of this member's disk asks a person, and joins by itself once the member is removed.
+  // A copy of this member's disk waits for an operator, but joins once the member is removed.
   const isReady = !peer.needsOperator || peer.mayBeCopy === true;
   const isSeeking = peer.liveness === 'alive' && peer.status === 'surveying';
   return (
@@ -56,7 +56,9 @@ function canReplace(peer: Peer, member: Member, seats: Seats): boolean {
   );
 }
 
-/** S23: a node whose etcd was named fetches no other one that could join the members. */
+/**
+ * S23: a node with a configured etcd version will not download a compatible one in order to join.
+ */
 function isBoundToMisfit({ etcdIsNamed, etcdVersion }: Peer, { statuses }: Seats): boolean {
   const members = Object.values(statuses).map(({ version }) => version);
   const cluster = clusterVersionOf(members);

@@ -4,15 +4,15 @@ import type { ClusterEvidence, RaftLooks } from './evidence.ts';
 
 type Sight = Pick<ClusterEvidence, 'members' | 'peers'>;
 
-/** First kind of evidence: gossip knows a living node that is the member's, or may be. */
+/** The first kind of evidence: gossip shows a live node that is, or may be, the member's. */
 export function aliveInGossip(member: Member, sight: Sight): boolean {
   const node = nodeOf(member, sight);
   return node !== undefined && !isNewcomerAt(member, node);
 }
 
 /**
- * Tells whether a node is an empty machine of another name that has got the member's address, and
- * waits for the member to be removed.
+ * Tells whether a node is an empty machine with another name that has taken over the member's
+ * address, and is waiting for the member to be removed.
  */
 function isNewcomerAt(member: Member, { name, data, status }: Peer): boolean {
   const isStarted = member.name !== '';
@@ -20,9 +20,8 @@ function isNewcomerAt(member: Member, { name, data, status }: Peer): boolean {
 }
 
 /**
- * Finds the living node of a member, wherever it is now: machines change their addresses, and
- * exchange them. A node at the member's listed address may be it, unless it is known to be another
- * member's.
+ * Finds a member's live node at any address, because machines change and swap addresses. A node at
+ * the member's listed address also counts, unless it is known to belong to another member.
  */
 export function nodeOf(member: Member, { members, peers }: Sight): Peer | undefined {
   const isOther = (peer: Peer) => members.some((one) => one !== member && hasDataOf(peer, one));
@@ -32,36 +31,38 @@ export function nodeOf(member: Member, { members, peers }: Sight): Peer | undefi
   );
 }
 
-/** The living node that is known to have a member's data. */
+/** Returns the live node that is known to have a member's data. */
 export function nodeWithDataOf(member: Member, peers: readonly Peer[]): Peer | undefined {
   return peers.find((peer) => isLiving(peer) && hasDataOf(peer, member));
 }
 
-/** Tells whether a node counts as living: one that is only suspected may still refute it. */
+/**
+ * Tells whether a node counts as alive. A suspected node does, because it may still refute that.
+ */
 export function isLiving({ liveness }: Pick<Peer, 'liveness'>): boolean {
   return liveness === 'alive' || liveness === 'suspect';
 }
 
 /**
- * Tells whether a peer has this member's data, by its name: a member keeps its name, and gossip
- * knows each name once.
+ * Tells by name whether a peer has this member's data. A member keeps its name, and names are
+ * unique in gossip.
  */
 function hasDataOf(peer: Peer, { name }: Pick<Member, 'name'>): boolean {
   return peer.name === name && !peer.mayBeCopy && hasData(peer);
 }
 
 /**
- * Tells whether a node has data, or may have it: data that cannot be read may be there (S1), and a
- * running etcd may have created data since the last look at the disk.
+ * Tells whether a node has, or may have, data. Data that cannot be inspected may exist (S1), and a
+ * running etcd may have created data since the disk was last checked.
  */
 export function hasData({ data, status }: Pick<Peer, 'data' | 'status'>): boolean {
   return data === 'readable' || data === 'unknown' || status === 'running';
 }
 
 /**
- * S11: the voters that can be counted on for a quorum. Each answers us and knows a leader; or it is
- * silent to us, and its own node says that it reads through quorum: a firewall may close its client
- * port to us alone.
+ * S11: returns the voters that count towards quorum. Each either answers this node and knows a
+ * leader, or is unreachable while its own node reports quorum. A firewall may block its client port
+ * for this node only.
  */
 export function servingVoters({
   members,
@@ -76,7 +77,7 @@ export function servingVoters({
   );
 }
 
-/** Second kind of evidence: its endpoints answer neither us nor any other running node. */
+/** The second kind of evidence: no running node, including this one, can reach its endpoints. */
 export function unreachableForAll(
   member: Member,
   { peers, statuses }: Pick<ClusterEvidence, 'peers' | 'statuses'>,
@@ -86,7 +87,7 @@ export function unreachableForAll(
   return witnesses.every((peer) => peer.unreachable.includes(member.id));
 }
 
-/** Tells whether both of these speak against a member. */
+/** Tells whether the first two kinds of evidence both say that a member is gone. */
 export function isSilent(
   member: Member,
   sight: Pick<ClusterEvidence, 'members' | 'peers' | 'statuses'>,
@@ -94,14 +95,14 @@ export function isSilent(
   return !aliveInGossip(member, sight) && unreachableForAll(member, sight);
 }
 
-/** Third kind of evidence: a member holds what was just written, or is on its way there. */
+/** The third kind of evidence: tells whether a member has the latest write, or is catching up. */
 export function followsLeader(id: MemberId, raft: RaftLooks): boolean {
   return hasAdvanced(id, raft) || matchOf(id, raft.second) >= raft.first.commit;
 }
 
 /**
- * Tells whether others hear a member that does not answer us: the voters that answer name it as
- * their leader, or by the leader's account it follows.
+ * Tells whether other members can reach a member that this node cannot. Either the reachable voters
+ * name it as their leader, or the leader reports that it follows.
  */
 export function isHeardByOthers(
   id: MemberId,
@@ -111,7 +112,7 @@ export function isHeardByOthers(
   return isLeader || (raft !== null && followsLeader(id, raft));
 }
 
-/** Tells whether the leader heard from a member between the two readings of its account. */
+/** Tells whether a member's log advanced between the two readings from the leader. */
 export function hasAdvanced(id: MemberId, { first, second }: RaftLooks): boolean {
   return matchOf(id, second) > matchOf(id, first);
 }

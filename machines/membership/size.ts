@@ -16,7 +16,7 @@ import type { ClusterEvidence } from './evidence.ts';
 import { servingVoters } from './signs-of-life.ts';
 import { zoneOf } from './zones.ts';
 
-/** Returns the number of members that there is room for: by an order, or as it was reached. */
+/** Returns the number of seats in the cluster: the desired size, or else the current one. */
 export function seatsOf({
   requiredSize,
   wantedSize = requiredSize,
@@ -25,8 +25,8 @@ export function seatsOf({
 }
 
 /**
- * Returns the size of a cluster by its record or, until its members have written anew what a client
- * deleted, by the word of one of them. Undefined where neither tells.
+ * Returns a cluster's size from its record. If a client deleted the record and it has not been
+ * rewritten yet, the size comes from a member's gossip. Undefined if neither is available.
  */
 export function sizeOfCluster(
   { clusterId, record }: { readonly clusterId: ClusterId; readonly record: ClusterOrders | null },
@@ -35,7 +35,7 @@ export function sizeOfCluster(
   return record ?? peers.find((peer) => runsWithQuorum(peer) && peer.clusterId === clusterId);
 }
 
-/** Tells whether a cluster has, had or is to have this size: nodes for it are meant for it. */
+/** Tells whether this is a cluster's current, former or desired size, so that a node fits it. */
 export function fitsSize(
   { requiredSize, wantedSize, formerSizes = [] }: ClusterOrders,
   size: number,
@@ -44,8 +44,8 @@ export function fitsSize(
 }
 
 /**
- * S22: tells whether a node may want a place in a cluster of this size. Nobody joins by chance: a
- * new node that was started for another size stands by beside another cluster, or asks a person.
+ * S22: tells whether a node may want to join a cluster of this size. A node never guesses: a new
+ * node that was started for another size is a standby for another cluster, or asks an operator.
  */
 export function isMeantFor(
   { clusterId, requiredSize }: Pick<Peer, 'clusterId' | 'requiredSize'>,
@@ -54,21 +54,21 @@ export function isMeantFor(
   return clusterId !== null || fitsSize(size, requiredSize);
 }
 
-/** The id of a member, or null where it is not known. */
+/** A member id, or null if it is unknown. */
 type Known = { readonly id: MemberId | null };
 
 export function isToLeave({ id }: Known, { leaving = [] }: ClusterOrders): boolean {
   return leaving.some((one) => one.id === id);
 }
 
-/** Tells whether the node of a member that was told to leave is to stand by until it may return. */
+/** Tells whether a member was asked to leave, and its node must stand by until it may return. */
 export function isSentAway({ id }: Known, { leaving = [] }: ClusterOrders): boolean {
   return leaving.some((one) => one.id === id && !one.mayReturn);
 }
 
 /**
- * Tells whether a member that is gone has left by an operator's order, as far as that is known: it
- * was told to leave, or there were more members than wanted.
+ * Tells whether a removed member is known to have left at an operator's request. Either it was
+ * asked to leave, or the cluster had more members than its desired size.
  */
 export function leftByOrder(
   member: Known,
@@ -79,8 +79,8 @@ export function leftByOrder(
 }
 
 /**
- * Tells whether a node may have the data of a member that was told to leave: it stands by until it
- * may return. One that was set up anew has no data, and joins.
+ * Tells whether a node may have the data of a member that was asked to leave. It then stands by
+ * until it may return. A reinstalled node has no data, and joins.
  */
 export function wasSentAway(
   peer: Pick<Peer, 'data' | 'memberMarks'>,
@@ -92,35 +92,36 @@ export function wasSentAway(
   );
 }
 
-/** The facts that the choice of the member that leaves rests on. */
+/** The facts that decide which member leaves. */
 export type SizeSight = ClusterOrders &
   Pick<ClusterEvidence, 'members' | 'statuses' | 'peers' | 'places'>;
 
 /**
- * Tells whether a member that was told to leave may go now. One that is to be replaced waits until
- * every seat is filled, so that two of them never leave the others alone; one whose node ends goes
- * only while it does.
+ * Tells whether a member that was asked to leave may go now. A member that is being replaced waits
+ * until every seat is filled, so that two such members are never gone at once. A member that leaves
+ * on exit goes only while its node is stopping.
  */
 function isToGo(member: Member, sight: SizeSight): boolean {
   const { members, peers, leaving = [] } = sight;
   const order = leaving.find(({ id }) => id === member.id);
   if (order?.isEnding) {
     const node = peers.find((peer) => isBeside(peer, member));
-    // Silence alone says nothing: its e2d may have crashed, and etcd serves on (S16).
+    // Being unreachable is not enough, because its e2d may have crashed while etcd still serves
+    // (S16).
     return node?.liveness === 'left' || (node?.liveness === 'alive' && node.status === 'stopping');
   }
   return order !== undefined && (!order.mayReturn || members.length >= seatsOf(sight));
 }
 
 /**
- * S25: returns the member that leaves next by an operator's order, or undefined. A healthy one goes
- * only while all others are healthy; the leader never does, and hands over first where it is told
- * to leave. Where fewer are wanted a learner goes first, which would be in the way of the others
- * (S13), and then one that does not serve.
+ * S25: returns the member that leaves next at an operator's request, or undefined. A healthy member
+ * leaves only while all others are healthy. The leader never leaves, and transfers leadership first
+ * if it was asked to. When the cluster shrinks, a learner leaves first because it would block other
+ * changes (S13), and then a member that does not serve.
  */
 export function departingMember(sight: SizeSight): Member | undefined {
   const { members, wantedSize, leaving } = sight;
-  // Nearly always nothing is ordered, and this is asked at every step of the chart.
+  // This runs at every step of the chart, and almost always nothing is requested.
   if (wantedSize === undefined && leaving === undefined) return undefined;
   const [learner] = learnersOf(members);
   const serving = servingVoters(sight);
@@ -136,9 +137,10 @@ export function departingMember(sight: SizeSight): Member | undefined {
 }
 
 /**
- * Returns the healthy voters but the leader: first those that are told to leave, then those in the
- * zones with the most members, and there the ones whose logs are far behind. All who look choose
- * the same one, whatever is written meanwhile.
+ * Returns the healthy voters except the leader, in the order in which they should leave. First come
+ * those that were asked to leave, then those in the zones with the most members, and within those
+ * the ones that lag far behind. Every node chooses the same member, regardless of concurrent
+ * writes.
  */
 function farewellOrder(sight: SizeSight): readonly Member[] {
   const { members, statuses, peers, places = peers } = sight;
@@ -164,8 +166,9 @@ function farewellOrder(sight: SizeSight): readonly Member[] {
 }
 
 /**
- * Tells whether the leader is told to leave, and may hand over: all voters are well, and one that
- * stays answers. Those that leave as well would only hand back.
+ * Tells whether the leader was asked to leave and can transfer leadership. All voters must be
+ * healthy, and one that stays must be reachable. A voter that is also leaving would only hand it
+ * back.
  */
 export function leaderIsToLeave(sight: SizeSight): boolean {
   const { members, statuses } = sight;
@@ -176,8 +179,8 @@ export function leaderIsToLeave(sight: SizeSight): boolean {
 }
 
 /**
- * S25: says why a member does not leave now by an operator's order; null where it may. The margin
- * of what remains was shown to whoever gave the order.
+ * S25: returns why a member may not leave now at an operator's request, or null. The operator was
+ * already shown the quorum margin of the remaining members.
  */
 export function refuseDeparture(member: Member, evidence: ClusterEvidence): Refusal | null {
   const { members, isLocked } = evidence;

@@ -2,10 +2,10 @@ import type { Member, MemberId, Peer } from '../facts.ts';
 import { isBeside, runsWithQuorum, votersOf } from '../quorum.ts';
 
 /**
- * Tells whether this node is the steward, who tends the cluster, its member list and its snapshots.
- * The steward is the node beside the leader if its e2d lives, and else the running node with the
- * smallest name; a learner never serves as one. Two stewards at once are harmless (S6, S10), only
- * noisy.
+ * Tells whether this node is the steward, which manages the member list, the snapshots and other
+ * cluster-wide duties. The steward is the leader's node if its e2d is alive, or else the running
+ * node with the smallest name. A learner is never the steward. Two stewards at once are noisy but
+ * harmless (S6, S10).
  */
 export function isSteward(facts: {
   readonly own: { readonly name: string; readonly memberId: MemberId };

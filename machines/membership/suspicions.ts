@@ -5,7 +5,9 @@ import type { MembershipChange, MembershipPolicy, RaftLooks } from './evidence.t
 import { refuseVainRemoval, type Seats } from './refuse-vain-removal.ts';
 import { hasAdvanced, isSilent } from './signs-of-life.ts';
 
-/** A member that may have to go, and for how long the evidence has held without interruption. */
+/**
+ * A member that may have to be removed, and how long the evidence has held without interruption.
+ */
 export interface Suspicion {
   readonly memberId: MemberId;
   readonly ground: 'gone' | 'staleLearner';
@@ -19,15 +21,13 @@ export interface SuspicionFacts {
   readonly members: readonly Member[];
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
   readonly peers: readonly Peer[];
-  /** The leader's account in this observation and the one before; null where one is missing. */
+  /** The leader's view in the previous and the current observation. Null if either is missing. */
   readonly raft: RaftLooks | null;
-  /** The longest gap between two observations for which evidence counts as unbroken. */
+  /** The longest gap between two observations that does not interrupt the evidence. */
   readonly maxGapMs: number;
 }
 
-/**
- * Carries suspicions on to a new observation: kept while evidence holds, dropped when it breaks.
- */
+/** Updates the suspicions from a new observation. Each is kept only while its evidence holds. */
 export function updateSuspicions(
   previous: readonly Suspicion[],
   facts: SuspicionFacts,
@@ -50,9 +50,9 @@ function groundAgainst(member: Member, facts: SuspicionFacts): Suspicion['ground
 }
 
 /**
- * The next removal that suspicions have become ripe for, or null. While there is a learner no voter
- * may go (S13): the learner itself is then the only one that can be due. After the member whose
- * removal came to nothing, `heldBack`, the others have their turn first.
+ * Returns the next removal whose timeout has expired, or null. While there is a learner, no voter
+ * may be removed (S13), so only the learner can be due. If the removal of `heldBack` was refused or
+ * failed, the other members are tried first.
  */
 export function dueRemoval(
   suspicions: readonly Suspicion[],
@@ -70,15 +70,15 @@ export function dueRemoval(
   return { kind: 'remove', memberId: due.memberId, ground: { kind: due.ground, heldMs } };
 }
 
-/** A member that has been gone for the whole time-out, and stays all the same. */
+/** A member that has been gone for the whole timeout, but is not removed. */
 export interface KeptMember {
   readonly memberId: MemberId;
   readonly refusal: Required<Refusal>;
 }
 
 /**
- * S11: the member that is kept until another node can take its place, or null. There is never a
- * second one: without both of them fewer voters would be a quorum.
+ * S11: returns the member that is kept until another node can replace it, or null. There is never a
+ * second one, because removing two would make the quorum smaller.
  */
 export function keptMember(
   suspicions: readonly Suspicion[],

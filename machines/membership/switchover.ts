@@ -3,13 +3,15 @@ import { committedIndex, memberName, quorumOf, usualLagEntries, votersOf } from 
 
 type Sight = Pick<MembersObservation, 'members' | 'statuses'>;
 
-/** What an operator's order to hand over leadership comes to, as the members answer now. */
+/**
+ * The decision on an operator's request to transfer leadership, from the current member statuses.
+ */
 export type SwitchoverDecision =
   | { readonly kind: 'handOver'; readonly leader: Member; readonly to: Member }
   | { readonly kind: 'leadsAlready'; readonly leader: Member }
   | SwitchoverRefusal;
 
-/** The reason why leadership stays where it is, as a sentence, and what a person can do. */
+/** Why leadership is not transferred, and what an operator can do. */
 export interface SwitchoverRefusal {
   readonly kind: 'refused';
   readonly obstacle:
@@ -25,8 +27,8 @@ export interface SwitchoverRefusal {
 }
 
 /**
- * Decides which voter is to take over from the leader: the one that is wanted by name or, where
- * `wanted` is null, the healthy one whose log is furthest.
+ * Decides which voter should become the leader: the one named by `wanted` or, if that is null, the
+ * healthy voter with the most advanced log.
  */
 export function decideSwitchover(sight: Sight, wanted: string | null): SwitchoverDecision {
   const { members, statuses } = sight;
@@ -46,8 +48,8 @@ export function decideSwitchover(sight: Sight, wanted: string | null): Switchove
 }
 
 /**
- * Returns the healthy voter whose log is furthest, beside the leader that it follows, and those
- * that are to be passed by; undefined for none.
+ * Returns the healthy follower of this leader that has the most advanced log, ignoring those in
+ * `passedBy`. Returns undefined if there is none.
  */
 export function chooseNextLeader(
   { members, statuses }: Sight,
@@ -61,7 +63,7 @@ export function chooseNextLeader(
     .toSorted((a, b) => reached(b) - reached(a))[0];
 }
 
-/** Returns the leader that a majority of the voters follows, by their own word; null for none. */
+/** Returns the leader that a majority of the voters report, or null. */
 export function followedLeader({ members, statuses }: Sight): MemberId | null {
   const voters = votersOf(members);
   const followed = voters.flatMap(({ id }) => statuses[id]?.leaderId ?? []);

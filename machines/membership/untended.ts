@@ -4,8 +4,8 @@ import type { MemberReport, PeerReport } from '../status-report.ts';
 import { isLiving } from './signs-of-life.ts';
 
 /**
- * Finds the members that answer, but whose e2d is missing in gossip: they serve, and nobody would
- * start them again, replace them, or keep their certificates.
+ * Finds the members that answer, but whose e2d is missing from gossip. They serve, but nothing
+ * would restart them, replace them or renew their certificates.
  */
 export function untendedMembers({
   members,
@@ -14,7 +14,7 @@ export function untendedMembers({
 }: {
   readonly members: readonly MemberReport[];
   readonly peers: readonly Pick<PeerReport, 'liveness' | 'peerUrl' | 'clientUrl'>[];
-  /** Our own etcd. */
+  /** This node's etcd. */
   readonly etcd: { readonly memberId: MemberId | null };
 }): readonly MemberReport[] {
   const here = peers.filter(isLiving);
@@ -26,7 +26,7 @@ export function untendedMembers({
   );
 }
 
-/** As `isBeside`, for a member as reports have it. */
+/** Like `isBeside`, but for a member in a status report. */
 export function isBesideReported(
   peer: Parameters<typeof isBeside>[0],
   { peerUrl, clientUrl }: Pick<MemberReport, 'peerUrl' | 'clientUrl'>,

@@ -1,25 +1,25 @@
 import type { Member, Peer } from '../facts.ts';
 import { isListedAt } from '../quorum.ts';
 
-/** A node, and the zone of its machine; absent where it does not tell. */
+/** A node and the zone of its machine, if it reports one. */
 export type Place = Pick<Peer, 'peerUrl' | 'zone'>;
 
-/** Returns the zone of a member's machine, as its node tells it. */
+/** Returns the zone of a member's machine, as its node reports it. */
 export function zoneOf(member: Pick<Member, 'peerUrls'>, places: readonly Place[]) {
   return places.find(({ peerUrl, zone }) => zone !== undefined && isListedAt(member, peerUrl))
     ?.zone;
 }
 
 /**
- * Finds a node that seeks a seat as we do, and is in a zone without a member while ours has one: a
- * cluster whose members are spread over zones survives the loss of any of them.
+ * Finds another node that wants to join and is in a zone without a member, while our zone has one.
+ * A cluster whose members are spread over zones survives the loss of any one zone.
  */
 export function spareInFreeZone({
   zone,
   members,
   peers,
 }: {
-  /** Our own. */
+  /** This node's zone. */
   readonly zone: string | undefined;
   readonly members: readonly Member[];
   readonly peers: readonly Peer[];

@@ -12,14 +12,14 @@ export interface Prepared {
   /** As in `HostSurvey`. */
   readonly occupied?: string;
   readonly adoptedPid: number | null;
-  /** The nodes that were met meanwhile; absent in event logs of earlier versions. */
+  /** The peers found so far. Absent in event logs of earlier versions. */
   readonly peers?: readonly Peer[];
   /** As in the event `gossip.changed`. */
   readonly unheard?: Unheard;
   readonly undiscovered?: readonly string[];
-  /** Absent where no etcd was adopted, or where its flags are the current ones. */
+  /** Absent if no etcd was adopted, or if its flags are current. */
   readonly outdatedFlags?: string;
-  /** The mark of the shared settings that the adopted etcd was started with; absent for none. */
+  /** The mark of the cluster-wide settings that the adopted etcd was started with, if any. */
   readonly startedWith?: string;
   /** Present if the adopted etcd was started as a fallback. */
   readonly fallback?: FailedSettings;
@@ -28,6 +28,6 @@ export interface Prepared {
   /** Pending for a member that has a backup store (S29). */
   readonly shutdownCheck?: ShutdownCheck;
   readonly etcdVersion: string;
-  /** The version of the etcd that last ran on the data here; null where it is not known. */
+  /** The etcd version that last ran on this data, or null if it is unknown. */
   readonly lastEtcdVersion: string | null;
 }
