@@ -31,23 +31,23 @@ export interface ManagerParts {
   readonly watch: Pick<CertificateWatch, 'looks$' | 'warnings'>;
   readonly follower: Pick<RotationFollower, 'demand$' | 'run' | 'follow'>;
   readonly clock: Clock;
-  /** Null where no certificate is shown to etcd: then nobody is a user by its CN. */
+  /** Null if e2d presents no client certificate, so that no CN identifies it as an etcd user. */
   readonly user: UserParts | null;
-  /** Returns the URLs of this node, and the other members as they were last seen. */
+  /** Returns this node's URLs, and the other members as last seen. */
   readonly cluster: () => KnownMembers;
 }
 
 export interface KnownMembers {
   readonly urls: EtcdUrls;
   readonly others: readonly Pick<Member, 'id' | 'peerUrls'>[];
-  /** The number of voters, this node among them. */
+  /** The number of voters, including this node. */
   readonly size: number;
 }
 
-/** The certificate files of a real host. */
+/** Manages the certificate files of a real host. */
 export class FileCertificateManager implements CertificateManager {
   readonly #parts: ManagerParts;
-  /** The authorities that the running etcd was started with; null while they are not known. */
+  /** The CAs that the running etcd was started with, or null if unknown. */
   #inEtcd: TrustedAuthorities | null = null;
   #problem: string | null = null;
 
@@ -72,7 +72,7 @@ export class FileCertificateManager implements CertificateManager {
     const { watch, follower } = this.#parts;
     const demand$ = follower.demand$.pipe(distinctUntilChanged<RotationDemand>(isDeepStrictEqual));
     return combineLatest([watch.looks$, demand$]).pipe(
-      // A reading takes seconds while a member does not answer: older demands must not queue up.
+      // A reading takes seconds while a member is unreachable, so stale demands must not queue up.
       exhaustMapThenLatest(([, rotation]) => from(this.#read(rotation))),
       filter((reading) => reading !== null),
       distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
@@ -93,7 +93,7 @@ export class FileCertificateManager implements CertificateManager {
     return this.#parts.follower.follow(work);
   }
 
-  /** S14: with flawed files etcd would not start again, or the others would not accept it. */
+  /** S14: with invalid files, etcd would not restart, or its peers would reject it. */
   async examineTrust(members: readonly Member[], signal: AbortSignal): Promise<TrustReport> {
     const { tls, cluster, clock } = this.#parts;
     const [flaw] = await tlsFlaws(tls, cluster().urls, clock.wallTime());
@@ -104,8 +104,8 @@ export class FileCertificateManager implements CertificateManager {
   }
 
   /**
-   * Reads the certificates. Null when a file cannot be read, or is half written: nothing follows
-   * from that (S1).
+   * Returns null if a file is unreadable or partly written, so that no decision is based on it
+   * (S1).
    */
   async #read(rotation: RotationDemand): Promise<CertificateReading | null> {
     const { tls } = this.#parts;
@@ -124,9 +124,10 @@ export class FileCertificateManager implements CertificateManager {
   }
 
   /**
-   * S14: tells whether an etcd that is started with the present files would have no quorum: they do
-   * not fit together yet, or too few members and this node would accept each other. Who does not
-   * answer does not (S1): files may be half replaced on all nodes, while etcd serves by the old.
+   * S14: checks whether an etcd started with the current files would have no quorum, because the
+   * files do not match yet or too few members would accept them. An unreachable member counts as
+   * rejecting (S1), because the files may be partly replaced on all nodes while etcd still uses the
+   * old ones.
    */
   async #wouldBeAlone(): Promise<boolean> {
     const { cluster, tls, clock } = this.#parts;
@@ -146,9 +147,9 @@ export class FileCertificateManager implements CertificateManager {
 }
 
 /**
- * A change of authorities waits until it is known whom every etcd trusts. So one of which that is
- * not known counts as one with other authorities once its files are ready, and is restarted. At any
- * other time it is left alone (S1).
+ * A CA rotation waits until it knows which CAs every etcd trusts. If that is unknown for this etcd,
+ * it is treated as trusting different CAs once its files are ready, and is restarted. At any other
+ * time it is left alone (S1).
  */
 function unknownTrust(rotation: RotationDemand): string | null {
   return rotation?.work === null ? 'unknown' : null;

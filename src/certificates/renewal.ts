@@ -9,7 +9,7 @@ import { type Certificate, readCertificates } from '../pki/read-certificates.ts'
 
 export interface RenewalParts {
   readonly tls: TlsFiles;
-  /** Null where the authority's key is not at hand: nothing is renewed then. */
+  /** Null if the CA key is not available, which disables renewal. */
   readonly caKeyFile: string | null;
   readonly now: Date;
 }
@@ -17,15 +17,15 @@ export interface RenewalParts {
 interface Leaf {
   readonly role: string;
   readonly path: string;
-  /** May be the same file. */
+  /** May be the same file as `path`. */
   readonly keyFile: string;
   readonly caFile: string;
 }
 
-/** The share of its life after which a certificate is renewed. */
+/** The fraction of its lifetime after which a certificate is renewed. */
 const ripeAfter = 2 / 3;
 
-/** Returns the certificates of a node; a file that serves two roles counts once. */
+/** Returns a node's certificates. A file that serves two roles is listed once. */
 function leafsOf({ server, peer, client, caCertFile, peerCaCertFile }: TlsFiles): readonly Leaf[] {
   const leaf = (role: string, { certFile, keyFile }: KeyPairFiles, caFile: string) => ({
     role,
@@ -42,17 +42,16 @@ function leafsOf({ server, peer, client, caCertFile, peerCaCertFile }: TlsFiles)
 }
 
 /**
- * Returns the roles whose certificate has lived two thirds of its life, and would last longer if it
- * were renewed here, or is of a time to come: the clock was ahead when it was renewed.
+ * Returns the roles whose certificate is past two thirds of its lifetime and can be extended here.
+ * Also includes certificates that are not valid yet, because the clock was ahead at their renewal.
  */
 export async function dueForRenewal(parts: RenewalParts): Promise<readonly string[]> {
   return (await dueLeafs(parts)).map(({ role }) => role);
 }
 
 /**
- * Renews certificates that ran out while no e2d was there to renew them in time, or are not valid
- * yet: that must lock no node out. Returns their roles. All other flaws of the files are left to
- * the checks.
+ * Renews certificates that expired while e2d was down, or that are not valid yet, so that they do
+ * not lock the node out. Returns their roles. Other problems are left to the TLS checks.
  */
 export async function renewRunOut(parts: RenewalParts): Promise<readonly string[]> {
   const due = await dueLeafs(parts).catch((): readonly (Leaf & Life)[] => []);
@@ -62,8 +61,8 @@ export async function renewRunOut(parts: RenewalParts): Promise<readonly string[
 }
 
 /**
- * Returns the time from which on each certificate is renewed here, by its path. Those that are not
- * are left out: the key of their authority is not at hand, or it lasts no longer than they do.
+ * Returns when this node starts renewing each certificate, by path. Omits those that it cannot
+ * renew, because the CA key is not available or the CA expires no later than they do.
  */
 export async function renewalTimes(
   parts: Omit<RenewalParts, 'now'>,
@@ -72,14 +71,14 @@ export async function renewalTimes(
   return new Map(leafs.map((leaf) => [leaf.path, ripeFrom(leaf)]));
 }
 
-/** The last moment that a date can tell: by then every certificate is due. */
+/** The largest valid date. Every certificate is due by then. */
 const endOfTime = new Date(8.64e15);
 
 type Life = Pick<Certificate, 'notBefore' | 'notAfter'>;
 
 /**
- * Returns the certificates that are due. One whose authority ends no later than itself is left out:
- * a new one would last no longer.
+ * Returns the certificates that are due. Skips those whose CA expires no later than they do,
+ * because renewal would not extend them.
  */
 async function dueLeafs(parts: RenewalParts): Promise<readonly (Leaf & Life)[]> {
   if (parts.caKeyFile === null) return [];
@@ -99,10 +98,10 @@ async function dueLeafs(parts: RenewalParts): Promise<readonly (Leaf & Life)[]> 
 }
 
 /**
- * Renews the certificates of these roles. Their keys stay, so that certificate and key fit together
- * at every moment, and so does whatever else is in the files. Rejects with `E2D_PKI_AUTHORITY` when
- * the key on this node is not that of their authority, and with `E2D_PKI_FILE` when they cannot be
- * written, or would not fit their keys.
+ * Renews the certificates of these roles. The keys and any other content of the files are kept, so
+ * certificate and key always match. Rejects with `E2D_PKI_AUTHORITY` if this node's CA key does not
+ * belong to their CA, and with `E2D_PKI_FILE` if they cannot be written or would not match their
+ * keys.
  */
 export async function renewCertificates(
   roles: readonly string[],
@@ -117,7 +116,7 @@ export async function renewCertificates(
       });
     }
     const old = await readFile(leaf.path, 'utf8');
-    // While the authority is changed, the file may have one of the new authority by now.
+    // During a CA rotation, the file may already hold a certificate from the new CA.
     if (!authority.hasSigned(old)) continue;
     const trusted = await readFile(leaf.caFile, 'utf8');
     const { certificate } = authority.reissue(old, { trusted, now: parts.now });
@@ -127,7 +126,7 @@ export async function renewCertificates(
   }
 }
 
-/** Somebody may have replaced the key, and be about to replace its certificate. */
+/** An operator may have replaced the key, and be about to replace the certificate. */
 async function refuseMisfit(certificate: string, { path, keyFile }: Leaf): Promise<void> {
   const key = createPrivateKey(await readFile(keyFile));
   if (new X509Certificate(certificate).checkPrivateKey(key)) return;
@@ -144,9 +143,8 @@ function ripeFrom({ notBefore, notAfter }: Life): Date {
 }
 
 /**
- * Opens the authority of a certificate; null when the key on this node belongs to none of the
- * authorities in the file. The code that signs is loaded late: nodes without TLS never need it, and
- * others months after their start.
+ * Opens a certificate's CA. Returns null if this node's CA key matches no CA in the file. The
+ * signing code is loaded on demand, because nodes need it only months after starting, or never.
  */
 async function authorityFor(
   { caFile }: Leaf,

@@ -4,8 +4,8 @@ import type { EndpointTls } from '../etcd/client/connection.ts';
 import type { EtcdArgumentsInput } from '../etcd/flags/etcd-arguments.ts';
 
 /**
- * Returns etcd's own TLS files. Members demand certificates of one another, and of clients too
- * unless that is turned off.
+ * Returns etcd's TLS flags. Peers must present certificates, and so must clients unless that is
+ * disabled.
  */
 export function etcdTlsFlags(tls: TlsFiles | null): Pick<EtcdArgumentsInput, 'tls'> {
   if (tls === null) return {};
@@ -19,8 +19,8 @@ export function etcdTlsFlags(tls: TlsFiles | null): Pick<EtcdArgumentsInput, 'tl
 }
 
 /**
- * Reads the authority, certificate and key that e2d uses at etcd's client ports. Throws
- * `E2D_TLS_FILE` when a file cannot be read.
+ * Reads the CA, certificate and key that e2d uses as an etcd client. Throws `E2D_TLS_FILE` if a
+ * file cannot be read.
  */
 export async function endpointTls(tls: TlsFiles | null): Promise<{ readonly tls?: EndpointTls }> {
   if (tls === null) return {};

@@ -14,21 +14,18 @@ import { readCertificates } from '../pki/read-certificates.ts';
 import { hostOf } from '../runtime/host-of.ts';
 
 /**
- * Fingerprints (SHA-256) of the authorities that an etcd trusts. `clients` is empty when etcd
- * demands no certificates of its clients.
+ * The SHA-256 fingerprints of the CAs that an etcd trusts. `clients` is empty if etcd does not
+ * require client certificates.
  */
 export interface TrustedAuthorities {
   readonly clients: readonly string[];
   readonly peers: readonly string[];
 }
 
-/** The time that another node has to show its certificate, and to answer. */
+/** The timeout for another node's TLS handshake and response. */
 export const dialTimeoutMs = 2_000;
 
-/**
- * Reads the authorities that an etcd would trust if it started now. Rejects when a file cannot be
- * read.
- */
+/** Reads the CAs that etcd would trust if it started now. Rejects if a file cannot be read. */
 export async function readAuthorities(tls: TlsFiles): Promise<TrustedAuthorities> {
   const [clients, peers] = await Promise.all([
     tls.clientCertAuth ? readFingerprints(tls.caCertFile) : [],
@@ -37,7 +34,7 @@ export async function readAuthorities(tls: TlsFiles): Promise<TrustedAuthorities
   return { clients, peers };
 }
 
-/** Returns a digest of the authorities that does not depend on their order. */
+/** Returns a digest of the CAs that does not depend on their order. */
 export function digestOf({ clients, peers }: TrustedAuthorities): string {
   const text = JSON.stringify([[...clients].sort(), [...peers].sort()]);
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
@@ -48,8 +45,8 @@ async function readFingerprints(path: string): Promise<readonly string[]> {
 }
 
 /**
- * S14: refuses new authorities unless this node and every member would accept each other: after
- * the restart it could not talk to the others, and its vote would be lost. `inEtcd` is what its
+ * S14: refuses new CAs unless this node and every member would accept each other. Otherwise the
+ * restarted etcd could not reach its peers, and its vote would be lost. `inEtcd` is what the
  * running etcd trusts.
  */
 export async function examineTrust(
@@ -77,17 +74,17 @@ interface Dialling {
   readonly signal: AbortSignal;
 }
 
-/** What came of a connection to a member by TLS. */
+/** The result of a TLS connection attempt to a member. */
 interface Meeting {
   readonly id: string;
   readonly url: string;
-  /** The reason why one of the two refuses the other, or nobody answers; null when all is well. */
+  /** Why the connection was rejected or failed, or null on success. */
   readonly problem: string | null;
-  /** The end that refuses the other: this node, or the member. */
+  /** Which side rejected the other: this node, or the member. */
   readonly refusedBy: 'this' | 'other';
-  /** It has answered a request of this node, and so accepts its certificate. */
+  /** True if the member responded to a request, which shows that it accepts our certificate. */
   readonly hasAnswered: boolean;
-  /** Fingerprints of the authorities of its certificate, once that was accepted. */
+  /** The fingerprints of the CAs of the member's certificate, if we accepted it. */
   readonly authorities: readonly string[];
 }
 
@@ -98,8 +95,8 @@ function isRefusal(meeting: Meeting): meeting is RefusedCertificate {
 }
 
 /**
- * Connects to these members by TLS, and returns those that this node's present files do not accept,
- * or that do not accept its present certificate.
+ * Connects to these members over TLS with this node's current files, and returns the connections
+ * that either side rejects.
  */
 export async function refusedCertificates(
   members: readonly Pick<Member, 'id' | 'peerUrls' | 'clientUrls'>[],
@@ -129,7 +126,7 @@ interface Shown {
   readonly ca: Buffer;
   readonly cert: Buffer;
   readonly key: Buffer;
-  /** Fingerprints of the authorities that this certificate is of. */
+  /** The fingerprints of the CAs that issued this certificate. */
   readonly issuers: readonly string[];
 }
 
@@ -144,15 +141,16 @@ async function shown(caFile: string, { certFile, keyFile }: KeyPairFiles): Promi
 
 interface Dial extends Pick<Meeting, 'id' | 'url'> {
   readonly own: Shown;
-  /** Whether an answer is waited for. A client port may serve nothing but gRPC. */
+  /** Whether to wait for an HTTP response. A client port may serve only gRPC. */
   readonly asks: boolean;
 }
 
 /**
- * Connects to a URL by TLS. Only an answer tells that our certificate was accepted: by TLS 1.3 our
- * end is done before the other one has looked at it. A member that refuses it, but shows one of the
- * same authority, has the new files as well, and takes them up when its etcd restarts. By TLS 1.2
- * it refuses ours before the connection stands, but has shown its own by the time of `keylog`.
+ * Connects to a URL over TLS. Only a response shows that our certificate was accepted, because in
+ * TLS 1.3 the client finishes the handshake before the server checks it. A member that rejects it
+ * but presents a certificate from the same CA also has the new files, and will use them after its
+ * etcd restarts. In TLS 1.2 the rejection comes during the handshake, but the member's certificate
+ * is already available at the `keylog` event.
  */
 function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<Meeting> {
   const { port } = new URL(url);
@@ -195,8 +193,8 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<Meetin
 }
 
 /**
- * Returns the fingerprints of our authorities that confirm what a server shows. Null when they do
- * not, or it has shown nothing yet: nobody else has checked it so early.
+ * Returns the fingerprints of our CAs that validate a server's certificate. Returns null if it is
+ * invalid or has not been presented yet. Node has not verified it this early in the handshake.
  */
 function confirmingAuthorities(
   shown: DetailedPeerCertificate | null,
@@ -223,7 +221,7 @@ function derOf(shown: Partial<DetailedPeerCertificate> | null | undefined): read
   return above === shown ? [raw] : [raw, ...derOf(above)];
 }
 
-/** Returns the fingerprints of the authorities above a certificate. */
+/** Returns the fingerprints of the CAs in a certificate's chain. */
 function chainOf({ issuerCertificate: above, ...leaf }: DetailedPeerCertificate): string[] {
   if (above === undefined || above.fingerprint256 === leaf.fingerprint256) return [];
   return [above.fingerprint256, ...chainOf(above)];

@@ -10,8 +10,8 @@ import type { Log } from '../log/create-log.ts';
 import type { OwnMember } from '../runtime/host.ts';
 
 /**
- * Returns the etcd user that a certificate (PEM) stands for: its CN. Empty when it has no CN or
- * more than one, or is no certificate.
+ * Returns the etcd user of a certificate (PEM), which is its CN. Returns '' unless the input is a
+ * certificate with exactly one CN.
  */
 export function userOf(certificate: Buffer | undefined): string {
   try {
@@ -24,26 +24,23 @@ export function userOf(certificate: Buffer | undefined): string {
 
 export interface UserParts {
   readonly shown: () => EndpointTls;
-  /** The private key (PEM) of our own etcd's server, which proves that the entry is genuine. */
+  /** The local etcd's server key (PEM), which authenticates the entry. */
   readonly serverKey: () => Promise<Buffer>;
-  /** Our own member. */
+  /** The local etcd. */
   readonly own: EtcdEndpoint;
   readonly clock: Pick<Clock, 'nowMs' | 'setTimeout' | 'clearTimeout'>;
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
 const lookEveryMs = 10_000;
-/**
- * The time after which the entry is checked again: others may write there, and the server's key may
- * have changed.
- */
+/** How often to recheck the entry. Others can overwrite it, and the server key may change. */
 const lookAgainAfterMs = 60_000;
 const timeoutMs = 2_000;
 
 /**
- * Registers in the cluster the etcd user of this node's e2d, and again when the certificate or the
- * entry has changed: "e2d etcd auth enable" then locks nobody out. Also logs when e2d is locked
- * out, which shows here first.
+ * Registers this e2d's etcd user in the cluster, so that "e2d etcd auth enable" does not lock it
+ * out. Registers again if the certificate or the entry changes. Also logs when e2d is locked out,
+ * which is noticed here first.
  */
 export function keepUserKnown(
   { shown, serverKey, own, clock, log }: UserParts,
@@ -65,7 +62,7 @@ export function keepUserKnown(
         }
         [registered, lookedAtMs, warned] = [user, clock.nowMs(), ''];
       } catch (problem) {
-        // Whether etcd answers at all is looked after elsewhere.
+        // Other code monitors whether etcd responds at all.
         const isRefused = problem instanceof EtcdFault && isForUsers(problem);
         if (isRefused && textOf(problem) !== warned) {
           warned = textOf(problem);
@@ -81,8 +78,7 @@ export function keepUserKnown(
 const tellEveryMs = 60_000;
 
 /**
- * Returns a function that logs when etcd refuses this node's e2d as a user: at once, and again now
- * and then while it lasts.
+ * Returns a function that logs when etcd rejects this e2d's user: immediately, then periodically.
  */
 export function tellRefusals({
   clock,

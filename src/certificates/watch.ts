@@ -15,16 +15,17 @@ import { renewalTimes } from './renewal.ts';
 import { endpointTls } from './tls.ts';
 
 /**
- * The number of looks in the life of the certificate that lives the shortest. `lookEveryMs` bounds
- * the pause between them.
+ * The number of checks during the shortest certificate lifetime. `lookEveryMs` limits the interval.
  */
 const looksInALife = 60;
 const lookEveryMs = { least: 500, most: 10_000 };
 
 export interface WatchParts {
-  /** The key with which this node renews its certificates; null where it does not. */
+  /**
+   * The CA key that this node uses to renew its certificates, or null if it does not renew them.
+   */
   readonly caKeyFile: string | null;
-  /** The URLs that the certificates of this node's etcd must be good for. */
+  /** The URLs for which the local etcd's certificates must be valid. */
   readonly urls: EtcdUrls;
   readonly clock: Pick<Clock, 'wallTime' | 'setTimeout' | 'clearTimeout'>;
   readonly log: Pick<Log, 'warn' | 'info'>;
@@ -33,19 +34,19 @@ export interface WatchParts {
 interface WatchedFile {
   readonly role: string;
   readonly path: string;
-  /** The file with its authorities; null for such a file. */
+  /** The certificate's CA file, or null if this is itself a CA file. */
   readonly caFile: string | null;
 }
 
 interface Seen extends WatchedFile {
   readonly certificates: readonly Certificate[];
-  /** The reason why the file could not be read, as a sentence; null when it could. */
+  /** Why the file could not be read, or null. */
   readonly problem: string | null;
 }
 
 /**
- * Checks the certificates of this node now and then: warns before one runs out, and has e2d use a
- * renewed one for its next connection. etcd reads its own files at every handshake.
+ * Checks this node's certificates periodically. It warns before one expires, and makes e2d use a
+ * renewed one for new connections. etcd reloads its own files at every handshake.
  */
 export class CertificateWatch {
   readonly #files: readonly WatchedFile[];
@@ -53,10 +54,10 @@ export class CertificateWatch {
   readonly #parts: WatchParts;
   #shown: EndpointTls = {};
   #seen: readonly Seen[] = [];
-  /** The times from which on this node renews files by itself; null while none runs out. */
+  /** When this node starts renewing each file automatically. Null while none is close to expiry. */
   #renewals: ReadonlyMap<string, Date> | null = null;
   #stages = new Map<string, number | null>();
-  /** What is wrong with the files as they are since they were changed; null when nothing is. */
+  /** The problem with the files since they last changed, or null. */
   #unfit: string | null = null;
   #looking: { readonly stop: () => void } | null = null;
   readonly #looks = new ReplaySubject<void>(1);
@@ -77,8 +78,8 @@ export class CertificateWatch {
   }
 
   /**
-   * Reads the files and starts to watch them. Throws `E2D_TLS_FILE` when a file cannot be read now;
-   * later that is a warning.
+   * Reads the files and starts watching them. An unreadable file throws `E2D_TLS_FILE` now, but
+   * causes only a warning later.
    */
   static async start(tls: TlsFiles, parts: WatchParts): Promise<CertificateWatch> {
     const watch = new CertificateWatch(tls, parts);
@@ -93,12 +94,12 @@ export class CertificateWatch {
     return watch;
   }
 
-  /** Emits after every look. A later subscriber gets the latest one at once. */
+  /** Emits after every check, and immediately to a late subscriber. */
   get looks$(): Observable<void> {
     return this.#looks;
   }
 
-  /** Returns the authority, certificate and key for a connection that e2d makes now. */
+  /** Returns the CA, certificate and key that e2d uses for new connections. */
   readonly shown = (): EndpointTls => this.#shown;
 
   report(): readonly CertificateReport[] {
@@ -114,7 +115,7 @@ export class CertificateWatch {
 
   warnings(): readonly string[] {
     const now = this.#parts.clock.wallTime();
-    // Nobody has to do anything about a file that is renewed by itself.
+    // A file that is renewed automatically needs no operator action.
     const sentences = this.#seen
       .filter((seen) => !this.#isCaredFor(seen, now))
       .map((seen) => this.#trouble(seen, now));
@@ -147,9 +148,9 @@ export class CertificateWatch {
   }
 
   /**
-   * Takes up changed files, unless they do not fit together: files that are being replaced do so
-   * after a moment, and those of before are shown until then. Returns what is wrong with them; null
-   * when nothing is. etcd shows its own at once: they may be those of another host.
+   * Loads the changed files, and returns their problem or null. Files that do not match may be in
+   * the middle of a replacement, so e2d keeps using the previous ones. etcd uses its new files
+   * immediately, even if they are for another host.
    */
   async #takeUp(): Promise<string | null> {
     const { urls, clock } = this.#parts;
@@ -164,7 +165,7 @@ export class CertificateWatch {
     }
   }
 
-  /** Warns once at each stage of a certificate's way to its end. */
+  /** Warns once at each stage as a certificate approaches expiry. */
   #tellStages(): void {
     const now = this.#parts.clock.wallTime();
     for (const seen of this.#seen) {
@@ -179,7 +180,9 @@ export class CertificateWatch {
     }
   }
 
-  /** Opening an authority takes code that a node should not load before it needs it. */
+  /**
+   * Runs only when a certificate is close to expiry, because opening a CA loads the signing code.
+   */
   async #readRenewals(): Promise<void> {
     const now = this.#parts.clock.wallTime();
     const isAny = this.#seen.some(({ certificates }) => isRunningOut(certificates, now));
@@ -193,7 +196,7 @@ export class CertificateWatch {
     return problem === null && !isOver && this.#renewals?.has(path) === true;
   }
 
-  /** Returns what is wrong with a file, and what to do about it; null when nothing is. */
+  /** Returns the problem with a file and its remedy, or null. */
   #trouble({ path, certificates, caFile, problem }: Seen, now: Date): string | null {
     const expiry = expiryOf(certificates, now);
     if (problem !== null || expiry === null) return problem;

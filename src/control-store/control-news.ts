@@ -4,13 +4,13 @@ import type { NodeEffects } from '../../machines/effects.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { News } from '../runtime/news.ts';
 
-/** Returns the warning that something in the control files is not done, and why; null for none. */
+/** Returns a warning that explains why the control files are not being applied, or null. */
 export function controlWarning({ control }: NodeContext): string | null {
   if (control === undefined || control.problem === null) return null;
   return `the control files of the store are not heeded: ${control.problem}`;
 }
 
-/** Tells what was taken from the control files: whoever wrote them is not here. */
+/** Logs what was applied from the control files, because their author is not there to see it. */
 export function controlNews({ effects }: Pick<DriverEntry, 'effects'>): readonly News[] {
   const effect = effects.find(({ id }) => id === 'followControl');
   if (effect?.kind !== 'start') return [];

@@ -23,8 +23,8 @@ type Request = NodeEffects['followControl']['input'];
 const timeoutMs = 5_000;
 
 /**
- * Does one step between the control files and the cluster. What both agree on is written down last:
- * cut short before that, the next look finds them alike, or asks a person.
+ * Performs one step of syncing the control files and the cluster. The agreed state is written last.
+ * After an interruption, the next check either finds both equal or asks an operator.
  */
 export async function followControl(
   resources: NodeResources,
@@ -35,7 +35,7 @@ export async function followControl(
   const objects = await storeOf(host).openControl(signal);
   const bounds = { signal, timeoutMs };
   const agree = (spec: ClusterSpec | null) => writeAgreed(own, { lineage, spec }, bounds);
-  /** The answer comes first: whoever misses his command is to find it. */
+  /** Write the response first, so that it exists by the time the command disappears. */
   const answer = async (command: ControlCommand, sentence: string) => {
     const answeredAt = clock.wallTime().toISOString();
     await writeAnswer(objects, { backup: command.backup, sentence, answeredAt }, { signal });
@@ -82,7 +82,7 @@ export async function followControl(
 
 const by = 'the control store';
 
-/** Gives the orders that "e2d cluster set" would give. */
+/** Sets the desired state, as "e2d cluster set" would. */
 async function order(
   { own, endpoints, clock, config, host }: NodeResources,
   { memberCount, etcdVersion }: Partial<ClusterSpec>,
@@ -96,7 +96,7 @@ async function order(
   if (etcdVersion !== undefined) {
     const { cacheDir } = config.etcd;
     const plan = await planVersion(etcdVersion, { etcd: own, endpoints, cacheDir, bounds });
-    // Whoever writes to the store has not been told what is lost, and gives no word for it.
+    // The author of the control file has not seen or confirmed what would be lost.
     if ('why' in plan) throw versionRefused(plan.why);
     const change = { what: `etcd ${plan.to}`, changed: changeToVersion(plan), since: plan.from };
     const after = { ...record, wantedSettings: change.changed(settingsOrdered(record)) };

@@ -13,13 +13,13 @@ import type { NodeSight } from '../runtime/resources.ts';
 import { toFault } from '../runtime/to-fault.ts';
 import { readControl } from './files/read-control.ts';
 
-/** Whoever has left a command there is to see within a minute that it is heeded. */
+/** An operator should see within a minute that a command has been picked up. */
 const longestPauseMs = 30_000;
 const timeoutMs = 5_000;
 
 /**
- * Reads the control files, and what the cluster says itself: every half minute, or as often as
- * snapshots are taken where that is more often.
+ * Reads the control files and the cluster's own state every 30 seconds, or at the snapshot interval
+ * if that is shorter.
  */
 export function observeControl(
   resources: NodeSight,

@@ -9,7 +9,7 @@ import { type ErrorAnswer, refusal } from './refusal.ts';
 import { type ControlMethods, type Gate, type Service, serveLine } from './requests.ts';
 
 export interface ControlServerOptions extends Pick<Service, 'onAsked'> {
-  /** Returns the answer to every request while the methods cannot be called yet; else null. */
+  /** Returns the error for all requests while the methods are not ready, and null afterwards. */
   readonly notYet?: () => E2dError | null;
 }
 
@@ -20,11 +20,13 @@ export interface ControlServer {
 const mostConnections = 64;
 
 /**
- * Answers one line of JSON with one line of JSON, on a Unix socket that only its owner may open:
- * `{"token", "method", "since"?, "order"?}` with `{"result"}` or `{"error": {"message", "remedy"?,
- * "code"?}}`. The token is new at every start and lies beside the socket, in `control.token`. The
- * caller must hold the state dir's lock, since a socket that is already there is removed as a
- * left-over. Throws `E2D_CONTROL_SOCKET`, or `E2D_DISK` where the disk is the cause.
+ * Serves the admin API on a Unix socket that only its owner can open. A request is one line of
+ * JSON, `{"token", "method", "since"?, "order"?}`. The response is one line, `{"result"}` or
+ * `{"error": {"message", "remedy"?, "code"?}}`. The token is regenerated at every start, and stored
+ * in `control.token` next to the socket.
+ *
+ * The caller must hold the state dir lock, because an existing socket is removed as stale. Throws
+ * `E2D_CONTROL_SOCKET`, or `E2D_DISK` for a disk problem.
  */
 export async function serveControl(
   socketPath: string,
@@ -66,7 +68,7 @@ export async function serveControl(
   }
 }
 
-/** Listens on a socket that others cannot open at any moment: it is bound under a strict umask. */
+/** Binds the socket under a strict umask, so that other users can never open it. */
 async function listenPrivately(server: Server, path: string): Promise<void> {
   const listening = new Promise<void>((resolve, reject) => {
     server.once('error', reject);
@@ -74,13 +76,13 @@ async function listenPrivately(server: Server, path: string): Promise<void> {
   });
   const usual = process.umask(0o077);
   try {
-    // It is bound before this returns.
+    // This binds the socket synchronously.
     server.listen(path);
   } finally {
     process.umask(usual);
   }
   await listening;
-  // Nobody but this user comes this far: a connection that fails is that client's to tell.
+  // Only this user can connect, and the client reports a failed connection itself.
   server.on('error', () => undefined);
   await chmod(path, 0o600);
 }

@@ -9,8 +9,8 @@ export function tokenPathOf(socketPath: string): string {
 }
 
 /**
- * Writes a new random token to a file that only its owner can read, and returns it. Knowing the
- * token is the client's proof of its user, since Node cannot ask a socket for the client's user id.
+ * Writes a new random token to an owner-only file, and returns it. The token proves the client's
+ * identity, because Node cannot read the peer's user ID from a socket.
  */
 export async function writeToken(path: string): Promise<string> {
   const token = randomBytes(32).toString('base64url');
@@ -21,7 +21,7 @@ export async function writeToken(path: string): Promise<string> {
   };
   await write().catch(async (problem) => {
     if (!takesNoWrites(problem)) throw problem;
-    // The token that a killed e2d has left has room for ours.
+    // Removing the token that a killed e2d left frees enough space for the new one.
     await rm(path, { force: true });
     await write();
   });
@@ -29,7 +29,7 @@ export async function writeToken(path: string): Promise<string> {
   return token;
 }
 
-/** Compares two tokens in a time that does not depend on where they differ. */
+/** Compares two tokens in constant time. */
 export function isToken(given: string | undefined, token: string): boolean {
   const [a, b] = [Buffer.from(given ?? ''), Buffer.from(token)];
   return a.length === b.length && timingSafeEqual(a, b);

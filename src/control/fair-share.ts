@@ -2,18 +2,18 @@ import type { Socket } from 'node:net';
 
 export interface ShareLimits {
   readonly connections: number;
-  /** The most connections of one address, or of one certificate. */
+  /** The maximum number of connections per address or certificate. */
   readonly each: number;
 }
 
 /**
- * Limits the connections that are open at the same time. A new one is never turned away: a client
- * with too many loses its own oldest one, and when there are too many in total, the client with the
- * most loses its oldest. An honest exchange takes milliseconds, so only idle connections grow old.
+ * Limits concurrent connections without ever rejecting a new one. A client over its limit loses its
+ * oldest connection. If the total is over the limit, the client with the most connections does. A
+ * normal request takes milliseconds, so only idle connections get old.
  */
 export class FairShare {
   readonly #limits: ShareLimits;
-  /** The open connections with their clients, in the order in which they came. */
+  /** The open connections and their clients, oldest first. */
   readonly #open = new Map<Socket, string>();
 
   constructor(limits: ShareLimits) {

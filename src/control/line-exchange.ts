@@ -5,9 +5,9 @@ import { pipeline } from 'node:stream/promises';
 /** The limits of one connection. */
 export interface ExchangeLimits {
   readonly requestBytes: number;
-  /** The longest pause without a byte in either direction. */
+  /** The idle timeout, for traffic in either direction. */
   readonly idleMs: number;
-  /** The longest time from the start of the connection to the last byte of the answer. */
+  /** The timeout from the start of the connection to the last byte of the response. */
   readonly wholeMs: number;
 }
 
@@ -17,14 +17,14 @@ export const exchangeLimits: ExchangeLimits = {
   wholeMs: 30_000,
 };
 
-/** An answer that may be long in the making, or long: the limits of time are its own. */
+/** A slow or large response, which has its own timeout. */
 export interface LongAnswer {
-  /** The longest pause without a byte. */
+  /** The idle timeout. */
   readonly idleMs: number;
   readonly chunks: AsyncIterable<string | Uint8Array>;
 }
 
-/** Reads one line, writes one line of JSON, and hangs up; or hangs up on what exceeds a limit. */
+/** Reads one line, writes one line of JSON, and closes. Also closes when a limit is exceeded. */
 export function answerOne(
   socket: Socket,
   answer: (line: string) => Promise<object>,
@@ -33,7 +33,7 @@ export function answerOne(
   exchangeOne(socket, async (line) => `${JSON.stringify(await answer(line))}\n`, limits);
 }
 
-/** As `answerOne`, with an answer of any form. Whatever comes behind the line is dropped unread. */
+/** Like `answerOne`, with any kind of response. Input after the first line is discarded. */
 export function exchangeOne(
   socket: Socket,
   answer: (line: string) => Promise<string | LongAnswer>,
@@ -44,7 +44,7 @@ export function exchangeOne(
   const end = setTimeout(() => socket.destroy(), wholeMs);
   socket.setTimeout(idleMs, () => socket.destroy());
   socket.on('close', () => clearTimeout(end));
-  // A client that goes away in the middle concerns nobody but itself.
+  // A client that disconnects early affects only its own connection.
   socket.on('error', () => socket.destroy());
   socket.on('data', take);
 
@@ -56,9 +56,9 @@ export function exchangeOne(
       socket.destroy();
     } else if (newline >= 0) {
       socket.off('data', take);
-      // What still comes is read and dropped: bytes left unread would cut the answer off.
+      // Discard further input, because unread bytes would cause the response to be truncated.
       socket.resume();
-      // Whoever asks what cannot be answered is hung up on, and ends nobody's e2d.
+      // A request that fails closes its connection, and must not crash e2d.
       reply(Buffer.concat(chunks).toString('utf8')).catch(() => socket.destroy());
     }
   }
@@ -73,7 +73,7 @@ export function exchangeOne(
     clearTimeout(end);
     socket.setTimeout(given.idleMs);
     await pipeline(Readable.from(given.chunks), socket);
-    // Whoever has his answer has no reason to stay.
+    // The client has its response, so it should disconnect soon.
     socket.setTimeout(idleMs);
   }
 }

@@ -1,12 +1,12 @@
 import type { RestoreOrder } from '../../machines/facts.ts';
 
 /**
- * The kind that an order to copy all keys for another version of etcd has on its way. Earlier
- * versions of e2d refuse it: they would leave the version out, and go back to a snapshot.
+ * The wire `kind` of a request to copy all keys for another etcd version. Older versions of e2d
+ * reject this kind. Otherwise they would ignore the version and restore a snapshot.
  */
 export const copying = 'copyKeys';
 
-/** Returns an order as it is sent to a node. */
+/** Converts a restore request to its wire format. */
 export function orderToSend(order: RestoreOrder): object {
   return order.etcdVersion === undefined ? order : { ...order, kind: copying };
 }

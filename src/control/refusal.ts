@@ -1,11 +1,11 @@
-/** The answer to a request that was refused or has failed. */
+/** The response to a request that was refused or failed. */
 export interface ErrorAnswer {
   readonly error: {
     readonly message: string;
     readonly remedy?: string;
     /**
-     * `E2D_CONTROL_DENIED` when the caller may not make this request, `E2D_NOT_READY` while the
-     * node waits for what it needs to run.
+     * `E2D_CONTROL_DENIED` if the caller is not authorized, `E2D_NOT_READY` if the node is not
+     * ready yet.
      */
     readonly code?: string;
   };

@@ -4,22 +4,22 @@ import { createSecureContext, type SecureContextOptions, type Server } from 'nod
 import { textOf } from '../errors/e2d-error.ts';
 import { readTlsFile, unusableTlsFile } from '../errors/tls-file.ts';
 
-/** PEM files, by their absolute paths. */
+/** Absolute paths of PEM files. */
 export interface RemoteControlFiles {
-  /** The authority that clients' certificates are checked against. */
+  /** The CA that verifies client certificates. */
   readonly caCertFile: string;
   readonly certFile: string;
   readonly keyFile: string;
 }
 
-/** Reads the files and checks that they fit together. Throws `E2D_TLS_FILE`. */
+/** Reads the files and checks that they match. Throws `E2D_TLS_FILE`. */
 export async function readRemoteFiles(files: RemoteControlFiles): Promise<SecureContextOptions> {
   const [ca, cert, key] = await Promise.all([
     readTlsFile(files.caCertFile),
     readTlsFile(files.certFile),
     readTlsFile(files.keyFile),
   ]);
-  // An authority that holds no certificate would have Node trust every public one instead.
+  // With a CA file that has no certificate, Node would trust all public CAs instead.
   expectCertificate(files.caCertFile, ca);
   expectCertificate(files.certFile, cert);
   try {
@@ -42,9 +42,9 @@ export async function fingerprintOf(files: RemoteControlFiles): Promise<string> 
 
 export interface RenewalOptions {
   readonly files: RemoteControlFiles;
-  /** Of every context, beside the files. */
+  /** Options that are added to every new TLS context. */
   readonly context: SecureContextOptions;
-  /** Called with what a server does about new files that cannot be used. */
+  /** Called with a message if the new files are unusable. */
   readonly onTrouble: (sentence: string) => void;
   /** The pause between two checks for changed files. */
   readonly lookEveryMs?: number;
@@ -53,8 +53,8 @@ export interface RenewalOptions {
 const usualLookEveryMs = 5_000;
 
 /**
- * Checks again and again whether the files were replaced, as a renewal does, and has the server use
- * the new ones. Returns the function that ends this.
+ * Polls for replaced files, such as after a renewal, and loads them into the server. Returns a
+ * function that stops the polling.
  */
 export async function takeUpRenewed(
   server: Pick<Server, 'setSecureContext'>,
@@ -64,7 +64,7 @@ export async function takeUpRenewed(
   const look = async () => {
     const now = await fingerprintOf(files);
     if (now === taken) return;
-    // Files that are half replaced are looked at again when they have changed again.
+    // Partly replaced files are retried when they change again.
     taken = now;
     try {
       server.setSecureContext({ ...(await readRemoteFiles(files)), ...context });

@@ -12,11 +12,14 @@ import { type Service, serveLine } from './requests.ts';
 import { nameOf, noRole, type RemoteCaller, roleOf } from './roles.ts';
 
 export interface RemoteLimits extends ExchangeLimits {
-  /** The longest duration of a connection whose client has shown no accepted certificate. */
+  /** The maximum duration of a connection without an accepted client certificate. */
   readonly strangerMs: number;
   /** The limits for clients without an accepted certificate, counted by address. */
   readonly strangers: ShareLimits;
-  /** The limits for clients with one, counted by certificate: no stranger takes their place. */
+  /**
+   * The limits for authenticated clients, counted by certificate. Other clients cannot displace
+   * them.
+   */
   readonly known: ShareLimits;
 }
 
@@ -29,21 +32,21 @@ const remoteLimits: RemoteLimits = {
 
 export const everyContext = {
   minVersion: 'TLSv1.2',
-  // Every connection shows its certificate anew: none is taken up from an earlier one.
+  // Disable session resumption, so that every connection presents its certificate.
   secureOptions: constants.SSL_OP_NO_TICKET,
 } as const;
 
 export interface RemoteControlOptions {
-  /** An IP address; 0 as the port lets the system choose one. */
+  /** An IP address. With port 0, the system chooses a port. */
   readonly host: string;
   readonly port: number;
   readonly files: RemoteControlFiles;
   readonly service: Service;
-  /** Called with a sentence about each client that was turned away before it could ask. */
+  /** Called with a message for each client that is rejected before its request. */
   readonly onTurnedAway: (sentence: string) => void;
   /**
-   * Called with a sentence about trouble, such as changed files that cannot be used: the former
-   * ones stay in use.
+   * Called with a message about a problem, such as unusable new files. The previous files stay in
+   * use.
    */
   readonly onTrouble: (sentence: string) => void;
   /** The pause between two checks for changed files. */
@@ -57,9 +60,9 @@ export interface RemoteControl {
 }
 
 /**
- * Serves the protocol of the control socket over TLS 1.2 or later, to clients whose certificate the
- * authority has signed. The organization in the certificate gives the client's role. Replaced files
- * are taken up without a restart. Throws `E2D_TLS_FILE` and `E2D_CONTROL_ADDR`.
+ * Serves the control socket's protocol over TLS 1.2 or later, to clients with a certificate from
+ * the CA. The certificate's organization determines the client's role. Replaced files are reloaded
+ * without a restart. Throws `E2D_TLS_FILE` and `E2D_CONTROL_ADDR`.
  */
 export async function serveRemoteControl(options: RemoteControlOptions): Promise<RemoteControl> {
   const { files, host, port, service, onTurnedAway } = options;
@@ -68,7 +71,8 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
     ...(await readRemoteFiles(files)),
     ...everyContext,
     requestCert: true,
-    // Whoever is turned away is told why: `admit` does what this would do, before a byte is served.
+    // `admit` does this check instead, before serving anything, so that the client is told the
+    // reason.
     rejectUnauthorized: false,
     handshakeTimeout: limits.strangerMs,
   });
@@ -109,7 +113,7 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
   };
 }
 
-/** Identifies a client by its certificate, or returns the refusal that answers all its requests. */
+/** Identifies a client by its certificate, or returns the error for all of its requests. */
 export function admit(socket: TLSSocket): RemoteCaller | ErrorAnswer {
   const code = 'E2D_CONTROL_DENIED';
   const certificate = socket.getPeerCertificate();
@@ -132,11 +136,11 @@ export function admit(socket: TLSSocket): RemoteCaller | ErrorAnswer {
   return { kind: 'remote', name: nameOf(certificate), role, address, serialNumber };
 }
 
-/** Counts the open connections: each one among the strangers until its certificate is accepted. */
+/** Tracks open connections. Each counts as unauthenticated until its certificate is accepted. */
 class Door {
   readonly #strangers: FairShare;
   readonly #known: FairShare;
-  /** The TCP sockets below TLS, by remote address and port. */
+  /** The underlying TCP sockets, by remote address and port. */
   readonly #below = new Map<string, Socket>();
 
   constructor({ strangers, known }: RemoteLimits) {

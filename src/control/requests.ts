@@ -5,10 +5,10 @@ import { copying } from './order-to-send.ts';
 import { type ErrorAnswer, refusal } from './refusal.ts';
 import { type Caller, mayCall, needsOperator } from './roles.ts';
 
-/** A name in a request. It is restricted, since it is written to the log and into the answer. */
+/** Names in a request are restricted, because they are written to the log and the response. */
 const name = z.string().regex(namePattern);
 
-/** The order of an operator, as `orderToSend` gave it. */
+/** An operator's restore request, as produced by `orderToSend`. */
 const orderSchema = z
   .object({
     kind: z.enum(['approve', 'goBack', 'rebuild', 'callOff', copying]),
@@ -39,14 +39,14 @@ const requestSchema = z.object({
    * can read.
    */
   token: z.string().max(256).optional(),
-  /** For `inspect`: only what happened after the step with this number. */
+  /** For `inspect`: return only what happened after this step number. */
   since: z.int().nonnegative().optional(),
   /** For `bundle`: how far back to collect, or else the event log segment to send. */
   sinceMs: z.int().nonnegative().optional(),
   segment: name.optional(),
-  /** For `members`: only what shows a split brain. */
+  /** For `members`: return only what is needed to detect a split brain. */
   isBrief: z.boolean().optional(),
-  /** For `restore` and `obstacle`: the order of an operator. */
+  /** For `restore` and `obstacle`: the operator's restore request. */
   order: orderSchema.optional(),
   /** For `preflight`: the launches of etcd to check, in order. */
   launches: z
@@ -55,7 +55,7 @@ const requestSchema = z.object({
       isCopy: z.boolean().exactOptional(),
     })
     .optional(),
-  /** For `restore`: the revisions that it is known to leave behind, for the receipt. */
+  /** For `restore`: the revisions that it is known to discard, for the receipt. */
   leftBehind: z
     .object({ from: z.int().nonnegative(), to: z.int().nonnegative() })
     .nullable()
@@ -66,7 +66,7 @@ type Request = z.infer<typeof requestSchema>;
 /** The parameters of a method. */
 export type ControlParameters = Omit<Request, 'method' | 'token'>;
 
-/** Answers one method; what it returns, or resolves to, is sent as JSON. */
+/** Handles one method. The result is sent as JSON. */
 export type ControlMethod = (parameters: ControlParameters, caller: Caller) => unknown;
 
 export type ControlMethods = Readonly<Record<string, ControlMethod>>;
@@ -77,7 +77,7 @@ export interface Asked {
   /** Null when the request could not be read. */
   readonly method: string | null;
   readonly parameters: ControlParameters;
-  /** True when the method does more than look, so that it takes the role of an operator. */
+  /** True if the method changes something, and so requires the operator role. */
   readonly isOrder: boolean;
   /** The reason why the request was refused or failed; null when it was served. */
   readonly refusal: string | null;
@@ -89,10 +89,10 @@ export interface Service {
   readonly onAsked?: (asked: Asked) => void;
 }
 
-/** Returns the refusal for a caller that must not be served; null lets the request pass. */
+/** Returns an error if the caller must not be served, or null to allow the request. */
 export type Gate = (request: { readonly token?: string | undefined }) => ErrorAnswer | null;
 
-/** Serves a request, one line of JSON. Never throws: the answer says what went wrong. */
+/** Serves one line of JSON. Never throws, because errors are returned in the response. */
 export async function serveLine(
   line: string,
   caller: Caller,

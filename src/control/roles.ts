@@ -1,12 +1,12 @@
 import type { DetailedPeerCertificate, PeerCertificate } from 'node:tls';
 import { type ErrorAnswer, refusal } from './refusal.ts';
 
-/** The role of a caller: a viewer may only look, an operator may do everything. */
+/** A viewer has read-only access. An operator may do everything. */
 export type AccessRole = 'viewer' | 'operator';
 
 /** The client that makes a request. */
 export type Caller =
-  /** Through the socket in the state dir: e2d's own user, or root. */
+  /** Connected through the socket in the state dir, so e2d's own user or root. */
   { readonly kind: 'local' } | RemoteCaller;
 
 export interface RemoteCaller {
@@ -14,16 +14,16 @@ export interface RemoteCaller {
   /** The common name of the certificate. */
   readonly name: string;
   readonly role: AccessRole;
-  /** The IP address that it came from. */
+  /** The client's IP address. */
   readonly address: string;
-  /** The serial number of the certificate, in hex: tells apart certificates with the same name. */
+  /** The certificate's serial number in hex. It distinguishes certificates with the same name. */
   readonly serialNumber: string;
 }
 
-/** The organization (O) in the subject of a certificate that stands for a role. */
+/** The subject organization (O) that grants each role. */
 export const organizations = { viewer: 'e2d:viewers', operator: 'e2d:operators' } as const;
 
-/** The methods that change nothing; every other method takes the role of an operator. */
+/** The read-only methods. All others require the operator role. */
 const forViewers: ReadonlySet<string> = new Set([
   'status',
   'inspect',
@@ -40,7 +40,7 @@ export function needsOperator(method: string): boolean {
   return !forViewers.has(method);
 }
 
-/** Returns the role that a verified certificate gives; null when it gives none. */
+/** Returns the role that a verified certificate grants, or null. */
 export function roleOf({ subject }: Pick<PeerCertificate, 'subject'>): AccessRole | null {
   const of = several(subject?.O);
   if (of.includes(organizations.operator)) return 'operator';
@@ -53,9 +53,7 @@ export function nameOf({ subject }: Pick<PeerCertificate, 'subject'>): string {
   return name === '' ? 'a client without a name' : name;
 }
 
-/**
- * Returns null when the caller may call the method; else a refusal that names the role it takes.
- */
+/** Returns null if the caller may call the method, or an error that names the required role. */
 export function mayCall(caller: Caller, method: string): ErrorAnswer | null {
   if (caller.kind === 'local' || caller.role === 'operator' || !needsOperator(method)) return null;
   return refusal(`"${method}" takes the role of an operator, and ${caller.name} is a viewer`, {
@@ -64,7 +62,7 @@ export function mayCall(caller: Caller, method: string): ErrorAnswer | null {
   });
 }
 
-/** Returns the refusal for a certificate that the authority signed, but that gives no role. */
+/** Returns the error for a certificate that the CA signed but that grants no role. */
 export function noRole(certificate: Pick<DetailedPeerCertificate, 'subject'>): ErrorAnswer {
   return refusal(`the certificate of ${nameOf(certificate)} gives no role`, {
     remedy:
@@ -74,9 +72,7 @@ export function noRole(certificate: Pick<DetailedPeerCertificate, 'subject'>): E
   });
 }
 
-/**
- * Returns a field of a subject as a list: Node gives one only for a field that occurs repeatedly.
- */
+/** Returns a subject field as a list. Node returns a list only for repeated fields. */
 function several(value: string | readonly string[] | undefined): readonly string[] {
   if (value === undefined) return [];
   return typeof value === 'string' ? [value] : value;

@@ -13,24 +13,26 @@ import { memberReports, namesOf } from '../membership/member-reports.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { News } from '../runtime/news.ts';
 
-/** Any client may have written any key. */
+/** Keys come from clients, and can be of any length. */
 const longestPrefix = 100;
 
 type Step = Pick<DriverEntry, 'atMs' | 'event' | 'snapshot'>;
 
-/** Tells when etcd refuses every write, and when it takes writes again. Every node tells it. */
+/** Logs on every node when etcd starts rejecting writes, and when it accepts them again. */
 export function databaseNews(): (step: Step) => readonly News[] {
   let seen: OwnProbe | null = null;
   let fullAtMs: number | null = null;
-  /** Set once this e2d has seen room: only then does it know since when the database was full. */
+  /**
+   * True once this e2d has seen the database not full. Only then does it know when it filled up.
+   */
   let hadRoom = false;
   /**
-   * The time of the first look without the alarm. A second look must agree, since the alarm is gone
-   * for a moment whenever freed space is counted.
+   * When a probe first showed no alarm. A second probe must confirm it, because the alarm is
+   * briefly cleared whenever freed space is recounted.
    */
   let roomyAtMs: number | null = null;
   return ({ atMs, snapshot: { context } }) => {
-    // An etcd that does not answer says nothing about its alarms (S1).
+    // S1: the alarms of an unresponsive etcd are unknown.
     if (context.probe === seen || ownStatus(context) === null) return [];
     seen = context.probe;
     if (writesAreRefused(context)) {
@@ -57,7 +59,7 @@ export function databaseNews(): (step: Step) => readonly News[] {
   };
 }
 
-/** Tells the result of making room, on the node that did it. A failure is told once. */
+/** Logs the result of freeing space, on the node that did it. A failure is logged only once. */
 export function roomNews(): (step: Step) => readonly News[] {
   let isFull = false;
   return ({ event, snapshot: { context } }) => {
@@ -86,7 +88,7 @@ function costInWords(keptRevisions: number | null): string {
   return `its history was forgotten${kept}, and a watcher that lags further behind has to list anew`;
 }
 
-/** Returns the report on a database that is full of live data. e2d cannot say what to delete. */
+/** Reports a database that is full of live data. e2d cannot decide what to delete. */
 export function fullOfLiveData({
   inUseBytes,
   quotaBytes,
@@ -94,7 +96,7 @@ export function fullOfLiveData({
 }: Extract<SpaceOutcome, { readonly kind: 'full' }>): { readonly sentence: string } & Advice {
   return {
     sentence: `etcd takes no writes, for its database is full: ${mebibytes(inUseBytes)} of live data fill its quota of ${mebibytes(quotaBytes)}${largestInWords(prefixes)}`,
-    // A full database takes no order for all members either.
+    // The quota cannot be raised cluster-wide, because a full database rejects that write too.
     ...advise(
       takeAction('delete-keys', 'Delete keys that you do not need.'),
       takeAction(
@@ -105,7 +107,10 @@ export function fullOfLiveData({
   };
 }
 
-/** `, among them about 15.0 MiB in /registry/events/ (120 keys)`: others may be unseen. */
+/**
+ * Formats `, among them about 15.0 MiB in /registry/events/ (120 keys)`. The list may be
+ * incomplete.
+ */
 export function largestInWords(prefixes: readonly PrefixUse[]): string {
   const each = prefixes.map(
     ({ prefix, bytes, keys }) =>
@@ -114,7 +119,7 @@ export function largestInWords(prefixes: readonly PrefixUse[]): string {
   return each.length === 0 ? '' : `, among them about ${inSeries(each)}`;
 }
 
-/** Returns what is wrong, and what a person can do, where live data has left little room. */
+/** Returns the problem and its remedy when live data leaves little free space. */
 function fullSoon(room: RoomReport): string {
   return `${mebibytes(room.inUseBytes)} of live data take up most of the quota of ${mebibytes(room.quotaBytes)}, and a few large writes fill it again: ${remedy(room)}`;
 }
@@ -123,8 +128,8 @@ function fullSoon(room: RoomReport): string {
 const fillingShare = 0.95;
 
 /**
- * Returns the warning of an almost full database, here or on another member: one that is full stops
- * the writes of all. Null while there is room, and once it is full: then etcd says so.
+ * Returns a warning if any member's database is almost full, because one full database blocks
+ * writes on all. Returns null otherwise, including once it is full, which etcd reports itself.
  */
 export function fillingUp(room: RoomReport | null, context: NodeContext): string | null {
   if (room === null) return null;
@@ -146,8 +151,8 @@ export function fillingUp(room: RoomReport | null, context: NodeContext): string
 }
 
 /**
- * Returns the warning of a database that is no larger than it may be, but mostly in use. Every node
- * tells it of its own, whichever made room in it before.
+ * Returns a warning if the database is within its quota, but most of that is in use. Every node
+ * reports its own database, whichever node last freed space in it.
  */
 export function mostlyInUse(room: RoomReport | null): string | null {
   if (room === null || isComfortable(room)) return null;
@@ -155,7 +160,7 @@ export function mostlyInUse(room: RoomReport | null): string | null {
   return `${mebibytes(inUseBytes)} of the database’s quota of ${mebibytes(quotaBytes)} are in use, and once it is full etcd refuses every write: ${remedy(room)}`;
 }
 
-/** What is free counts, too, until it is given back. */
+/** Free pages also count toward the quota until defragmentation releases them. */
 function remedy({ sizeBytes, inUseBytes, quotaBytes }: RoomReport): string {
   if (isComfortable({ sizeBytes, inUseBytes, quotaBytes })) {
     return `"e2d defrag" gives back ${mebibytes(sizeBytes - inUseBytes)} of it, which are free`;

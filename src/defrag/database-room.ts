@@ -11,13 +11,13 @@ const lookEveryMs = { known: 30_000, unknown: 5_000 };
 
 export interface RoomWatch {
   /**
-   * Returns the size and the quota as of the latest look; null while our own etcd does not tell.
+   * Returns the size and quota from the latest check, or null if the local etcd did not respond.
    */
   room(): RoomReport | null;
   stop(): void;
 }
 
-/** Checks now and then how full the databases are, and warns once when one is almost full. */
+/** Checks periodically how full the databases are, and warns once when one is almost full. */
 export function watchRoom(
   own: Pick<EtcdEndpoint, 'room'>,
   {
@@ -27,7 +27,7 @@ export function watchRoom(
   }: {
     readonly clock: Clock;
     readonly log: Pick<Log, 'warn'>;
-    /** It knows of the other members. */
+    /** Provides the status of the other members. */
     readonly driver: { readonly snapshot: Pick<NodeSnapshot, 'context'> };
   },
 ): RoomWatch {

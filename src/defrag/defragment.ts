@@ -23,23 +23,23 @@ import { wantedReader } from '../etcd/membership/pause.ts';
 import { type Clear, giveBack, lookAtVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
 import { readLatest, writeLatest } from './latest-defragmentation.ts';
 
-/** The time by which the lock outlasts the longest stall, if whoever holds it dies. */
+/** How much longer than the longest stall the lock lasts if its holder dies. */
 const spareSeconds = 30;
 const renewEveryMs = 5_000;
-/** A member that served nobody has writes to make up for; the next one waits for that. */
+/** A defragmented member has to catch up on writes before the next one starts. */
 const catchUpMs = 60_000;
 const betweenLooksMs = 100;
 
 export interface DefragmentationOrder {
   readonly memberIds: readonly MemberId[];
-  /** A member that is expected to serve nobody for longer is left as it is. */
+  /** A member that is expected to be unavailable for longer than this is not defragmented. */
   readonly maxStallMs: number;
-  /** Called as each of them begins. */
+  /** Called when each member's defragmentation starts. */
   readonly onBegin?: (database: MemberDatabase) => void;
   readonly onDone?: (database: Defragmented) => void;
 }
 
-/** Asks every voter for its database, in the order in which they would be defragmented. */
+/** Returns every voter's database statistics, in defragmentation order. */
 export async function weighDatabases(
   cluster: EtcdCluster,
   signal: AbortSignal,
@@ -90,9 +90,9 @@ export async function preflightDefragmentation(
 }
 
 /**
- * Defragments one member after the other, the leader last and after handing over (S14). Before each
- * of them it takes the cluster's lock, and observes the cluster anew: all others must be well, and
- * nobody else at work. Ends at the first obstacle. Never rejects.
+ * Defragments the members one at a time, the leader last and after a leadership transfer (S14).
+ * Before each member it takes the cluster lock and checks again that all others are healthy and
+ * that no other operation is running. Stops at the first blocker. Never rejects.
  */
 export async function defragment(
   deps: ClusterDeps,
@@ -115,7 +115,7 @@ export async function defragment(
 
 type Step = Defragmented | NonNullable<DefragmentationOutcome['obstacle']>;
 
-/** Resolves to null once none of these is a member any more. */
+/** Resolves to null if none of the remaining IDs is still a member. */
 async function defragmentNext(
   left: readonly MemberId[],
   order: DefragmentationOrder,
@@ -136,7 +136,7 @@ async function defragmentNext(
     if (!work.isUnderWay) throw problem;
     return { kind: 'failed', fault: faultOf(problem), wasUnderWay: true };
   } finally {
-    // A member that may still be at work keeps the lock: its lease ends it.
+    // If the member may still be defragmenting, keep the lock until its lease expires.
     if (!work.isUnderWay) await releaseLock(deps.endpoint, lock).catch(() => undefined);
   }
 }
@@ -181,8 +181,8 @@ function refused(sentence: string): Obstacle {
 }
 
 /**
- * Runs `work`, and renews the lock meanwhile through a member that is not at work. If that fails,
- * the lock still lasts for longer than the stall is expected to.
+ * Runs `work` while renewing the lock through another member. If renewal fails, the lock still
+ * outlasts the expected stall.
  */
 async function whileRenewed<T>(
   { leaseId }: MembershipLock,
@@ -199,8 +199,8 @@ async function whileRenewed<T>(
 }
 
 /**
- * Resolves to the status of a member once it has applied what was committed by now; to null where
- * that takes too long.
+ * Resolves to a member's status once it has applied everything committed so far, or to null on
+ * timeout.
  */
 async function caughtUp(endpoint: EtcdEndpoint, deps: ClusterDeps) {
   const bounds = boundsOf(deps);

@@ -13,28 +13,28 @@ import { releaseLock } from '../etcd/membership/membership-lock.ts';
 import { type Clear, giveBack, lookAtVoters, refuseOnLowDisk, type Voter } from './give-back.ts';
 import { largestPrefixes } from './largest-prefixes.ts';
 
-/** The largest share of the quota that may be taken up: above it the alarm would soon be back. */
+/** The maximum usable fraction of the quota. Above it, the alarm would soon return. */
 const roomyShare = 0.9;
 
 /**
- * The numbers of recent revisions to keep for watchers that lag: the second is tried when the first
+ * How many recent revisions to keep for lagging watchers. The second value is tried if the first
  * does not free enough.
  */
 const keptRevisions = [1_000, 0] as const;
 
 /**
- * The number of looks after a compaction: the other members compact on their own, at about the time
- * of the one that was asked.
+ * The number of checks after a compaction. Each member compacts independently, at about the same
+ * time.
  */
 const compactionLooks = 6;
 const betweenLooksMs = 500;
 
 /**
- * Makes a full database take writes again, without a write of its own. It forgets as little history
- * as will do, has each member give the space back, one at a time and the leader last, and takes the
- * alarm back. All members are looked at again before each of them: never is one at work while
- * another is away (S14). The silent ones of `absentIds` are not waited for: etcd takes no write
- * until there is room. Never rejects; whatever it has done is of use to the next attempt.
+ * Makes a full database accept writes again, without needing a write itself. It compacts as little
+ * history as possible, defragments the members one at a time with the leader last, and disarms the
+ * alarm. All members are checked before each step, so that none is defragmented while another is
+ * down (S14). It does not wait for unreachable members in `absentIds`, because etcd accepts no
+ * writes until space is freed. Never rejects. Partial progress helps the next attempt.
  */
 export async function freeSpace(
   deps: ClusterDeps,
@@ -63,7 +63,7 @@ async function attempt(deps: ClusterDeps, absentIds: readonly MemberId[]): Promi
     lowDisk ??= refusal;
   }
   if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
-  // The first write after it would raise the alarm again.
+  // Otherwise the first write would raise the alarm again.
   const rooms = await roomsOf(first.voters, deps);
   if (!rooms.every(isRoomy)) return full(first.voters, deps);
   for (const alarm of await raised(deps.endpoint))
@@ -71,7 +71,9 @@ async function attempt(deps: ClusterDeps, absentIds: readonly MemberId[]): Promi
   return { kind: 'made', keptRevisions: kept, room: await fullest(first.voters, deps) };
 }
 
-/** Live data is in the way: finds out where it is, for whoever has to choose what can go. */
+/**
+ * Live data fills the database. Finds where it is, so that an operator can choose what to delete.
+ */
 async function full(voters: readonly Voter[], deps: ClusterDeps): Promise<SpaceOutcome> {
   const { inUseBytes, quotaBytes } = await fullest(voters, deps);
   const prefixes = await largestPrefixes(deps.endpoint, deps).catch(() => []);
@@ -79,8 +81,8 @@ async function full(voters: readonly Voter[], deps: ClusterDeps): Promise<SpaceO
 }
 
 /**
- * Observes the cluster under its lock. Returns an obstacle when a member is away or at work: to
- * work on another one then would take the quorum away.
+ * Observes the cluster under its lock. Returns a blocker if a member is down or busy, because
+ * working on another one would then lose quorum.
  */
 async function lookAround(
   deps: ClusterDeps,
@@ -91,7 +93,7 @@ async function lookAround(
   if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
   const { lock } = attempt;
   const seen = await lookAtVoters({ deps, lock, bounds }, ({ pause: _, ...evidence }) => {
-    // Whoever works on a paused cluster needs to write, too.
+    // Ignore a pause, because an operator who works on a paused cluster needs writes too.
     const { statuses } = evidence;
     const members = evidence.members.filter(
       ({ id }) => !absentIds.includes(id) || statuses[id] !== undefined,
@@ -103,8 +105,8 @@ async function lookAround(
 }
 
 /**
- * Compacts history until there is room, and returns the number of revisions that are left of it.
- * Null when none had to go, `too-much-alive` when even that is not enough.
+ * Compacts history until there is enough space, and returns the number of revisions kept. Returns
+ * null if no compaction was needed, and `too-much-alive` if even a full one is not enough.
  */
 async function forgetHistory(
   deps: ClusterDeps,
@@ -125,9 +127,9 @@ async function forgetHistory(
 }
 
 /**
- * Has etcd count its space anew: it counts what compaction freed with its next write only. While
- * the database is full it takes no keys, but it writes down alarms, so this one is taken back and
- * raised again. The first put in between would raise it, too.
+ * Makes etcd recount its space, which it does only on the next write after a compaction. A full
+ * database rejects keys but still writes alarms, so the alarm is disarmed and raised again. Any put
+ * in between would also raise it.
  */
 async function countAnew(deps: ClusterDeps): Promise<void> {
   for (const alarm of await raised(deps.endpoint)) {
@@ -136,7 +138,7 @@ async function countAnew(deps: ClusterDeps): Promise<void> {
   }
 }
 
-/** Returns the room of the member whose database is in use to the largest share of its quota. */
+/** Returns the usage of the member that uses the largest fraction of its quota. */
 async function fullest(voters: readonly Voter[], deps: ClusterDeps): Promise<RoomReport> {
   const rooms = await roomsOf(voters, deps);
   const shareOf = ({ inUseBytes, quotaBytes }: RoomReport) => inUseBytes / quotaBytes;

@@ -15,20 +15,20 @@ export interface Voter {
   readonly endpoint: EtcdEndpoint;
 }
 
-/** The cluster while nothing speaks against work on one of its voters. */
+/** The cluster's state when nothing blocks maintenance on one of its voters. */
 export interface Clear extends Pick<MembersObservation, 'members' | 'statuses'> {
   readonly kind: 'clear';
   /** Followers first. */
   readonly voters: readonly Voter[];
   readonly leader: EtcdEndpoint | undefined;
-  /** The voter that would lead next; undefined for none. */
+  /** The voter that would become the next leader, if any. */
   readonly heir: Voter | undefined;
   readonly revision: number;
   /** False while the database is full. */
   readonly isLocked: boolean;
 }
 
-/** Observes the cluster under its lock, and asks whether one of its members may be at work. */
+/** Observes the cluster under its lock, and checks whether a member may be taken out of service. */
 export async function lookAtVoters(
   { deps, lock, bounds }: LockedWork<ClusterDeps>,
   refuse: (evidence: ClusterEvidence) => Refusal | null,
@@ -44,7 +44,7 @@ export async function lookAtVoters(
       return endpoint === undefined ? [] : [{ id, endpoint }];
     })
     .sort((a, b) => Number(a.id === leaderId) - Number(b.id === leaderId));
-  // One that gives space back tells its status, but reads nothing.
+  // A member that is being defragmented reports its status, but serves no reads.
   await Promise.all(voters.map(({ endpoint }) => endpoint.serializableRead(bounds)));
   const next = chooseNextLeader({ members, statuses }, leaderId);
   const revisions = Object.values(statuses).map(({ revision }) => revision);
@@ -74,8 +74,8 @@ export async function refuseOnLowDisk(
 }
 
 /**
- * Has a member give what is free in its database back to the disk, and returns the time for which
- * it served nobody. A leader hands over first: at work it would hold up every write.
+ * Defragments a member, and returns how long it was unavailable. A leader transfers leadership
+ * first, because it would otherwise block all writes.
  */
 export async function giveBack(
   { endpoint }: Voter,
@@ -84,7 +84,7 @@ export async function giveBack(
 ): Promise<number> {
   if (endpoint === leader && heir !== undefined) {
     await leader.moveLeader(heir.id, boundsOf(deps)).catch((problem) => {
-      // While the database is full there are no writes to hold up.
+      // While the database is full there are no writes to block.
       if (isLocked) throw problem;
     });
   }

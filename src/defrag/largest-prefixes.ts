@@ -5,18 +5,21 @@ import { keyPages } from '../etcd/client/key-pages.ts';
 import { volatilePrefix } from '../etcd/membership/keys.ts';
 import { PrefixSums } from './prefix-sums.ts';
 
-/** Whoever waits for the answer is told of what was seen until then. */
+/** After this time, the scan returns what it has seen so far. */
 const longestWalkMs = 30_000;
 const pageTimeoutMs = 5_000;
 const mostKeys = 16;
-/** After so many keys below one prefix, the rest are counted, and taken to be as large. */
+/**
+ * After this many keys under one prefix, the rest are only counted and assumed to be of similar
+ * size.
+ */
 const readOfPrefix = 1_000;
 
 type Store = Pick<EtcdEndpoint, 'keySizes' | 'countKeys'>;
 
 /**
- * Finds out which prefixes of keys take up most of the live data: walks over the keys in a member's
- * own store, page by page, and keeps nothing but sums. e2d's own keys are left out.
+ * Finds the key prefixes that hold most of the live data. It pages through one member's keys and
+ * keeps only sums. e2d's own keys are excluded.
  */
 export async function largestPrefixes(
   store: Store,
@@ -51,13 +54,13 @@ interface Walk {
   readonly bounds: CallOptions;
 }
 
-/** Returns the key to go on from: behind all that are like the many that were read. */
+/** Returns the key to continue from, skipping the rest of a prefix that has been sampled enough. */
 async function skipAlike(from: Buffer, { store, sums, bounds }: Walk): Promise<Buffer> {
   const { prefix = '', bytes = 0, keys = 0 } = sums.latest ?? {};
-  // A key that is no text has another prefix than it seems.
+  // A key that is not valid UTF-8 does not really have its decoded prefix.
   const isBelow = from.subarray(0, Buffer.byteLength(prefix)).equals(Buffer.from(prefix));
   if (keys < readOfPrefix || !isBelow) return from;
-  // The first character behind the slash.
+  // `0` is the character after `/`.
   const end = Buffer.from(`${prefix.slice(0, -1)}0`);
   const others = await store.countKeys({ from, end }, bounds);
   if (others > 0) sums.add(textOf(from), Math.round((bytes / keys) * others), others);

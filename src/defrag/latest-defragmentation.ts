@@ -11,7 +11,7 @@ const paceKeyOf = (id: MemberId) => `${defragmentationPrefix}pace/${id}`;
 const sizeKeyOf = (id: MemberId) => `${defragmentationPrefix}size/${id}`;
 const rememberedSeconds = 86_400;
 
-/** Reads what the latest defragmentation of each member was like. */
+/** Reads the statistics of each member's latest defragmentation. */
 export async function readLatest(
   etcd: EtcdEndpoint,
   bounds: CallOptions,
@@ -29,7 +29,9 @@ export async function readLatest(
   });
 }
 
-/** Only the next expectation depends on it, and whether it is soon tried again. */
+/**
+ * Best effort. The values affect only the next estimate, and how soon the member is tried again.
+ */
 export async function writeLatest(
   etcd: EtcdEndpoint,
   done: Defragmented,
@@ -44,6 +46,6 @@ export async function writeLatest(
     const success = [size, ...paces].map((put) => ({ kind: 'put', ...put }) as const);
     await etcd.transact({ conditions: [], success }, bounds);
   } catch {
-    // It was done all the same.
+    // The defragmentation itself has succeeded.
   }
 }

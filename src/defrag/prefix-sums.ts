@@ -1,18 +1,18 @@
 import type { PrefixUse } from '../../machines/defrag/outcomes.ts';
 
-/** `/registry/events/default/` is the third prefix of what is below: no key is looked at deeper. */
+/** The maximum prefix depth. `/registry/events/default/` has depth 3. */
 const deepest = 4;
-/** The largest of each depth that are kept. */
+/** How many of the largest prefixes are kept for each depth. */
 const keptOfDepth = 8;
-/** A prefix is narrowed down to the one below it that has this share of it. */
+/** A prefix is narrowed to a longer one that holds at least this fraction of its data. */
 const mostOfIt = 0.8;
-/** A prefix that has less of all data explains nothing. */
+/** Prefixes with a smaller fraction of all data are not reported. */
 const tellingShare = 0.1;
 const toldPrefixes = 3;
 
 /**
- * Sums up keys by their prefixes. The keys must come in their order: a prefix is complete once
- * another one begins, so that only the largest are kept, however many there are.
+ * Sums key sizes by prefix. Keys must be added in sorted order. A prefix is then complete when the
+ * next one starts, so only the largest need to be kept in memory.
  */
 export class PrefixSums {
   /** The prefixes of the latest key, the shortest first. */
@@ -20,12 +20,12 @@ export class PrefixSums {
   readonly #largest: readonly PrefixUse[][] = Array.from({ length: deepest }, () => []);
   #bytes = 0;
 
-  /** The longest prefix of the latest key, as far as it was summed up. */
+  /** The longest prefix of the latest key, with its sum so far. */
   get latest(): PrefixUse | undefined {
     return this.#open.at(-1);
   }
 
-  /** Adds a key or, with `keys`, so many that have the prefixes of this one. */
+  /** Adds one key or, with `keys`, that many keys with the same prefixes. */
   add(key: string, bytes: number, keys = 1): void {
     this.#bytes += bytes;
     const before = this.#open;
@@ -39,7 +39,7 @@ export class PrefixSums {
     }
   }
 
-  /** Returns the prefixes that take up most, the largest first. Nothing is to be added later. */
+  /** Returns the largest prefixes, in descending order. Do not call `add` afterwards. */
   largest(): readonly PrefixUse[] {
     for (const [depth, sum] of this.#open.entries()) this.#keep(sum, depth);
     const [shortest = []] = this.#largest;
@@ -56,7 +56,7 @@ export class PrefixSums {
     largest?.splice(keptOfDepth);
   }
 
-  /** Returns the longest prefix below this one that still has most of it. */
+  /** Returns the longest prefix under this one that still holds most of its data. */
   #narrowed(sum: PrefixUse): PrefixUse {
     const isMostOfIt = ({ prefix, bytes }: PrefixUse) =>
       prefix.startsWith(sum.prefix) && bytes >= mostOfIt * sum.bytes;
@@ -64,7 +64,7 @@ export class PrefixSums {
   }
 }
 
-/** `/a/b/c` is below `/a/` and `/a/b/`. A key that is below nothing stands for itself. */
+/** The prefixes of `/a/b/c` are `/a/` and `/a/b/`. A key without a prefix is its own. */
 function prefixesOf(key: string): readonly string[] {
   const prefixes: string[] = [];
   let slash = key.indexOf('/', 1);

@@ -11,7 +11,7 @@ import { skippedDefragmentations } from './disk-space.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot' | 'effects'>;
 
-/** Tells of each defragmentation before and after it, on the node that sees to it. */
+/** Logs the start and end of each defragmentation, on the node that runs it. */
 export function defragmentationNews(): (step: Step) => readonly News[] {
   let told: string | null = null;
   return ({ event, snapshot: { context }, effects }) => {
@@ -55,7 +55,7 @@ function ended({ members, obstacle }: DefragmentationOutcome): News {
   return { level: 'info', news: 'database.defragmented', sentence };
 }
 
-/** Completes a sentence on why a defragmentation has not begun, or does not go on. */
+/** Returns a clause that explains why a defragmentation has not started or has stopped. */
 export function obstacleInWords(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): string {
   switch (obstacle.kind) {
     case 'busy':
@@ -72,8 +72,8 @@ export function obstacleInWords(obstacle: NonNullable<DefragmentationOutcome['ob
 }
 
 /**
- * Returns the warning of databases that are mostly free, and that take too long to be defragmented
- * without a person; null where there are none.
+ * Returns a warning about fragmented databases that would take too long to defragment
+ * automatically, or null.
  */
 export function fragmentedWarning({
   defragmentation,

@@ -7,7 +7,10 @@ import type { DisputeMemory } from '../runtime/host.ts';
 
 const disputeSchema = z.object({ copies: z.array(z.string()) });
 
-/** The memory of a real host, in the state dir. A file that cannot be read still tells of one. */
+/**
+ * A real host's `DisputeMemory`, stored in the state dir. An unreadable file still counts as a
+ * dispute.
+ */
 export function disputeFile(stateDir: string): DisputeMemory {
   const path = join(stateDir, 'dispute.json');
   return {

@@ -7,9 +7,9 @@ import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
 const answersWithinMs = 1_000;
 
 /**
- * Adds to a survey where another etcd answers as the very member of the data here (S22). That is
- * asked of the only member of a cluster, whose machine has another address than its cluster knows:
- * members of larger ones have others who tell.
+ * S22: adds to a survey the URL at which another etcd runs as the same member as the local data.
+ * This is checked only for a single-member cluster whose recorded address differs from this
+ * machine's. In larger clusters, the other members detect it.
  */
 export async function withTwin(
   survey: HostSurvey,

@@ -2,12 +2,12 @@ import { type Clock, systemClock } from '../clock/clock.ts';
 import { lackFinder } from '../config/missing-address.ts';
 import type { EtcdUrls } from '../config/node-config.ts';
 
-/** An address that is away for a moment comes back: a cable is out, or a lease is renewed. */
+/** An address can be missing briefly, for example if a cable is unplugged or a lease is renewed. */
 const lostAfterMs = 60_000;
 
 /**
- * Returns a function that finds an address of etcd which the machine has not had for a minute, and
- * says so in a sentence; null while there is none.
+ * Returns a function that reports an etcd address that this machine has lacked for a minute, or
+ * null if there is none.
  */
 export function lostAddressFinder(
   urls: EtcdUrls,

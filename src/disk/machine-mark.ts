@@ -21,30 +21,33 @@ const voterSchema = z
   .readonly();
 const votersSchema = z.array(voterSchema).readonly();
 
-/** A field of a later e2d stays when this one writes the mark back. */
+/** Unknown fields from a later e2d are preserved when the marker is rewritten. */
 const markSchema = z.looseObject({
   dataDir: z.string(),
-  /** The mount point of the file system that the data dir was on; null for the root file system. */
+  /** The mount point of the data dir's file system, or null for the root file system. */
   mountPoint: z.string().nullable(),
-  /** True when the data dir was on another file system than the mark itself. */
+  /** True if the data dir was on a different file system than the marker. */
   isApart: z.boolean().default(false),
-  /** The peer URL of the node, since several may share a machine. Null in older marks. */
+  /** The node's peer URL, because several nodes may share a machine. Null in older markers. */
   peerUrl: z.string().nullable().default(null),
-  /** The snapshot store that was in use, by its URL without secrets and the id of its own mark. */
+  /** The backup store in use: its URL without secrets, and the ID in its own marker. */
   store: z
     .object({
       url: z.string(),
       id: z.string(),
-      /** The newest snapshot of this cluster that was seen, there or in the store before it. */
+      /** The cluster's newest snapshot that was seen in this backup store or the previous one. */
       newest: z
         .object({
           id: z.string(),
           lineage: z.string(),
-          /** The revision that the lineage had come to by then, or was restored at. */
+          /** The revision that the lineage had reached by then, or was restored at. */
           revision: z.int().exactOptional(),
-          /** The URL of that earlier store. */
+          /** The URL of the previous backup store, if the snapshot was seen there. */
           seenAt: z.string().exactOptional(),
-          /** An operator had the lineage restored from it, which has no snapshot of its own yet. */
+          /**
+           * An operator restored the lineage from this snapshot, and it has no snapshot of its own
+           * yet.
+           */
           isChosen: z.literal(true).exactOptional(),
         })
         .readonly()
@@ -52,7 +55,9 @@ const markSchema = z.looseObject({
     })
     .readonly()
     .nullable(),
-  /** The furthest point of the member's log; an older copy of the disk does not reach it. */
+  /**
+   * The furthest position of the member's raft log. An older copy of the disk does not reach it.
+   */
   reach: z
     .object({
       memberId: z.string(),
@@ -66,13 +71,16 @@ const markSchema = z.looseObject({
     .readonly()
     .nullable()
     .default(null),
-  /** Grows with each change, and tells the later of two marks, where a disk took no writes. */
+  /**
+   * Incremented on each change. It identifies the newer of two markers if a disk was not writable.
+   */
   edition: z.int().default(0),
 });
 
 /**
- * A machine's record of a data dir, kept outside of its disks: the mount point, the snapshot store,
- * and how far the member's log had come. Without it an empty mount point looks like a new machine.
+ * A machine's record of a data dir, stored outside that disk: the mount point, the backup store,
+ * and the position of the member's raft log. Without it, an empty mount point looks like a new
+ * machine.
  */
 export type MachineMark = Readonly<z.infer<typeof markSchema>>;
 
@@ -82,13 +90,13 @@ export interface MarkPlace {
   readonly dataDir: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
-   * The peer URL that the node advertises. In containers the data dirs of several nodes have one
-   * path, and their ports tell them apart. Without it any mark of the data dir will do.
+   * The node's advertised peer URL. In containers, several nodes can have the same data dir path,
+   * and only their ports differ. If absent, any marker of the data dir matches.
    */
   readonly peerUrl?: string;
 }
 
-/** Returns the place where this machine remembers a node of its own. */
+/** Returns the location of a node's marker on this machine. */
 export function markPlaceOf({ dataDir, urls }: Pick<NodeConfig, 'dataDir' | 'urls'>): MarkPlace {
   return { dataDir, env: process.env, peerUrl: urls.peerAdvertise };
 }
@@ -103,8 +111,9 @@ const nothing = {
 } as const;
 
 /**
- * Reads the mark of a data dir; null when there is none. Rejects when it cannot be read. A damaged
- * mark beside data counts as none: nothing is missing there, and it is written anew.
+ * Reads a data dir's marker, or returns null if there is none. Rejects if it is unreadable. If the
+ * data dir has data, a damaged marker counts as absent, because no disk is missing and it will be
+ * rewritten.
  */
 export async function readMark(place: MarkPlace): Promise<MachineMark | null> {
   return readMarkAt(await markPathOf(place), place);
@@ -125,8 +134,8 @@ async function readMarkAt(
 }
 
 /**
- * Returns the path of a node's mark; null when there is none. Only where none has the node's own
- * name and port are all marks of the machine read: this is asked once a second.
+ * Returns the path of a node's marker, or null. This is called every second, so it reads all of the
+ * machine's markers only if none matches the node's own name and port.
  */
 export async function markPathOf(place: MarkPlace): Promise<string | null> {
   const dataDir = await realPathOf(place.dataDir);
@@ -173,7 +182,7 @@ function editionOf({ mark }: FoundMark): number {
   return mark?.edition ?? 0;
 }
 
-/** Tells whether a mark is of the node at this peer URL, or does not say of which one it is. */
+/** Checks whether a marker belongs to the node at this peer URL, or does not name a node. */
 function isAtPort(mark: MachineMark | null, peerUrl: string | undefined): boolean {
   return !mark?.peerUrl || peerUrl === undefined || portOf(mark.peerUrl) === portOf(peerUrl);
 }
@@ -181,9 +190,9 @@ function isAtPort(mark: MachineMark | null, peerUrl: string | undefined): boolea
 const respondsWithinMs = 1_000;
 
 /**
- * Tells whether a mark with another port is of another node with a data dir of the same name. The
- * data here says so, by its member. While there is none, only a node that answers at that port
- * does: else this one may have changed its port, and its disk not be mounted (S1).
+ * Checks whether a marker with a different port belongs to another node with the same data dir
+ * path. If there is local data, its member ID decides. Otherwise a node must respond at that port,
+ * because this node may have changed its port and its disk may be unmounted (S1).
  */
 async function isOfAnother(
   mark: MachineMark | null,
@@ -198,8 +207,8 @@ async function isOfAnother(
 }
 
 /**
- * Returns the furthest point that the log of a member has reached on this machine, in any data dir:
- * data that was copied to a bigger disk has grown there. Null when no mark has one.
+ * Returns the furthest raft log position that a member has reached in any data dir on this machine,
+ * or null. Its data may have been copied to a bigger disk and grown there.
  */
 export async function furthestReach(
   { env }: Pick<MarkPlace, 'env'>,
@@ -213,16 +222,16 @@ export async function furthestReach(
 
 export interface OtherDataDir {
   readonly dataDir: string;
-  /** The peer URL at which its member was. */
+  /** The peer URL of that data dir's member. */
   readonly peerUrl: string;
-  /** The path of the mark that says so. */
+  /** The path of the marker that records it. */
   readonly rememberedIn: string;
 }
 
 /**
- * Finds another data dir that still holds the data of the member at this peer URL, or of one whose
- * etcd does not run: that may be this node, with another address too. Null when there is none. A
- * node that is started on an empty data dir beside it looks like a new machine.
+ * Finds another data dir that may hold this node's data, or returns null. It matches if its member
+ * had this peer URL, or if its etcd is not running, because this node's address may have changed
+ * too. Without this check, a node started on an empty data dir would look like a new machine.
  */
 export async function dataDirBefore(
   { dataDir, env }: MarkPlace,
@@ -240,8 +249,8 @@ export async function dataDirBefore(
 }
 
 /**
- * Tells whether one node may have had both peer URLs, one after the other. Nodes on loopback are
- * many on one machine, for a trial or a test, and each has a host address of its own.
+ * Checks whether one node could have had both peer URLs. In trials and tests, many nodes share a
+ * machine and each has its own loopback address.
  */
 function mayBeOne(before: string, now: string): boolean {
   const [a, b] = [new URL(before).hostname, new URL(now).hostname];
@@ -253,14 +262,14 @@ export interface FoundMark<Mark = MachineMark | null> {
   readonly mark: Mark;
 }
 
-/** Reads the marks of all data dirs of this machine that can be read. */
+/** Reads all readable markers on this machine. */
 export async function marksOf(env: MarkPlace['env']): Promise<readonly FoundMark<MachineMark>[]> {
   return (await Promise.all(foldersFor(env).map(marksIn))).flat();
 }
 
 /**
- * Reads the marks of all data dirs in a folder, except those that cannot be read: they say nothing
- * of this data dir.
+ * Reads all markers in a directory. Unreadable ones are skipped, because they say nothing about
+ * this data dir.
  */
 async function marksIn(folder: string): Promise<readonly FoundMark<MachineMark>[]> {
   const names = await readdir(folder).catch(() => []);
@@ -274,7 +283,7 @@ async function marksIn(folder: string): Promise<readonly FoundMark<MachineMark>[
   return (await Promise.all(found)).flat();
 }
 
-/** Parses a mark; null when it is damaged. */
+/** Returns null if the marker is damaged. */
 function parseMark(text: string): MachineMark | null {
   return markSchema.safeParse(jsonOrNull(text)).data ?? null;
 }
@@ -283,9 +292,9 @@ type Changes = Partial<Omit<MachineMark, 'dataDir' | 'edition'>>;
 
 let writing: Promise<unknown> = Promise.resolve();
 
-/** Changes parts of the mark, keeps the rest, and returns the path of the mark. */
+/** Updates some fields of the marker, and returns its path. */
 export function writeMark(place: MarkPlace, changes: Changes): Promise<string> {
-  // Two at once would each write the other's part as it was before.
+  // Serialize writes, because concurrent ones would overwrite each other's changes.
   const written = writing.then(() => changeMark(place, changes));
   writing = written.catch(() => null);
   return written;
@@ -309,12 +318,13 @@ async function changeMark(place: MarkPlace, changes: Changes): Promise<string> {
       await mkdir(folder, { recursive: true, mode: 0o700 });
       await writeFileAtomically(path, text).catch((problem) => writeInPlace(path, text, problem));
     } catch (problem) {
-      // Another disk may do: without any mark an older copy of the data would vote (S2).
+      // Try another disk. Without any marker, an older copy of the data could vote (S2).
       if (!takesNoWrites(problem)) throw problem;
       trouble ??= problem;
       continue;
     }
-    // Where the better place only takes no writes, its mark stays: the edition tells the later one.
+    // If the preferred directory is just not writable, its marker stays. `edition` identifies the
+    // newer one.
     const isMoved = pathBefore !== null && pathBefore !== path && trouble === undefined;
     if (isMoved) await rm(pathBefore, { force: true });
     return path;
@@ -323,8 +333,8 @@ async function changeMark(place: MarkPlace, changes: Changes): Promise<string> {
 }
 
 /**
- * Writes a mark over the one that is there, where a full disk has no room for a second file. A
- * power cut may damage it then; one that stays as it was would let an older disk vote (S2).
+ * Overwrites a marker in place if the disk is too full for a second file. A power failure could
+ * damage it, but a stale marker would let an older copy of the disk vote (S2).
  */
 async function writeInPlace(path: string, text: string, problem: unknown): Promise<void> {
   if (!takesNoWrites(problem)) throw problem;
@@ -333,7 +343,7 @@ async function writeInPlace(path: string, text: string, problem: unknown): Promi
   });
   try {
     const { size } = await file.stat();
-    // Spaces cover what is left of a longer text.
+    // Pad with spaces to overwrite the rest of a longer text.
     await file.write(Buffer.from(text.padEnd(size)), 0, null, 0);
     await file.sync();
   } finally {
@@ -341,14 +351,16 @@ async function writeInPlace(path: string, text: string, problem: unknown): Promi
   }
 }
 
-/** Returns the name of the data dir's mark, or the node's own where another node has that. */
+/** Returns the data dir's marker name, or a node-specific name if another node already uses it. */
 async function freeName({ env, peerUrl }: MarkPlace, dataDir: string): Promise<string> {
   const [shared = '', own = shared] = namesFor(dataDir, peerUrl).reverse();
   const taken = await Promise.all(foldersFor(env).map((folder) => isThere(join(folder, shared))));
   return taken.includes(true) ? own : shared;
 }
 
-/** Returns the names that a node's mark may have, its own first, and then that of its data dir. */
+/**
+ * Returns the possible names of a node's marker: first the node-specific one, then the data dir's.
+ */
 function namesFor(dataDir: string, peerUrl: string | undefined): string[] {
   const own = peerUrl === undefined ? [] : [`${dataDir}:${portOf(peerUrl)}`];
   return [...own, dataDir].map(

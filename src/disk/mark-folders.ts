@@ -5,17 +5,14 @@ import { mountPointOf, readMounts, realPathOf } from './mounts.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/**
- * Returns the folders where services keep their state, by the customs of systemd, of XDG and of the
- * machine.
- */
+/** Returns the conventional state directories: systemd's, XDG's, and the system or user default. */
 export function foldersFor(env: Environment): readonly string[] {
   const { STATE_DIRECTORY: service, XDG_STATE_HOME: xdg } = env;
   const isRoot = process.geteuid?.() === 0;
   return [
     ...(service ? service.split(':') : []),
     ...(xdg ? [join(xdg, 'e2d')] : []),
-    // The second one stays where the data's disk is mounted at the first.
+    // The second is still available if the data disk is mounted at the first.
     ...(isRoot ? ['/var/lib/e2d', '/var/lib/e2d.machine'] : [join(ownHome(), '.local/state/e2d')]),
   ];
 }
@@ -38,8 +35,8 @@ export async function withServiceFolders(
 }
 
 /**
- * Returns these folders in the order in which a mark is to be tried there: first those that are not
- * on the data dir's own disk, with which the mark would be missing too.
+ * Returns the directories in order of preference for writing a marker. Those outside the data dir's
+ * disk come first, because a marker on that disk would go missing with it.
  */
 export async function foldersToWrite(
   env: Environment,
@@ -55,14 +52,13 @@ export async function foldersToWrite(
 }
 
 /**
- * Returns the home directory of the user, not `$HOME`: sudo and its like pass on that of their
- * caller.
+ * Returns the user's home directory. `$HOME` is not used, because sudo can pass on the caller's.
  */
 function ownHome(): string {
   try {
     return userInfo().homedir;
   } catch {
-    // In a container the user may have no entry.
+    // In a container, the user may have no passwd entry.
     return homedir();
   }
 }

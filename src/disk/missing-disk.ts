@@ -13,7 +13,7 @@ import {
 } from './machine-mark.ts';
 import { isAtOrAbove, missingMount, mountPointOf, readMounts, realPathOf } from './mounts.ts';
 
-/** What a mark has to say of the disk of a data dir. */
+/** The fields of a marker that describe the data dir's disk. */
 type DiskMark = Pick<MachineMark, 'dataDir' | 'mountPoint' | 'isApart'>;
 
 export interface MissingDisk {
@@ -22,9 +22,9 @@ export interface MissingDisk {
 }
 
 /**
- * Finds the disk that `path` belongs on and that is not mounted now, by `/etc/fstab` and by the
- * former mount point of the data dir. Null when nothing is known to be missing. What lies in an
- * empty mount point is not what e2d left on the disk (S1).
+ * Finds an unmounted disk that `path` belongs on, using `/etc/fstab` and the data dir's previous
+ * mount point. Returns null if none is known to be missing. An empty mount point must not be
+ * mistaken for an empty disk (S1).
  */
 export async function findMissingDisk(path: string, place: MarkPlace): Promise<MissingDisk | null> {
   const mark = await readMark(place);
@@ -33,8 +33,8 @@ export async function findMissingDisk(path: string, place: MarkPlace): Promise<M
 }
 
 /**
- * Does the same for whoever knows no more of a node than its state dir, by the marks of all nodes
- * of this machine.
+ * Like `findMissingDisk`, for a caller that knows only the state dir. It uses the markers of all
+ * nodes on this machine.
  */
 export async function findMissingStateDisk(
   stateDir: string,
@@ -43,7 +43,7 @@ export async function findMissingStateDisk(
   return findDiskMissed(stateDir, await marksOf(env));
 }
 
-/** Finds the missing disk of a path by `/etc/fstab` and by these marks; null for none. */
+/** Finds a path's missing disk using `/etc/fstab` and these markers, or returns null. */
 export async function findDiskMissed(
   path: string,
   marks: readonly FoundMark<DiskMark>[],
@@ -63,7 +63,7 @@ export async function findDiskMissed(
       const problem = `${path} was on a disk mounted at ${known}, and nothing is mounted there now`;
       return { problem, remedy };
     }
-    // In a container something is always mounted there: without the disk, the folder below it.
+    // In a container the path is always a mount. Without the disk, it is the underlying directory.
     const isOfData = mark.isApart && isAtOrAbove(mark.dataDir, real);
     if (isOfData && (await areTogether(mark.dataDir, markPath))) {
       return {
@@ -80,7 +80,7 @@ async function areTogether(path: string, other: string): Promise<boolean> {
   return one?.dev !== undefined && one.dev === two?.dev;
 }
 
-/** Returns what a mark at `markPath` has to say of the disk that a data dir is on now. */
+/** Describes the data dir's current disk, for a marker at `markPath`. */
 export async function diskOf(
   dataDir: string,
   markPath: string,
@@ -102,7 +102,7 @@ export async function rememberDisk(place: MarkPlace): Promise<void> {
   await writeMark(place, { isApart });
 }
 
-/** Treats a mark that cannot be read as a missing disk, since the mark may name one. */
+/** Treats an unreadable marker as a missing disk, because it may record one. */
 function unknownDisk(error: unknown): MissingDisk {
   const remedy = error instanceof E2dError ? error.remedy : undefined;
   const readable = 'let the user that e2d runs as read that file';
@@ -114,13 +114,13 @@ const lookEveryMs = 1_000;
 export interface DiskWait {
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** Called after each look that finds the disk missing. */
+  /** Called after each check that finds the disk missing. */
   readonly onMissing: (missing: MissingDisk) => Promise<void>;
 }
 
 /**
- * Waits for the disk that the state dir belongs on: identity, lock and event log must not go where
- * the disk will hide them. False when `signal` came first.
+ * Waits for the state dir's disk to be mounted. Otherwise the identity, lock and event log would be
+ * written where the mount later hides them. Returns false if `signal` aborts first.
  */
 export async function diskIsThere(
   stateDir: string,

@@ -22,7 +22,7 @@ export function mountedIn(mountinfo: string): readonly string[] {
   );
 }
 
-/** The mount points of an fstab that are to be there after a start of the machine. */
+/** Returns the mount points that an fstab mounts at boot. */
 export function listedIn(fstab: string): readonly string[] {
   return fieldsOf(fstab)
     .filter(([source = '#', , , options = '']) => {
@@ -31,7 +31,7 @@ export function listedIn(fstab: string): readonly string[] {
     .flatMap(([, point]) => (point?.startsWith('/') ? [plain(point)] : []));
 }
 
-/** The mount point that a path is on: the nearest at or above it. */
+/** Returns the mount point that contains a path. */
 export function mountPointOf(path: string, points: readonly string[]): string {
   const above = points.filter((point) => isAtOrAbove(point, path));
   return above.reduce((nearest, point) => (point.length >= nearest.length ? point : nearest), '/');
@@ -67,7 +67,7 @@ function fieldsOf(table: string): readonly (readonly string[])[] {
     .filter(([first]) => first !== '');
 }
 
-/** Decodes a mount point: blanks in it are written as octal numbers. */
+/** Decodes a mount point, in which whitespace is escaped as octal. */
 function plain(name: string): string {
   const text = name.replaceAll(/\\([0-7]{3})/g, (_, octal) =>
     String.fromCharCode(Number.parseInt(octal, 8)),

@@ -1,14 +1,14 @@
 import type { HostSurvey } from '../../machines/disk-facts.ts';
 import type { Clock } from '../clock/clock.ts';
 
-/** The longest time for a look: a disk that takes longer for a few small reads counts as hung. */
+/** A disk that takes longer than this for a few small reads counts as hung. */
 const patienceMs = 10_000;
 const tickMs = 1_000;
 
 /**
- * Returns a look at the disks that always ends: the data is `unknown` when the disk hangs (S1). No
- * new look begins before the disk has answered, since each look that hangs holds one of the few
- * threads that read files. S17: time in which this process itself stood still does not count.
+ * Wraps a disk check with a timeout. If the disk hangs, the data is `unknown` (S1). No new check
+ * starts until the disk responds, because each hung one holds one of the few file I/O threads. S17:
+ * time during which this process was frozen does not count.
  */
 export function patientLook(
   look: () => Promise<HostSurvey>,

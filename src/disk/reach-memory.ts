@@ -11,14 +11,14 @@ import { isAtOrAbove, realPathOf } from './mounts.ts';
 type Settings = Pick<NodeConfig, 'requiredSize' | 'stateDir' | 'urls'>;
 
 /**
- * What the machine remembers, outside of etcd's disk, of the member that it runs: which one it is,
- * and how far its log has come. An older disk is known by that (S2).
+ * Records, outside etcd's disk, which member this machine runs and how far its raft log has
+ * advanced. This is how an older copy of the disk is detected (S2).
  */
 export class ReachMemory {
   readonly #config: Settings;
   readonly #place: MarkPlace;
   readonly #log: Pick<Log, 'warn'>;
-  /** The sentence on why the mark could not be written last; null when it could. */
+  /** Why the last write of the marker failed, or null if it succeeded. */
   #problem: string | null = null;
 
   constructor(
@@ -30,7 +30,9 @@ export class ReachMemory {
     this.#log = log;
   }
 
-  /** Rejects when it cannot be written, and warns of that once: nobody else would report it. */
+  /**
+   * Rejects if the marker cannot be written, and warns once, because nothing else would report it.
+   */
   async remember(reach: LogReach): Promise<void> {
     try {
       const { requiredSize, urls } = this.#config;
@@ -45,7 +47,7 @@ export class ReachMemory {
     }
   }
 
-  /** Sentences for the status. */
+  /** Warnings for `e2d status`. */
   warnings(): readonly string[] {
     return this.#problem === null ? [] : [this.#problem];
   }
@@ -57,8 +59,9 @@ export class ReachMemory {
   }
 
   /**
-   * Tells whether this machine remembers that it was last the member whose data is here. A mark
-   * that lies with the data, or with the state dir, was copied with it, and tells nothing (S22).
+   * Checks whether this machine's marker says that it last ran the member whose data is here. A
+   * marker inside the data dir or state dir does not count, because it would be copied with them
+   * (S22).
    */
   async hasRunOwnMember(): Promise<boolean> {
     const { dataDir } = this.#place;

@@ -6,16 +6,14 @@ import { trustOf } from './read-progress.ts';
 type BundleWork = Exclude<RotationWork, 'take-certificates'>;
 
 /**
- * Returns the text of a file of authorities (PEM) after this work. It is unchanged when the work is
- * done already, and when the rotation is of other authorities. Whatever else stands in the file
- * stays.
- *
+ * Returns the CA bundle (PEM) after applying `work`. It is unchanged if the work is already done,
+ * or if the rotation concerns other CAs. Other content of the file is kept.
  * @throws E2dError `E2D_BAD_CERTIFICATE`
  */
 export function bundleAfter(work: BundleWork, pem: string, rotation: Rotation): string {
   const fingerprints = readCertificates(pem).map(({ fingerprint }) => fingerprint);
   if (trustOf(fingerprints, rotation) === 'neither') return pem;
-  // An order of before, written again, brings no authority back that is gone.
+  // A replayed old rotation request must not bring back a CA that was removed.
   const isOldHere = fingerprints.includes(rotation.old.fingerprint);
   if (!isOldHere && work !== 'drop-old') return pem;
   const kept = {

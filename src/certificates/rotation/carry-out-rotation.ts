@@ -20,12 +20,12 @@ import { readCertificates } from '../../pki/read-certificates.ts';
 import { trustOf } from './read-progress.ts';
 import { progressOf, reportedParts } from './reported-parts.ts';
 
-/** The state of a change of authorities: the register, and the members, who must all take part. */
+/** The state of a CA rotation: the register, and the members, which must all take part. */
 export interface RotationState extends RotationRegister {
   readonly members: readonly Member[];
 }
 
-/** Reads the state of a change of authorities. Rejects with an `EtcdFault`. */
+/** Rejects with an `EtcdFault`. */
 export async function readRotationState(
   endpoint: EtcdEndpoint,
   bounds: CallOptions,
@@ -36,20 +36,17 @@ export async function readRotationState(
 
 export interface RotationOptions {
   readonly endpoint: EtcdEndpoint;
-  /**
-   * The new authority, which signs. Null when nothing is reissued, as when the change is called
-   * off.
-   */
+  /** The new CA, used for signing. Null if nothing is reissued, for example during an abort. */
   readonly authority: Authority | null;
-  /** True when the old authority may be dropped, once every member has done without it. */
+  /** Allows dropping the old CA once no member needs it. */
   readonly mayDropOld: boolean;
   readonly now: () => Date;
   readonly bounds: CallOptions;
 }
 
 /**
- * Begins a change of authorities from the one whose certificate and key (PEM) are given. Returns
- * false when somebody else began one at the same time. Throws `E2D_ROTATION_REFUSED`.
+ * Starts a CA rotation. `old` is the current CA's certificate and key (PEM). Returns false if
+ * another rotation was started concurrently. Throws `E2D_ROTATION_REFUSED`.
  */
 export async function beginRotation(
   state: RotationState,
@@ -77,8 +74,8 @@ export async function beginRotation(
 }
 
 /**
- * Makes the next move, if there is one, and returns it. `overtaken`: somebody else has changed
- * something meanwhile, which is left to the next look. `held`: the old authority may not be dropped
+ * Performs the rotation's next step, if any, and returns it. `overtaken` means that the state was
+ * changed concurrently, and must be read again. `held` means that the old CA may not be dropped
  * yet.
  */
 export async function moveOn(
@@ -113,7 +110,7 @@ export async function moveOn(
 }
 
 /**
- * Calls the change off: all nodes are to trust the old authority alone again. Throws
+ * Aborts the rotation, so that all nodes trust only the old CA again. Throws
  * `E2D_ROTATION_REFUSED`.
  */
 export async function abortRotation(
@@ -194,8 +191,8 @@ function authorityProblems(from: Named, to: Named, now: Date): readonly string[]
 }
 
 /**
- * Returns the obstacles among the members: every one must take part, and one at least must trust
- * the old authority.
+ * Returns the blockers among the members. All must take part, and at least one must trust the old
+ * CA.
  */
 function memberProblems(
   { members, reports }: RotationState,

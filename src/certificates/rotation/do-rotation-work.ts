@@ -5,7 +5,7 @@ import type { NewFile } from '../../pki/certificate-files.ts';
 import { bundleAfter } from './bundle.ts';
 import { type TakeRequest, takeCertificates, type WorkDone } from './take-certificates.ts';
 
-/** Changes the node's files as the work says, as far as it can. */
+/** Applies a rotation step to the node's files, as far as possible. */
 export async function doRotationWork(work: RotationWork, request: TakeRequest): Promise<WorkDone> {
   if (work === 'take-certificates') return takeCertificates(request);
   const { files, rotation, access } = request;

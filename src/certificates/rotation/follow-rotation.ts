@@ -27,15 +27,15 @@ import { readProgress } from './read-progress.ts';
 
 export interface FollowParts {
   readonly files: NodeFiles;
-  /** Our own member. */
+  /** The local etcd. */
   readonly own: EtcdEndpoint;
-  /** Returns our own member; null while the node runs none, and then nothing is looked at. */
+  /** Returns the local member, or null while there is none. Checks are skipped then. */
   readonly member: () => { readonly id: MemberId; readonly name: string } | null;
-  /** The authorities that the running etcd was started with; null where that is not known. */
+  /** The CAs that the running etcd was started with, or null if unknown. */
   readonly trustOfEtcd: () => RotationReport['etcd'];
   /**
-   * Makes e2d itself use the authorities and certificates that are in the files now. Awaited before
-   * the others are told: they may rely on it at once.
+   * Makes e2d itself reload the CAs and certificates. It is awaited before reporting progress,
+   * because other nodes may rely on the report immediately.
    */
   readonly takeUp: () => Promise<void>;
   readonly clock: Pick<Clock, 'wallTime' | 'setTimeout' | 'clearTimeout'>;
@@ -50,10 +50,9 @@ const busyMs = 1_500;
 const timeoutMs = 2_000;
 
 /**
- * A node's part in a change of authorities. It checks now and then whether there is a change and
- * what it asks of this node, and reports the node's progress to the cluster: each state once, and
- * again when somebody has deleted the report. The work itself is done when the chart says so. The
- * owner starts and stops it.
+ * A node's part in a CA rotation. It polls for a rotation and the work that it requires, and
+ * reports this node's progress to the cluster. Each state is reported once, and again if the report
+ * is deleted. The chart decides when the work is done. The owner starts and stops this object.
  */
 export class RotationFollower {
   readonly #parts: FollowParts;
@@ -62,7 +61,7 @@ export class RotationFollower {
   #before: Promise<void> = Promise.resolve();
   #told: Omit<RotationReport, 'reportedAt'> | null = null;
   #toldBy: MemberId | null = null;
-  /** As this node's report says it. */
+  /** The `finished` field of this node's report. */
   #finished: RotationReport['finished'];
   #problems: readonly string[] = [];
   #warned = '';
@@ -73,14 +72,14 @@ export class RotationFollower {
   }
 
   /**
-   * Emits the work that the present change asks of this node, as of the last look; null when no
-   * change is under way.
+   * Emits the work that the rotation required of this node at the last poll, or null if there is no
+   * rotation.
    */
   get demand$(): Observable<RotationDemand> {
     return this.#demand$;
   }
 
-  /** Looks again and again, until `signal` ends it. */
+  /** Polls until `signal` aborts. */
   run(signal: AbortSignal): Promise<never> {
     const look = async () => {
       await this.#lookSafely(signal);
@@ -93,9 +92,7 @@ export class RotationFollower {
     this.#stop.abort();
   }
 
-  /**
-   * Looks once, and reports to the cluster. Rejects with an `EtcdFault` when etcd cannot be asked.
-   */
+  /** Polls once and reports to the cluster. Rejects with an `EtcdFault` if etcd is unavailable. */
   look(): Promise<void> {
     return this.#alone(() => this.#look());
   }
@@ -105,7 +102,7 @@ export class RotationFollower {
     if (me === null) return;
     const report = await readRotationReport(this.#parts.own, me.id, this.#bounds());
     if (me.id !== this.#toldBy) this.#finished = report?.finished;
-    // Clients may have deleted it, and a change of authorities takes a report of every member.
+    // A client may have deleted the report, and a rotation needs one from every member.
     if (report === null) this.#told = null;
     const orders = await readRotationOrders(this.#parts.own, this.#bounds());
     await this.#tell(me, orders.rotation);
@@ -113,8 +110,8 @@ export class RotationFollower {
   }
 
   /**
-   * Does this work, if it is still to be done, and reports to the cluster. Rejects with
-   * `E2D_ROTATION_OBSTRUCTED` when a file is in the way; the report says that, too.
+   * Does this work if it is still needed, and reports to the cluster. Rejects with
+   * `E2D_ROTATION_OBSTRUCTED` if a file cannot be changed. The report includes that problem too.
    */
   follow(work: RotationWork): Promise<void> {
     return this.#alone(() => this.#follow(work));
@@ -140,8 +137,8 @@ export class RotationFollower {
   }
 
   /**
-   * Runs one thing after the other: a look amid the work could report, for a later phase, what is
-   * no longer so when the work ends.
+   * Serializes operations. A poll during the work could report, for a later phase, a state that the
+   * work then changes.
    */
   #alone(act: () => Promise<void>): Promise<void> {
     const turn = this.#before.then(act);
@@ -201,8 +198,8 @@ export class RotationFollower {
   }
 
   /**
-   * Looks once, and only logs a failure: the next look asks the cluster again, and the chart
-   * reports its trouble.
+   * Polls once and only logs a failure. The next poll retries, and the chart reports cluster
+   * problems.
    */
   async #lookSafely(signal: AbortSignal): Promise<void> {
     try {

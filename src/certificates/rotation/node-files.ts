@@ -5,9 +5,9 @@ import { type NewFile, writeFiles } from '../../pki/certificate-files.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import type { NodeFacts } from './read-progress.ts';
 
-/** The certificate files of a node, by their role. */
+/** A node's certificate files, by role. */
 export interface NodeFiles {
-  /** Files of authorities, each once. */
+  /** The CA files, without duplicates. */
   readonly trusted: readonly string[];
   readonly pairs: readonly (KeyPairFiles & { readonly role: 'server' | 'peer' | 'client' })[];
 }
@@ -26,10 +26,10 @@ export function nodeFilesOf({
   };
 }
 
-/** The disk; a test may give another. */
+/** File access, which tests can replace. */
 export interface FileAccess {
   readonly read: (path: string) => Promise<string>;
-  /** Replaces each file as a whole: after a crash either the old or the new one is there. */
+  /** Replaces each file atomically, so that a crash leaves either the old or the new one. */
   readonly replace: (files: readonly NewFile[]) => Promise<void>;
 }
 
@@ -39,8 +39,7 @@ export const disk: FileAccess = {
 };
 
 /**
- * Reads the authorities and certificates in the files. `problems` has a sentence for each file that
- * cannot be read.
+ * Reads the CAs and certificates in the files. `problems` has a message for each unreadable file.
  */
 export async function factsOf(
   files: NodeFiles,
@@ -64,7 +63,7 @@ export async function factsOf(
   const certificates = await Promise.all(
     files.pairs.map(async ({ role, certFile }) => {
       const chain = await certificatesIn(certFile);
-      // Only certificates: whoever keeps the key in the same file keeps it to himself.
+      // Report only the certificates. A private key in the same file must not leave the node.
       const certificate = chain.map(({ x509 }) => x509.toString()).join('');
       return { role, path: certFile, certificate };
     }),

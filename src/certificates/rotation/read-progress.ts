@@ -7,8 +7,7 @@ export type NodeFacts = Pick<RotationReport, 'trusted' | 'etcd' | 'certificates'
 type Authorities = Pick<Rotation, 'old' | 'new'>;
 
 /**
- * Compares what a node trusts and shows with the old and the new authority.
- *
+ * Compares the CAs that a node trusts, and its certificates, with the old and the new CA.
  * @throws E2dError `E2D_BAD_CERTIFICATE`
  */
 export function readProgress(facts: NodeFacts, rotation: Authorities): RotationProgress {
@@ -31,8 +30,8 @@ export function trustOf(fingerprints: readonly string[], rotation: Authorities):
 }
 
 /**
- * Tells which authority issued a certificate. A new authority that has kept the old one's key
- * confirms what the old one signed.
+ * Determines which CA issued a certificate. A new CA that reuses the old key also validates the old
+ * CA's certificates.
  */
 export function issuerOf(certificate: string, rotation: Authorities): Issuer {
   if (certificate === '') return 'unread';

@@ -17,15 +17,15 @@ export type RotationView = Pick<RotationRegister, 'reissued' | 'reports'> & {
   readonly members: readonly Member[];
 };
 
-/** Reads what each member has reported of its part in the rotation. */
+/** Reads each member's reported progress in the rotation. */
 export function reportedParts(view: RotationView, now: Date): readonly ReportedPart[] {
   return view.members.map((member) => readPart(member, view, now));
 }
 
-/** The progress of one member in the present phase, and its problems. */
+/** One member's progress and problems in the current phase. */
 export interface MemberProgress {
   readonly memberId: MemberId;
-  /** The member's name; its id where it has none yet. */
+  /** The member's name, or its ID if it has no name yet. */
   readonly name: string;
   readonly step: RotationStep | 'unheard';
   readonly standing: RotationProgress | null;
@@ -66,8 +66,8 @@ function readPart(
 }
 
 /**
- * Returns the member's certificates of the old authority that are to be reissued, and a sentence
- * for each flaw of those that cannot be.
+ * Returns the member's certificates from the old CA that can be reissued, and a message for each
+ * problem with those that cannot.
  */
 function wantedBy(
   member: Member,
@@ -98,8 +98,8 @@ function wantedBy(
 }
 
 /**
- * Returns the purposes and hosts that a member's own certificate must have: that of nobody else is
- * reissued under its name.
+ * Returns the purposes and hosts that a member's certificate must have, so that a member cannot get
+ * another party's certificate reissued.
  */
 function useOf(
   role: RotationReport['certificates'][number]['role'],

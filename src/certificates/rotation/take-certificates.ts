@@ -16,16 +16,15 @@ export interface TakeRequest {
   readonly now: Date;
 }
 
-/** The files that were changed, and a sentence for each that could not be. */
+/** The files that were changed, and a message for each one that could not be. */
 export interface WorkDone {
   readonly changed: readonly string[];
   readonly problems: readonly string[];
 }
 
 /**
- * Replaces the certificates of the old authority by those that were reissued for this node's keys,
- * all at once as far as they are there. Each is checked first: it must say what the one before
- * said.
+ * Replaces this node's old certificates with all reissued ones that are available, in one batch.
+ * Each must first pass a check that it has the same names and usages as before.
  */
 export async function takeCertificates(request: TakeRequest): Promise<WorkDone> {
   const { files, access } = request;
@@ -58,8 +57,8 @@ function byHand(path: string, why: string): string {
 }
 
 /**
- * Returns the content that replaces a certificate; null when there is none, or none yet; a text
- * with the reason when the reissued one is refused.
+ * Returns the replacement for a certificate, null if none is needed or available yet, or a string
+ * with the reason if the reissued certificate is rejected.
  */
 async function lookAt(
   { certFile, keyFile }: KeyPairFiles,

@@ -3,8 +3,8 @@ import type { ClusterSpec, ControlCommand } from '../../../machines/control-stor
 import { camelKeys } from '../../backup/catalogue/backup-meta.ts';
 
 /**
- * The formats of `control/`. They belong to etcd-manager, whose readers reject every field that
- * they do not know. So does e2d: a field of a later version may change what is meant.
+ * The formats in `control/` belong to etcd-manager, which rejects unknown fields. e2d rejects them
+ * too, because a field from a later version may change the meaning.
  */
 
 const text = z
@@ -36,16 +36,18 @@ export const commandSchema = z.preprocess(
   }),
 );
 
-/** The lineage of the cluster that all of the files are for, in a file of e2d's own beside them. */
+/** e2d's own file that records which lineage the control files are for. */
 export const ownerSchema = z.object({ version: z.literal(1), lineage: z.string().min(1) });
 
-/** The lineage that a command is about, in such a file, too. */
+/** e2d's own file that records which lineage a command is for. */
 export const wordSchema = ownerSchema.extend({
-  /** What the command restores: another tool may have put one of its own in the same place. */
+  /**
+   * The backup that the command restores. Another tool may have replaced the command with its own.
+   */
   backup: z.string(),
 });
 
-/** The latest answer of e2d to a command. */
+/** e2d's latest response to a command. */
 export const answerSchema = z.object({
   version: z.literal(1),
   backup: z.string(),
@@ -68,7 +70,7 @@ export function renderCommand({
   return JSON.stringify({ timestamp, restoreBackup }, null, 2);
 }
 
-/** Protobuf leaves out what is zero or empty. */
+/** Protobuf omits fields that are zero or empty. */
 function specMessage({ memberCount, etcdVersion }: ClusterSpec) {
   return { memberCount: memberCount || undefined, etcdVersion: etcdVersion || undefined };
 }

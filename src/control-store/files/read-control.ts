@@ -23,15 +23,15 @@ export const ownerKey = `${controlFolder}e2d.owner.json`;
 export const answerKey = `${controlFolder}e2d.answer.json`;
 export const commandFile = '_command.json';
 
-/** Those that are read at a time: each is removed once it is answered. */
+/** The maximum number of commands per read. Each is removed once it has been answered. */
 const mostCommands = 100;
 
-/** The key of the file in which e2d's own tool says more of a command than its format allows. */
+/** Returns the key of the file in which e2d adds details that the command format cannot hold. */
 export function wordKeyOf(commandKey: string): string {
   return commandKey.replace(commandFile, 'e2d.word.json');
 }
 
-/** Reads all that lies in `control/`, or rejects: a part is never taken for the whole (S1). */
+/** Reads everything in `control/`, or rejects. It never returns a partial result (S1). */
 export async function readControl(objects: ObjectStore, bounds: Bounds): Promise<ControlFiles> {
   const found = await objects.list(controlFolder, bounds);
   const closed = found.find(({ problem }) => problem !== undefined);
@@ -40,7 +40,7 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
     throw storeError('failed', { place: objects.place, doing: `look into "${key}"`, detail });
   }
   const read = <Value>(object: StoredObject, schema: z.ZodType<Value>) =>
-    // A reader remembers what it has read, and these files change.
+    // Use a new reader each time, because a reader caches and these files change.
     new ObjectReader(objects, schema).read(object, bounds);
   const spec = found.find(({ key }) => key === specKey);
   const specRead = spec && (await read(spec, clusterSpecSchema));
@@ -71,7 +71,7 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
   };
 }
 
-/** Returns the latest answer of e2d to a command; null where there is none. */
+/** Returns e2d's latest response to a command, or null. */
 export async function readAnswer(objects: ObjectStore, bounds: Bounds): Promise<Answer | null> {
   const [object] = await objects.list(answerKey, bounds);
   if (object === undefined) return null;

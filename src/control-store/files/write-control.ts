@@ -16,7 +16,7 @@ export function writeSpec(objects: ObjectStore, spec: ClusterSpec, bounds: Bound
   return objects.replace(specKey, renderSpec(spec), bounds);
 }
 
-/** Says which cluster heeds the control files. */
+/** Records which cluster applies the control files. */
 export function writeOwner(objects: ObjectStore, lineage: string, bounds: Bounds): Promise<void> {
   return objects.replace(ownerKey, ownFile({ lineage }), bounds);
 }
@@ -25,12 +25,12 @@ function ownFile(content: object): string {
   return JSON.stringify({ version: 1, ...content });
 }
 
-/** Marks the cluster as created: without the mark, an etcd-manager would create it anew. */
+/** Marks the cluster as created. Without this marker, etcd-manager would create a new cluster. */
 export function markCreated(objects: ObjectStore, now: Date, bounds: Bounds): Promise<void> {
   return objects.replace(createdKey, `{"timestamp":${nanosecondsOf(now)}}`, bounds);
 }
 
-/** Puts a command behind those that wait, and returns it. */
+/** Appends a command to the queue, and returns it. */
 export async function addCommand(
   objects: ObjectStore,
   given: Omit<ControlCommand, 'key' | 'timestamp'> & { readonly now: Date },
@@ -43,7 +43,7 @@ export async function addCommand(
     const key = `${controlFolder}${second}-${String(sequence).padStart(6, '0')}/${commandFile}`;
     try {
       const { lineage, backup } = command;
-      // First: whoever sees the command must see what belongs to it.
+      // Write this first, so that any reader of the command also sees its lineage.
       if (lineage !== null) {
         await objects.create(wordKeyOf(key), bodyOf(ownFile({ lineage, backup })), bounds);
       }
@@ -55,7 +55,7 @@ export async function addCommand(
   }
 }
 
-/** Removes a command, with what e2d has put beside it. */
+/** Removes a command and e2d's accompanying file. */
 export async function removeCommand(
   objects: ObjectStore,
   { key }: Pick<ControlCommand, 'key'>,
@@ -65,7 +65,7 @@ export async function removeCommand(
   await objects.remove(wordKeyOf(key), bounds);
 }
 
-/** Leaves word of what became of a command, for whoever has nothing but the store. */
+/** Records the outcome of a command, for operators who have access only to the backup store. */
 export function writeAnswer(objects: ObjectStore, answer: Answer, bounds: Bounds): Promise<void> {
   const content = JSON.stringify({ version: 1, ...answer }, null, 2);
   return objects.replace(answerKey, `${content}\n`, bounds);
