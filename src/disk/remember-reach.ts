@@ -6,17 +6,17 @@ import { pause } from '../clock/pause.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
 
 /**
- * Short: nobody notices that an older copy of the disk lacks writes acknowledged after the last
- * look.
+ * Kept short, because an older copy of the disk goes undetected if it lacks only writes since the
+ * last check.
  */
 const lookEveryMs = 1_000;
 
-/** etcd may have several syncs of a slow disk before it. */
+/** On a slow disk, etcd may have several syncs queued. */
 const readTimeoutMs = 10_000;
 
 /**
- * Has the machine remember, outside of the data, how far our member's log has come, and without
- * whom its cluster has written on.
+ * Records outside the data dir how far the member's raft log has advanced, and which members the
+ * cluster has continued without.
  */
 export async function rememberReach(
   resources: NodeResources,
@@ -48,20 +48,20 @@ export async function rememberReach(
       };
       const now = JSON.stringify(reach);
       if (now === told) continue;
-      // A follower applies entries while its disk still writes them. It answers no read through the
-      // quorum before all that it had applied is in its log: what a power cut takes is not told.
+      // A follower applies entries before they are on its disk, but serves a linearizable read only
+      // once they are in its WAL. So this never records an index that a power failure could lose.
       await own.linearizableRead({ signal, timeoutMs: readTimeoutMs });
       await host.rememberReach(reach);
       told = now;
     } catch {
-      // Whether etcd answers and the disk takes writes is looked after elsewhere.
+      // Other code monitors whether etcd responds and the disk is writable.
     }
   }
 }
 
 /**
- * S8: the members that have joined by an order have data, too, if disks are lost before it is
- * carried out. Even numbers are only passed through.
+ * S8: members that joined for a resize also have data, even if disks are lost before the resize
+ * completes. Even sizes are only transitional.
  */
 function sizeWith(voters: number): number {
   return voters % 2 === 0 ? voters + 1 : voters;

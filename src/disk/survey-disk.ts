@@ -28,11 +28,11 @@ import {
 } from './machine-mark.ts';
 import { findMissingDisk } from './missing-disk.ts';
 
-/** What was read in the files of the data, of which the stamp is. */
+/** What was read from the data files. `stamp` identifies their state at that time. */
 interface DataContent {
   readonly stamp: string | null;
   readonly logEnd: LogEnd | null;
-  /** The furthest point of the member's log by the marks of this machine, in any data dir. */
+  /** The furthest raft log position of this member in any of this machine's markers. */
   readonly reach: LogReach | null;
   readonly listed: Pick<Readable, 'members' | 'listedAt'>;
   readonly removed: readonly MemberId[];
@@ -41,8 +41,8 @@ interface DataContent {
 }
 
 /**
- * Returns a function that surveys a node's data dir, compares it with the marks of the machine, and
- * checks the ports of its etcd.
+ * Returns a function that inspects a node's data dir, compares it with the machine's markers, and
+ * checks etcd's ports.
  */
 export function diskSurvey(
   { dataDir, stateDir, urls }: Pick<NodeConfig, 'dataDir' | 'stateDir' | 'urls'>,
@@ -52,8 +52,8 @@ export function diskSurvey(
   const findLostAddress = lostAddressFinder(urls);
 
   /**
-   * Adds to a survey, by S2, where the log ends and whether its member had come further. By S12 it
-   * adds to an empty data dir the member that has lost its data.
+   * Adds where the raft log ends, and whether the member had advanced further (S2). For an empty
+   * data dir, adds the member that has lost its data (S12).
    */
   async function compared(survey: HostSurvey): Promise<HostSurvey> {
     const { data, stamp } = survey;
@@ -105,7 +105,7 @@ export function diskSurvey(
       const lostAddress = await findLostAddress();
       if (lostAddress !== null) return { ...survey, lostAddress };
       const occupied = await occupiedAddress([...urls.clientListen, ...urls.peerListen]);
-      // Our own etcd, of a launch that was called off, is no other program.
+      // The local etcd, left from a cancelled launch, does not count as a port conflict.
       if (occupied === null || (await isEtcdOn(dataDir))) return survey;
       return { ...survey, occupied };
     } catch (error) {
@@ -115,8 +115,8 @@ export function diskSurvey(
 }
 
 /**
- * Tells whether a mark is older than the data, as one that was put back, or could not be written:
- * the cluster of the data came of that one.
+ * Checks whether a marker is older than the data, because the data's cluster descends from the
+ * marker's lineage. The marker may have been restored from a copy, or have been unwritable.
  */
 async function isPast({ lineage }: LogReach, stateDir: string): Promise<boolean> {
   const identity = await readIdentity(stateDir).catch(() => null);
@@ -130,7 +130,7 @@ async function readContent(
 ): Promise<Omit<DataContent, 'stamp'>> {
   const applied = await readDatabaseEnd(databaseIn(dataDir)).catch(() => null);
   const logEnd = await readDataEnd(join(dataDir, 'member')).catch((error) => {
-    // The disk's trouble passes (S1). Whether a log is whole, etcd alone can say.
+    // A disk error may be transient (S1). Only etcd can decide whether a WAL is intact.
     if (error instanceof Error && 'code' in error) throw error;
     return null;
   });
@@ -163,14 +163,14 @@ const none: Newer['logged'] = new Map();
 
 interface Newer {
   readonly reach: LogReach | null;
-  /** The addresses by the end of the log; none where the data is an older copy. */
+  /** The peer URLs as of the end of the WAL. Empty if the data is an older copy. */
   readonly logged: ReadonlyMap<MemberId, readonly string[]>;
 }
 
 /**
- * Returns the members that the data itself lists; none where the database cannot be read, or
- * lists nobody: that is for etcd to judge. Its log may have newer addresses, and so may the
- * machine, which remembers the voters as they were shortly before.
+ * Returns the members listed in the database. Returns nothing if it is unreadable or lists none,
+ * which is for etcd to judge. The WAL may have newer addresses, and so may the machine's marker,
+ * which records the recent voters.
  */
 async function listedIn(
   dataDir: string,
@@ -200,7 +200,7 @@ function ownerOf({ memberId, clusterId, voters = [] }: LogReach): Readable['ranL
   return { memberId, clusterId, ...(name ? { name } : {}) };
 }
 
-/** Returns the survey of a look that could not be completed (S1). */
+/** Returns the survey for a check that could not be completed (S1). */
 export function unseen(data: Extract<OwnData, { kind: 'unknown' }>): HostSurvey {
   return { data, abandonedStart: false, stamp: null };
 }

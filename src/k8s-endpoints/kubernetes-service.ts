@@ -14,7 +14,7 @@ import { E2dError } from '../errors/e2d-error.ts';
 
 type Request = NodeEffects['publishEndpoints']['input'];
 
-/** Somebody may change or remove the objects at any time. */
+/** The objects can be changed or deleted externally at any time. */
 const lookEveryMs = 60_000;
 
 const texts = z.record(z.string(), z.string()).optional();
@@ -53,10 +53,10 @@ const subsetSchema = z.object({
 type Subset = z.infer<typeof subsetSchema>;
 const endpointsSchema = z.object({ metadata, subsets: z.array(subsetSchema).nullish() });
 
-/** What is answered to a change need not be read. */
+/** The response to a write is ignored. */
 const anything = z.unknown();
 
-/** Voters that serve at the same port, and whose addresses are of the same kind. */
+/** Voters with the same port and address family. */
 interface Slice {
   readonly addressType: 'IPv4' | 'IPv6';
   readonly port: number;
@@ -68,9 +68,9 @@ interface Slice {
 }
 
 /**
- * Keeps a headless service with its EndpointSlices as `request` has it, and the older Endpoints
- * where somebody has made them. What another cluster keeps is left alone. Never resolves; rejects
- * with `E2D_DISCOVERY` and `E2D_KUBERNETES_SERVICE`.
+ * Keeps a headless Service and its EndpointSlices in sync with `request`, and also the legacy
+ * Endpoints object if one exists. Objects that another cluster manages are left alone. Never
+ * resolves. Rejects with `E2D_DISCOVERY` or `E2D_KUBERNETES_SERVICE`.
  */
 export function keepService(
   request: Request,
@@ -98,7 +98,8 @@ async function slicesOf(endpoints: Request['endpoints']): Promise<readonly Slice
   const found = await Promise.all(
     endpoints.map(async ({ name, clientUrl, isReady }) => {
       const { hostname: host, port } = new URL(clientUrl);
-      // An address is its own answer. The name of a dead member may be gone before the member is.
+      // An IP address resolves to itself. A dead member's DNS name may be removed before the member
+      // is.
       const here = await lookup(host.replace(/^\[|\]$/g, '')).catch((problem: unknown) => {
         if (isReady) throw problem;
         return null;
@@ -154,7 +155,7 @@ async function ensureService(
 
 const managed = { 'app.kubernetes.io/managed-by': 'e2d' };
 
-/** The annotation with the lineage of the cluster that a slice leads to. */
+/** The annotation that holds the lineage of the cluster behind a slice. */
 const lineageMark = 'e2d/lineage';
 
 async function keepSlices(
@@ -215,13 +216,13 @@ async function keepSlices(
   }
 }
 
-/** Two clusters that both keep one service would send clients to and fro between them. */
+/** Two clusters that manage the same Service would send clients back and forth between them. */
 function refuseOthers(
   slices: z.infer<typeof slicesSchema>['items'],
   { service: { namespace, name }, lineage, ancestors }: Request,
 ): void {
   const other = slices
-    // Earlier versions did not say whose a slice is.
+    // Older versions did not record a slice's owner.
     .map(({ metadata }) => metadata.annotations?.[lineageMark] ?? lineage)
     .find((one) => one !== lineage && !ancestors.includes(one));
   if (other === undefined) return;
@@ -232,8 +233,8 @@ function refuseOthers(
 }
 
 /**
- * Older clients read Endpoints, which exist only where somebody has made them for these. They are
- * kept by whose the slices are.
+ * Older clients read Endpoints, which are updated only if an operator has created them. The cluster
+ * that owns the slices also owns these.
  */
 async function keepEndpoints(
   api: KubernetesApi,
@@ -254,7 +255,7 @@ async function keepEndpoints(
     };
   });
   if (isDeepStrictEqual(there.subsets ?? [], subsets)) return;
-  // Kubernetes would make slices of its own from them.
+  // Otherwise Kubernetes would mirror them into slices of its own.
   const labels = { ...there.metadata.labels, 'endpointslice.kubernetes.io/skip-mirror': 'true' };
   const body = {
     apiVersion: 'v1',

@@ -36,17 +36,17 @@ export interface PreviewedEtcd {
 }
 
 /**
- * The etcd of this node: found at the start, and again where its cluster runs another version, or
- * where another program lies in its place when it is needed (S23).
+ * Selects this node's etcd binaries. They are located at startup, and again if the cluster runs
+ * another version or the binary has been replaced (S23).
  */
 export class ChosenEtcd {
   readonly #config: NodeConfig;
   readonly #log: Pick<Log, 'info' | 'warn'>;
   #lastWorking: LastWorkingEtcd;
   #binaries: EtcdBinaries | null = null;
-  /** That of the program when its version was read. */
+  /** The binary's file stamp when its version was read. */
   #stamp: string | null = null;
-  /** The ordered version that the programs were found for. */
+  /** The desired version that the binaries were located for. */
   #ordered: string | null = null;
   #problem: string | null = null;
   #installing: string | null = null;
@@ -59,19 +59,19 @@ export class ChosenEtcd {
     this.#lastWorking = new LastWorkingEtcd(copies, log);
   }
 
-  /** The last step of an installation, as a sentence; null when none is under way. */
+  /** The latest progress message of an installation, or null if none is running. */
   get installing(): string | null {
     return this.#installing;
   }
 
-  /** Null before it was found. */
+  /** Null until the binaries have been located. */
   get version(): string | null {
     return this.#binaries?.version ?? null;
   }
 
   /**
-   * Finds what this node runs: of the versions that were ordered of its cluster, the one that ran
-   * here last, before any that its own options name.
+   * Locates the etcd to run. Among the cluster's desired versions, it prefers the one that ran here
+   * last. These take precedence over the node's own options.
    */
   async find(signal: AbortSignal, ordered: readonly string[] = []): Promise<FoundEtcd> {
     const ran = await this.#lastHere();
@@ -91,9 +91,9 @@ export class ChosenEtcd {
   }
 
   /**
-   * Returns the programs as they are now, of the version that was ordered of the cluster, if any.
-   * They are found anew where they were not found yet, or that of etcd is gone, or is another file:
-   * caches are cleaned and packages upgraded while etcd runs.
+   * Returns the current binaries, of the cluster's desired version if there is one. They are
+   * located again if the etcd binary is missing or replaced, because caches get cleaned and
+   * packages upgraded while etcd runs.
    */
   programs(signal: AbortSignal, ordered?: string): Promise<EtcdBinaries> {
     return this.#orLastWorking(this.#current(signal, ordered), signal, ordered);
@@ -187,8 +187,8 @@ export class ChosenEtcd {
   }
 
   /**
-   * Finds an ordered version. Its very patch level may be gone, as packages are upgraded: then any
-   * other of the same minor version must do, for a member may not stay away for that.
+   * Locates a desired version. A package upgrade may have removed that exact patch release. Another
+   * patch of the same minor version is then accepted, so that the member does not stay down.
    */
   async #findOrdered(ordered: string, signal: AbortSignal): Promise<EtcdBinaries> {
     this.#problem = null;
@@ -209,7 +209,7 @@ export class ChosenEtcd {
     return (await readLastEtcd(stateDir, dataDir)) ?? (await readDataVersion(dataDir));
   }
 
-  /** Returns the version that the data here counts as of (S23); null when that is not known. */
+  /** Returns the version that the local data counts as (S23), or null if it is unknown. */
   last(): Promise<string | null> {
     return dataVersionFor(this.version, this.#config);
   }
@@ -230,8 +230,8 @@ export class ChosenEtcd {
   }
 
   /**
-   * Goes on with the version that ran last when a named one cannot be had: a member that was
-   * stopped for an upgrade must not stay away for it.
+   * Continues with the version that ran last if the configured one is unavailable, so that a member
+   * that was stopped for an upgrade does not stay down.
    */
   async #goOn(last: string | null, error: unknown, signal: AbortSignal): Promise<EtcdBinaries> {
     const { binDir, version, cacheDir } = this.#config.etcd;
@@ -312,7 +312,10 @@ export class ChosenEtcd {
     await this.#lastWorking.watch(etcd);
   }
 
-  /** Gets this version for a later launch. It must be there, and fit, before anything stops. */
+  /**
+   * Obtains this version for a later launch. It must be available and usable before etcd is
+   * stopped.
+   */
   async fetch(version: string, signal: AbortSignal): Promise<EtcdBinaries> {
     // The cache may have been cleaned since the launch.
     await this.#lastWorking.keepRunning();
@@ -321,12 +324,12 @@ export class ChosenEtcd {
     return binaries;
   }
 
-  /** Returns the programs as they are now, or those of the version that is named. */
+  /** Returns the current binaries, or those of the given version. */
   get(signal: AbortSignal, version?: string): Promise<EtcdBinaries> {
     return version === undefined ? this.programs(signal) : this.fetch(version, signal);
   }
 
-  /** Goes by the data alone, where that of an earlier time has taken its place again. */
+  /** Resets the version to that of the data, after earlier data has been put back. */
   async followData(): Promise<void> {
     const { stateDir, dataDir } = this.#config;
     const inData = await readDataVersion(dataDir);
@@ -335,7 +338,7 @@ export class ChosenEtcd {
     this.#binaries = null;
   }
 
-  /** Finds an etcd: of the minor version of `like`, unless the operator named another one. */
+  /** Locates an etcd with the minor version of `like`, unless the operator configured another. */
   async #locate(like: string | null, signal: AbortSignal): Promise<EtcdBinaries> {
     const { binDir, version } = this.#config.etcd;
     const named = { binDir: binDir ?? undefined, version: version ?? undefined, env: process.env };
@@ -353,7 +356,7 @@ export class ChosenEtcd {
     return binaries;
   }
 
-  /** Finds or installs an etcd: of this version, or else of the one that the operator named. */
+  /** Finds or installs an etcd of this version, or else of the configured one. */
   async #search(
     wanted: { readonly version?: string },
     signal: AbortSignal,

@@ -6,29 +6,29 @@ import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { askMembers } from '../etcd/membership/member-statuses.ts';
 import { firstToList } from '../etcd/probes/probe-members.ts';
 
-/** The answers of one member, about itself and about the cluster; null where it gave none. */
+/** One member's view of itself and the cluster. A field is null if the member did not report it. */
 export interface MemberView {
   readonly name: string;
   readonly clientUrl: string | null;
   readonly clusterId: string | null;
-  /** The name of the leader that it knows. */
+  /** The name of its leader. */
   readonly leader: string | null;
-  /** The names of the members that it knows, in order. */
+  /** The sorted names in its member list. */
   readonly members: string | null;
   readonly version: string | null;
   readonly revision: number | null;
-  /** The hash of its keys at the revision that all members have. */
+  /** The hash of its keys at the newest revision that all members have. */
   readonly hash: number | null;
-  /** As `judgeData` takes it; only asked where the hashes differ. */
+  /** An input to `judgeData`. It is queried only if the hashes differ. */
   readonly mayBeCopy?: true;
 }
 
-/** The members of a cluster side by side, each asked at its own address. */
+/** A comparison of a cluster's members, each queried at its own address. */
 export interface MemberComparison {
   /** The revision of the hashes; null when no member answered. */
   readonly revision: number | null;
   readonly members: readonly MemberView[];
-  /** A sentence for each thing in which the members differ. */
+  /** One message for each difference between the members. */
   readonly differences: readonly string[];
 }
 
@@ -38,11 +38,9 @@ const hashTimeoutMs = 10_000;
 const hashAttempts = 3;
 
 /**
- * Asks every member for its cluster, leader, member list, version and keys: members of one cluster
- * agree on all of them. The first of the client URLs that answers gives the member list; rejects
- * when none does. A
- * brief comparison reads no keys, and tells only of what two clusters in the place of one would
- * show.
+ * Queries every member's cluster ID, leader, member list, version and key hash, which should all
+ * match. The member list comes from the first client URL that responds. Rejects if none does. A
+ * brief comparison reads no keys, and reports only signs of a split brain.
  */
 export async function compareMembers(
   endpoints: EndpointPool,
@@ -65,7 +63,8 @@ export async function compareMembers(
       const bounds = { timeoutMs, linearizable: false };
       const known = await endpoint.memberList(bounds).catch(() => null);
       const { clusterId, leaderId, version } = status;
-      // After the hash, for the copy may come at any moment. One that does not tell may be one.
+      // Ask after hashing, because a copy can arrive at any time. Without a response, assume a
+      // copy.
       const differ = new Set((await hashes).values()).size > 1;
       const mayBeCopy =
         differ && (await endpoint.wasSentDatabase({ timeoutMs: hashTimeoutMs }).catch(() => true));
@@ -86,9 +85,9 @@ export async function compareMembers(
 }
 
 /**
- * Hashes the keys of all members at one revision. A hash depends on how far history is compacted,
- * which the members do at slightly different times: then they are asked again, and at last those
- * that lag behind are left out.
+ * Hashes all members' keys at one revision. A hash depends on the compaction revision, and members
+ * compact at slightly different times. On a mismatch this retries, and finally omits the lagging
+ * members.
  */
 async function hashAll(
   found: ReadonlyMap<MemberId, EtcdEndpoint>,
@@ -138,8 +137,8 @@ const traits = {
 } as const;
 
 /**
- * Returns a sentence for each sign of a split brain: members of different clusters, or with
- * different leaders. One that does not answer, or knows no leader, says nothing.
+ * Returns a message for each sign of a split brain: different cluster IDs or different leaders.
+ * Members that are unreachable or have no leader are ignored.
  */
 export function splitsIn(views: readonly MemberView[]): readonly string[] {
   return (['clusterId', 'leader'] as const).flatMap((trait) => {
@@ -156,7 +155,7 @@ export function differencesOf(views: readonly MemberView[]): readonly string[] {
   const differing = Object.entries(traits).flatMap(([trait, sentence]) => {
     const told = answering
       .map((view) => [view.name, view[trait as keyof typeof traits]] as const)
-      // Whoever follows no leader says so; all else that is not told may be the same.
+      // A null leader is a real answer. Any other null is unknown, and may be equal.
       .filter(([, value]) => value !== null || trait === 'leader');
     if (new Set(told.map(([, value]) => value)).size < 2) return [];
     const values = told.map(([name, value]) => `${name}: ${value ?? 'not known'}`).join('; ');
@@ -188,7 +187,7 @@ function againstMost(verdict: DataVerdict): readonly string[] {
   return [`most members have the same keys, and ${inSeries(names)} other ones${doubt}`];
 }
 
-/** Says why the data of most members need not be the right one: a clause. */
+/** Returns a clause that explains why the majority's data may not be the correct data. */
 export function copiesInWords(copies: readonly string[]): string {
   return `but ${inSeries(copies)} may have a copy of the leader's, so nobody can tell which is right`;
 }

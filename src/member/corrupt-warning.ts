@@ -7,14 +7,15 @@ import { copiesInWords } from './compare-members.ts';
 const findOut = 'Find out whose is right, and replace the other members by "e2d node replace NAME"';
 
 /**
- * Returns the warning for etcd's alarm `corrupt`, or null. etcd compares the members' data now and
- * then, and does not say whose is wrong: e2d compares all of it, and a person decides.
+ * Returns the warning for etcd's `corrupt` alarm, or null. etcd compares the members' data
+ * periodically, but does not say which member is wrong. e2d compares all members, and an operator
+ * decides.
  */
 export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | null {
   if (probe === null) return null;
   const { dataVerdict } = probe;
   if (!probe.alarms.includes('corrupt')) {
-    // e2d has compared it by itself, after a start at which nobody served.
+    // e2d ran its own comparison, because etcd started while no other member was serving.
     if (dataVerdict === undefined) return null;
     const remedy = isUndecided(dataVerdict) ? `. ${findOut}` : '';
     return `${inWords(dataVerdict).whose}: etcd serves it${remedy}`;
@@ -24,7 +25,7 @@ export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | 
   return `${whose} (etcd's alarm corrupt): ${meanwhile}. ${remedy}`;
 }
 
-/** Warns that clients are shut out, which ends by itself. */
+/** Warns that client writes are blocked, which ends automatically. */
 export function shutOutWarning(context: NodeContext): string | null {
   return clientsAreShutOut(context)
     ? 'etcd refuses every write, for all keys are copied for another version of etcd: where that comes to nothing, clients are let in again by themselves'

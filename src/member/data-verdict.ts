@@ -11,7 +11,10 @@ import { compareMembers } from './compare-members.ts';
 
 /** Comparing reads all keys of all members. */
 const againAfterMs = 60_000;
-/** After a start without a comparison others may be away: the pause doubles with each look. */
+/**
+ * After a start without a comparison, other members may be down. The delay doubles with each
+ * attempt.
+ */
 const lateLookAfterMs = 3_000;
 const longestPauseMs = 3_600_000;
 
@@ -20,9 +23,9 @@ type Compared = Pick<NodeResources, 'own' | 'endpoints' | 'clock' | 'etcd' | 'ha
 };
 
 /**
- * Returns a function that adds to each probe whose data differs: while etcd's alarm says that some
- * does, and where our etcd was started before it could compare, until its data is that of most. The
- * members are compared beside the probes, which do not wait for it.
+ * Returns a function that adds to each probe which members' data differs. It compares while etcd's
+ * `corrupt` alarm is raised. If the local etcd started without a comparison, it also compares until
+ * the local data matches the majority. Comparisons run in the background, and do not delay probes.
  */
 export function dataVerdicts(
   resources: Compared,
@@ -31,13 +34,16 @@ export function dataVerdicts(
   let verdict: DataVerdict | null = null;
   let dueMs: number | null = null;
   let lateLooks = 0;
-  /** By name: an etcd that is started anew does not tell any more that it was sent a copy. */
+  /**
+   * Remembered by name, because a restarted etcd no longer reports that it received a database
+   * copy.
+   */
   const copies = new Set<string>();
   const compare = async () => {
-    // Where nobody can be asked now, the next look may tell.
+    // If no member responds now, the next comparison may succeed.
     const compared = await compareMembers(endpoints, [own.url]).catch(() => null);
     for (const name of (await host.dispute?.read()) ?? []) copies.add(name);
-    // The alarm may have ended meanwhile.
+    // The alarm may have been cleared in the meantime.
     if (dueMs === null) return;
     const members = (compared?.members ?? []).map((one) =>
       copies.has(one.name) ? { ...one, mayBeCopy: true as const } : one,
@@ -49,11 +55,11 @@ export function dataVerdicts(
     const name = members.find(({ clientUrl }) => clientUrl === own.url)?.name ?? '';
     const isSound = isOfMost(name, members);
     if (isSound) copies.clear();
-    // Where that cannot be written down, it is known until this e2d ends.
+    // If this write fails, the dispute is remembered only until e2d exits.
     if (isOpen || isSound) await host.dispute?.write(isOpen ? [...copies] : null).catch(() => null);
     if (resources.hasYetToCompare && isSound) {
       resources.hasYetToCompare = false;
-      // Where that cannot be written down, the next e2d compares once more.
+      // If this write fails, the next e2d process compares again.
       await resources.etcd?.noteCompared?.().catch(() => null);
     }
     verdict = compared && judged;

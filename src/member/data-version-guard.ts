@@ -41,7 +41,7 @@ export async function admitVersion(
 ): Promise<void> {
   const recorded = await readLastEtcd(stateDir, dataDir);
   const last = await countedVersion(version, recorded, dataDir);
-  // A copy that has just taken the place of other data was written by this very version.
+  // A key copy that has just replaced other data was written by this same version.
   const made = plan?.snapshot?.copy?.etcdVersion;
   const isNew = data.kind === 'none' || (made && minorOf(made) === minorOf(version));
   if (last === null || isNew) return writeLastEtcd(stateDir, version);

@@ -5,9 +5,9 @@ import type { ConnectionOptions } from '../etcd/client/connection.ts';
 import { hostOf } from '../runtime/host-of.ts';
 
 /**
- * Returns the URL at which our own etcd is dialled, where it advertises a name. It is asked at the
- * address at which it listens: others decide where a name leads (S22). Another one, such as its
- * loopback address, would go on answering when the machine has lost this one.
+ * If the local etcd advertises a DNS name, maps it to the listen address, because others control
+ * what the name resolves to (S22). The loopback address is not preferred, because it would keep
+ * responding after the machine has lost the listen address.
  */
 export function dialledOwn({
   clientAdvertise,
@@ -17,7 +17,7 @@ export function dialledOwn({
   const listening = clientListen.find((url) => new URL(url).protocol === protocol);
   if (isIP(hostOf(clientAdvertise)) !== 0 || listening === undefined) return new Map();
   const dialled = new URL(listening);
-  // Where IPv6 is off, nothing is behind its unspecified address, and etcd listens all the same.
+  // If IPv6 is disabled, its unspecified address is unreachable, although etcd still listens.
   if (isUnspecified(hostOf(listening))) dialled.hostname = '127.0.0.1';
   return new Map([[clientAdvertise, dialled.origin]]);
 }

@@ -6,8 +6,8 @@ import type { EtcdProcess } from '../runtime/host.ts';
 import { outdatedFlags } from '../tls-migration/outdated-flags.ts';
 
 /**
- * Removes the values of the extra flags from the reason of an exit: etcd repeats the value of a
- * flag that it rejects, and it may be a secret (S20).
+ * Redacts the values of the extra flags from exit reasons. etcd prints the value of a flag that it
+ * rejects, and it may be a secret (S20).
  */
 export function discreet(etcd: RunningEtcd, extraArgs: readonly string[]): EtcdProcess {
   const redacted = withoutValuesOf(extraArgs);
@@ -28,7 +28,7 @@ export function discreet(etcd: RunningEtcd, extraArgs: readonly string[]): EtcdP
   };
 }
 
-/** Returns an adopted etcd as its node handles it, with what it was started with. */
+/** Wraps an adopted etcd as an `EtcdProcess`, including the settings that it was started with. */
 export function adopted(
   { etcd, args }: Extract<Adoption, { kind: 'adopted' }>,
   config: Pick<NodeConfig, 'etcd' | 'tls' | 'urls'>,

@@ -10,18 +10,21 @@ import type { NodeResources } from '../runtime/resources.ts';
 
 type Effect = NodeEffects['endHungEtcd'];
 
-/** The time-out of the last question to an etcd before it is ended; long, for a slow etcd. */
+/**
+ * The timeout of the last status request before etcd is killed. It is long, to allow for a slow
+ * etcd.
+ */
 const lastQuestionMs = 5_000;
 const graceMs = 5_000;
 /**
- * The lifetime of the restart lock. By its end etcd most likely serves again, and the next node may
- * have its turn.
+ * The lifetime of the restart lock. By then etcd is probably serving again, and the next node can
+ * restart.
  */
 const lockSeconds = 30;
 
 /**
- * Ends our etcd if it still does not answer and its process shows that it hangs. Its end counts as
- * a crash, so that it is started again. Returns the reason why it was spared, or null.
+ * Stops the local etcd if it still does not respond and its process appears hung. The exit counts
+ * as a crash, so etcd is restarted. Returns the reason if it was left running, or null.
  */
 export async function endHungEtcd(
   resources: NodeResources,
@@ -47,10 +50,10 @@ export async function endHungEtcd(
 }
 
 /**
- * - `halted`: its process stands still, as the kernel says
- * - `hangs`: it is silent, and this node has the turn to restart it
- * - `unresponsive`: it is silent, and so is everybody who could give a turn. Then it may be this
- *   e2d that hears nobody, and others with it: the nodes take turns by the order of their URLs.
+ * - `halted`: the kernel reports that the process is stopped.
+ * - `hangs`: etcd does not respond, and this node holds the restart lock.
+ * - `unresponsive`: neither etcd nor any member that could grant the lock responds. This e2d may be
+ * the one that is cut off, and others too, so the nodes restart in the order of their URLs.
  */
 type Finding =
   | { readonly kind: 'spared'; readonly because: string | null }
@@ -76,7 +79,8 @@ async function examine(
 }
 
 /**
- * Returns the reason to spare an etcd that does not answer, or null. S1: silence alone is no proof.
+ * Returns a reason not to kill an unresponsive etcd, or null. S1: a missing response alone proves
+ * nothing.
  */
 export function excuseOf(
   { condition, responds }: Pick<VitalSigns, 'condition' | 'responds'>,

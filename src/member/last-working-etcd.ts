@@ -57,7 +57,7 @@ export class LastWorkingEtcd {
     this.#log = log;
   }
 
-  /** Says so if etcd runs from a copy, because a reinstalled machine would not have it. */
+  /** Warns if etcd runs from a copy, because a reinstalled machine would not have it. */
   warning(): string | null {
     if (this.#running === null || this.#running.signal.aborted) return null;
     const { exe, version } = this.#running.binary;

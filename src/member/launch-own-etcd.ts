@@ -7,16 +7,18 @@ import { endDowngrade } from '../rolling-restart/downgrade.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { othersServe } from './others-serve.ts';
 
-/** Nobody has used it yet. */
+/** Short, because no client has used that etcd yet. */
 const abandonedGraceMs = 5_000;
 
-/** Starts etcd on data that is as the decision has it. `before` is what was under way until now. */
+/**
+ * Starts etcd if the data still matches the decision. `before` is the previous pending operation.
+ */
 export async function launchOwnEtcd(
   resources: NodeResources,
   { launch: spec, name, premise, joins }: NodeEffects['launchEtcd']['input'],
   { before, signal }: { readonly before: Promise<unknown> | null; readonly signal: AbortSignal },
 ): Promise<{ readonly pid: number }> {
-  // A launch that the chart has left may have come about all the same: that etcd has our data.
+  // A launch that the chart abandoned may still have started an etcd on this data dir.
   await before?.catch(() => null);
   await (await resources.host.adoptEtcd(name))?.stop({ graceMs: abandonedGraceMs });
   const survey = await resources.host.surveyData();
@@ -38,7 +40,7 @@ export async function launchOwnEtcd(
   return { pid: etcd.pid };
 }
 
-/** etcd lets nobody join on its way to an earlier version: the members begin it anew afterwards. */
+/** etcd rejects new members during a downgrade, so cancel it. The members restart it afterwards. */
 async function openToNewcomer(
   { endpoints }: NodeResources,
   { endpoints: urls, clusterId }: NonNullable<NodeEffects['launchEtcd']['input']['joins']>,
@@ -50,8 +52,8 @@ async function openToNewcomer(
 }
 
 /**
- * S2: has the machine remember which member it is from now on, before etcd can acknowledge anything
- * as that. It then knows an older disk that comes back.
+ * S2: records which member this machine now runs, before etcd can acknowledge anything as that
+ * member. This lets it recognize an older disk that comes back.
  */
 async function noteMember({ host }: NodeResources, { data }: HostSurvey): Promise<void> {
   const owner = data.kind === 'readable' ? data.member : await host.readIdentity();
@@ -60,8 +62,8 @@ async function noteMember({ host }: NodeResources, { data }: HostSurvey): Promis
 }
 
 /**
- * S8: throws `E2D_DATA_CHANGED` when the data is not as it was when the start was decided. An etcd
- * that finds its data gone would begin anew, under its old name.
+ * S8: throws `E2D_DATA_CHANGED` if the data has changed since the start was decided. An etcd whose
+ * data is gone would start empty under its old name.
  */
 export function refuseOtherData({ data }: HostSurvey, premise: 'data' | 'no-data'): void {
   const isAsDecided = premise === 'data' ? data.kind === 'readable' : data.kind === 'none';

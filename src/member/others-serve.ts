@@ -7,10 +7,10 @@ import type { NodeResources } from '../runtime/resources.ts';
 const answersWithinMs = 1_000;
 
 /**
- * Tells whether the other members of the cluster whose data is here serve without this one, so that
- * etcd can compare its data with theirs before it starts. After a loss of power everywhere nobody
- * serves yet: members would wait for one another, and one with damaged data, if it is the first,
- * would keep all others from serving.
+ * Checks whether the other members are serving, so that etcd can compare its data with theirs
+ * before it starts. After a cluster-wide power failure none is serving yet. The members would then
+ * wait for each other, and if the first one had damaged data, it would keep all others from
+ * serving.
  */
 export async function othersServe(
   { endpoints, config, gossip }: Pick<NodeResources, 'endpoints' | 'config' | 'gossip'>,
@@ -18,7 +18,7 @@ export async function othersServe(
 ): Promise<boolean> {
   const { member = null, members = [] } = data.kind === 'readable' ? data : {};
   const others = members.filter(({ id }) => id !== member?.memberId);
-  // Where it is not known who they are, etcd looks for them itself.
+  // If the other members are unknown, etcd looks for them itself.
   if (others.length === 0) return true;
   const peers = gossip?.peers() ?? [];
   if (peers.some(runsWithQuorum)) return true;
@@ -36,7 +36,7 @@ export async function othersServe(
   return answers.includes(true);
 }
 
-/** An etcd that refuses this node as such serves others (S1). */
+/** S1: an etcd that rejects this node's credentials may be serving other clients. */
 function mayServe(problem: unknown): boolean {
   const fault = toEtcdFault(problem);
   return isDistrust(fault) || isForUsers(fault);

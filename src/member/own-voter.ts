@@ -5,8 +5,8 @@ import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 const voting = { active: { running: { standing: 'voting' } } };
 
 /**
- * Returns our own member once it votes and has its id written down, else null: before that it
- * cannot tell the others anything.
+ * Returns the local member once it is a voter with a recorded ID, and null before. Until then it
+ * cannot report anything to the cluster.
  */
 export function ownVoter({ value, context }: Pick<NodeSnapshot, 'value' | 'context'>): {
   readonly id: MemberId;

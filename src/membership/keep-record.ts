@@ -9,7 +9,7 @@ import { renewClusterRecord, writeClusterRecord } from '../etcd/membership/clust
 import { orderDeparture } from '../etcd/membership/member-orders.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
 
-/** Writes the cluster's record where there is none, and returns the one to go by (S22). */
+/** Writes the cluster record if there is none, and returns the authoritative one (S22). */
 export async function recordCluster(
   resources: NodeResources,
   record: ClusterRecord,
@@ -23,7 +23,10 @@ export async function recordCluster(
   return settledRecord(records, resources.belonging, peersOf(resources));
 }
 
-/** S25: takes back what this node ordered when it ended, for it runs again. */
+/**
+ * S25: withdraws the departure that this node requested when it stopped, because it is running
+ * again.
+ */
 async function withoutOwnEnd(
   { own, config, clock }: NodeResources,
   record: ClusterRecord,
@@ -42,8 +45,8 @@ async function withoutOwnEnd(
 const recordLookEveryMs = 5_000;
 
 /**
- * Checks the cluster record now and then, and returns it once it had to be renewed. A check that
- * fails is repeated: whether etcd answers is looked after elsewhere.
+ * Checks the cluster record periodically, and returns it once it had to be rewritten. A failed
+ * check is retried, because other code monitors whether etcd responds.
  */
 export async function keepRecord(
   resources: NodeResources,

@@ -7,9 +7,9 @@ import type { NodeResources } from '../runtime/resources.ts';
 const lookEveryMs = 250;
 
 /**
- * Orders that our own member leaves the cluster, and waits until it has. The steward on another
- * node removes it by the rules; our etcd is asked for as long as it answers. Its node may join
- * again as a new member. The last member stays.
+ * Requests the removal of the local member, and waits until it is removed. The steward on another
+ * node removes it under the usual safety rules. The node may join again as a new member. The last
+ * member is never removed.
  */
 export async function leaveCluster(
   resources: NodeResources,
@@ -17,7 +17,7 @@ export async function leaveCluster(
   signal: AbortSignal,
 ): Promise<null> {
   for (;;) {
-    // The leader may be changing at this very moment.
+    // A leader election may be in progress.
     const members = await orderOwnEnd(resources, name, signal).catch(() => null);
     if (members !== null) return hasLeft(resources, members, signal);
     await pause(lookEveryMs, resources.clock, signal);
@@ -35,7 +35,7 @@ async function orderOwnEnd(
   signal: AbortSignal,
 ): Promise<Membership> {
   const bounds = { signal, timeoutMs: 2_000 };
-  // It may be so new that the chart does not know its id yet.
+  // The member may be so new that the chart does not know its ID yet.
   const [{ memberId: id }, { members }] = await Promise.all([
     own.status(bounds),
     own.memberList(bounds),
@@ -46,7 +46,7 @@ async function orderOwnEnd(
     .map((url) => endpoints.at(url));
   if (others.length === 0) return { id, others };
   const { record } = await readOrders(own, bounds);
-  // What a person has ordered of it lasts longer than this node's end.
+  // Keep an operator's removal request, which outlasts this node's shutdown.
   const isTold = record.leaving?.some((one) => one.id === id && one.isEnding !== true);
   const member = { id, name, mayReturn: true, isEnding: true } as const;
   const order = { by: `e2d on ${config.host}`, member, at: clock.wallTime() };

@@ -5,7 +5,7 @@ import { zoneOf } from '../../machines/membership/zones.ts';
 import { isListedAt, leaderStatus } from '../../machines/quorum.ts';
 import type { MemberReport } from '../../machines/status-report.ts';
 
-/** The members as they last answered, in the order of names. */
+/** Returns the members as last observed, sorted by name. */
 export function memberReports(
   {
     observation,

@@ -47,60 +47,59 @@ export interface NewAuthority {
 
 export interface IssueOptions extends Subject {
   readonly profile: Profile;
-  /** IP addresses and DNS names; servers and peers need at least one. */
+  /** IP addresses and DNS names. Server and peer certificates need at least one. */
   readonly hosts: readonly string[];
-  /** The lifetime from `now` on. It is cut short when the authority itself ends earlier. */
+  /** The lifetime from `now`. It is shortened if the CA expires earlier. */
   readonly lifetimeMs: number;
   readonly now: Date;
-  /** The algorithm of the new key; by default that of the authority's own key. */
+  /** The new key's algorithm. Defaults to that of the CA key. */
   readonly algorithm?: KeyAlgorithm;
 }
 
 export interface RenewOptions {
   readonly now: Date;
-  /** By default the lifetime that the old certificate was issued for. */
+  /** Defaults to the old certificate's lifetime. */
   readonly lifetimeMs?: number;
-  /** The private key (PEM) that the certificate is to be for; by default a new one. */
+  /** The private key (PEM) to certify. By default a new key is generated. */
   readonly key?: string | undefined;
 }
 
 export interface ReissueOptions extends Omit<RenewOptions, 'key'> {
   /**
-   * The trusted authorities, in PEM. The old certificate must lead to one of them, or nobody
-   * confirms its names.
+   * The trusted CAs, in PEM. The old certificate must chain to one, or its names are unverified.
    */
   readonly trusted: string;
 }
 
 export interface IssuedPair extends SignedCertificate, KeyPair {}
 
-/** An authority that signs certificates. Its private key never leaves it. */
+/** A CA that signs certificates. It never exposes its private key. */
 export interface Authority extends Validity {
   readonly commonName: string;
-  /** Its own certificate, in PEM and without others that stood beside it. */
+  /** The CA's own certificate in PEM, without the others in its bundle. */
   readonly certificate: string;
-  /** The kind of its key, and of those it issues by default. */
+  /** The algorithm of the CA key, and the default for issued keys. */
   readonly algorithm: KeyAlgorithm;
-  /** Tells whether it has signed the certificate (PEM), expired or not. */
+  /** Checks whether this CA signed the certificate (PEM), even if it has expired. */
   hasSigned(certificate: string): boolean;
-  /** Makes a new key and its certificate. Rejects with `E2D_PKI_NAME` or `E2D_PKI_AUTHORITY`. */
+  /** Generates a key and its certificate. Rejects with `E2D_PKI_NAME` or `E2D_PKI_AUTHORITY`. */
   issue(options: IssueOptions): Promise<IssuedPair>;
   /**
-   * Makes a new key of the same kind, unless one is given, and a certificate for it with the
-   * content of the old one (PEM, the first of its file). Rejects with `E2D_PKI_AUTHORITY` when it
-   * has not signed the old one, and with `E2D_PKI_FILE` when the given key cannot be read.
+   * Issues a certificate with the same content as the old one (PEM, the first in its file), for the
+   * given key or a new key of the same kind. Rejects with `E2D_PKI_AUTHORITY` if this CA did not
+   * sign the old one, and with `E2D_PKI_FILE` if the given key is unreadable.
    */
   renew(certificate: string, options: RenewOptions): Promise<IssuedPair>;
   /**
-   * Signs a new certificate for the key of the old one (PEM, the first of its file), with the same
-   * subject, names and usages. Any of the trusted authorities may have signed the old one: a change
-   * of authorities needs no new keys. Throws `E2D_PKI_AUTHORITY` when none of them has,
-   * `E2D_PKI_FILE` when the old one is no leaf, and `E2D_BAD_CERTIFICATE`.
+   * Signs a new certificate with the key, subject, names and usages of the old one (PEM, the first
+   * in its file). Any trusted CA may have signed the old one, so a CA rotation needs no new keys.
+   * Throws `E2D_PKI_AUTHORITY` if none did, `E2D_PKI_FILE` if the old one is not a leaf, and
+   * `E2D_BAD_CERTIFICATE`.
    */
   reissue(certificate: string, options: ReissueOptions): SignedCertificate;
 }
 
-/** Makes the key and the certificate of a new authority. Rejects with `E2D_PKI_NAME`. */
+/** Generates a new CA's key and certificate. Rejects with `E2D_PKI_NAME`. */
 export async function createAuthority(options: NewAuthority): Promise<KeyPair> {
   const { algorithm, commonName, lifetimeMs, now } = options;
   const subject = distinguishedName({ commonName });
@@ -118,9 +117,8 @@ export async function createAuthority(options: NewAuthority): Promise<KeyPair> {
 }
 
 /**
- * Opens an authority. `certificate` may hold several certificates, as during a change of
- * authorities: the one that belongs to the key signs. Throws `E2D_PKI_AUTHORITY` when there is
- * none, or when it may not or cannot sign.
+ * Opens a CA. `certificate` may be a bundle, as during a CA rotation, and the one that matches the
+ * key is used. Throws `E2D_PKI_AUTHORITY` if none matches, or if it cannot be used for signing.
  */
 export function openAuthority({ certificate, key }: KeyPair): Authority {
   const signer = openSigner(certificate, key);
@@ -196,7 +194,7 @@ function newContent(
   };
 }
 
-/** Returns the content of the old certificate, to be signed by this authority for the given key. */
+/** Returns the old certificate's content, for this CA to sign with the given public key. */
 function contentAgain(
   { certificate: issuer }: Signer,
   old: Certificate,
@@ -221,8 +219,8 @@ function hostsFor({ profile, hosts }: IssueOptions): readonly string[] {
 }
 
 /**
- * Reads the certificate to renew. Throws `E2D_PKI_FILE` for one of an authority: those that it
- * signed would not know its new key.
+ * Reads the certificate to renew. Throws `E2D_PKI_FILE` for a CA certificate, because a new key
+ * would invalidate the certificates that it signed.
  */
 function readLeaf(pem: string): Certificate {
   const block = pemBlocks(pem).find(({ label }) => label === 'CERTIFICATE');

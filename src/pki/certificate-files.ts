@@ -17,7 +17,7 @@ import { syncFolder } from '../files/sync-folder.ts';
 import type { KeyPair } from './authority.ts';
 import { pkiFailure } from './failure.ts';
 
-/** A certificate, which everybody may read, or a key, which its owner alone may. */
+/** A file to write. Certificates are world-readable, and keys are private to their owner. */
 export interface NewFile {
   readonly path: string;
   readonly content: string;
@@ -30,7 +30,7 @@ export interface PairFiles {
 }
 
 /**
- * Returns the files of a pair, the key first: whoever finds the new certificate finds its key too.
+ * Returns a pair's files with the key first, so that the new certificate never appears without it.
  */
 export function filesOf(pair: KeyPair, { certFile, keyFile }: PairFiles): readonly NewFile[] {
   return [
@@ -40,9 +40,9 @@ export function filesOf(pair: KeyPair, { certFile, keyFile }: PairFiles): readon
 }
 
 /**
- * Checks the paths before anything is written. Rejects with `E2D_PKI_EXISTS`, naming all files that
- * are there already, unless `force` is set; `forced` is the whole command that sets it. Rejects
- * with `E2D_PKI_FILE` when two of the paths are the same.
+ * Checks the paths before anything is written. Unless `force` is set, rejects with `E2D_PKI_EXISTS`
+ * and lists all existing files. `forced` is the full command that sets it. Rejects with
+ * `E2D_PKI_FILE` if two paths are the same.
  */
 export async function makeWay(
   paths: readonly string[],
@@ -65,19 +65,19 @@ export async function makeWay(
 }
 
 /**
- * Returns the text of a certificate file (PEM) with another leaf, of the same issuer, in the place
- * of its first certificate. All else stays: the chain, and the key where both share the file.
+ * Replaces the first certificate in a PEM file with a leaf from the same issuer. Everything else is
+ * kept, including the chain and any key in the same file.
  */
 export function withLeaf(pem: string, leaf: string): string {
   return pem.replace(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/, leaf.trim());
 }
 
 /**
- * Writes all files or, as far as a file system lets it, none: each is written beside its place and
- * synced, and only then are they moved into place in their order, over what is there. A replaced
- * file keeps its owner, a certificate its mode, and a key its group's access; a symbolic link stays
- * one. Folders are made (0755). What an earlier call has left that was killed is removed. Rejects
- * with `E2D_PKI_FILE`, also when a certificate would take the place of a key.
+ * Writes all files or none, as far as the file system allows. Each is written to a temporary file
+ * and synced, and then all are renamed into place in order. A replaced file keeps its owner, a
+ * certificate keeps its mode, a key keeps its group access, and symbolic links are preserved.
+ * Missing directories are created (0755), and leftovers of a killed call are removed. Rejects with
+ * `E2D_PKI_FILE`, including if a certificate would overwrite a key.
  */
 export async function writeFiles(files: readonly NewFile[]): Promise<void> {
   const prepared: Prepared[] = [];
@@ -97,7 +97,7 @@ export async function writeFiles(files: readonly NewFile[]): Promise<void> {
   }
 }
 
-/** Removes the hidden files that were written beside these, and never moved into their places. */
+/** Removes leftover temporary files of these targets. */
 async function removeLeftovers(targets: readonly string[]): Promise<void> {
   for (const target of targets) {
     const [folder, start] = [dirname(target), `.${basename(target)}.`];
@@ -144,7 +144,7 @@ function holdsKey(pem: string): boolean {
   return pem.includes('PRIVATE KEY-----');
 }
 
-/** When root renews for the user that e2d runs as, that user must still read the key. */
+/** If root renews a key, e2d's user must still be able to read it. */
 async function keepOwner(path: string, previous: { uid: number; gid: number }): Promise<void> {
   const own = await stat(path);
   if (own.uid === previous.uid && own.gid === previous.gid) return;
@@ -154,7 +154,7 @@ async function keepOwner(path: string, previous: { uid: number; gid: number }): 
   });
 }
 
-/** Tells whether anything is at the path, even a link that leads nowhere. */
+/** Checks whether anything exists at the path, even a dangling link. */
 async function isThere(path: string): Promise<boolean> {
   return lstat(path).then(
     () => true,

@@ -43,7 +43,8 @@ export function signedCertificate(content: CertificateContent): string {
 }
 
 /**
- * Returns 20 random bytes that form a positive number. RFC 5280 demands one, of 20 bytes at most.
+ * Returns a random positive 20-byte number. RFC 5280 requires a positive serial of at most 20
+ * bytes.
  */
 function serialNumber(): Uint8Array {
   const bytes = Uint8Array.from(randomBytes(20));
@@ -55,9 +56,9 @@ const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
 /**
- * Returns the validity of a certificate that ends `lifetimeMs` from now. It begins a little earlier
- * than now, for clocks that lag: five minutes before the nearest full minute, or a twelfth of a
- * lifetime below an hour.
+ * Returns the validity of a certificate that expires `lifetimeMs` from now. It is backdated to
+ * allow for slow clocks: to five minutes before the nearest full minute, or by a twelfth of the
+ * lifetime if that is under an hour.
  */
 export function validityFrom(now: Date, lifetimeMs: number): Validity {
   const nowMs = now.getTime();
@@ -68,7 +69,7 @@ export function validityFrom(now: Date, lifetimeMs: number): Validity {
   return { notBefore: wholeSecond(startMs), notAfter: wholeSecond(nowMs + lifetimeMs) };
 }
 
-/** The lifetime that `validityFrom` was given. */
+/** Recovers the lifetime that was passed to `validityFrom`. */
 export function lifetimeOf({ notBefore, notAfter }: Validity): number {
   const spanMs = notAfter.getTime() - notBefore.getTime();
   const longMs = spanMs - 5 * minuteMs;

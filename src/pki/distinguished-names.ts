@@ -4,11 +4,11 @@ import { pkiFailure } from './failure.ts';
 
 const organizationOid = '2.5.4.10';
 const commonNameOid = '2.5.4.3';
-/** The most characters of a common name or an organization: the upper bound of X.520. */
+/** The maximum length of a common name or organization, according to X.520. */
 const longestName = 64;
 const printable = /^\P{Cc}+$/u;
 
-/** The subject of a certificate. etcd takes the common name as that of its user. */
+/** The subject of a certificate. etcd uses the common name as the user name. */
 export interface Subject {
   readonly commonName: string;
   readonly organizations?: readonly string[];
@@ -43,7 +43,7 @@ function attribute({ type, value }: { readonly type: string; readonly value: str
   return new AttributeTypeAndValue({ type, value: new asn1js.Utf8String({ value }) });
 }
 
-/** The common name and the organizations in a name; the last common name is the one that counts. */
+/** Extracts the common name and organizations. If there are several common names, the last wins. */
 export function subjectIn(name: RelativeDistinguishedNames): Required<Subject> {
   const valuesOf = (type: string) =>
     name.typesAndValues

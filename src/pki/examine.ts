@@ -3,23 +3,23 @@ import { isIP } from 'node:net';
 import { textOf } from '../errors/e2d-error.ts';
 import { type Certificate, readCertificates } from './read-certificates.ts';
 
-/** A file as its owner named it, and what is in it. */
+/** A file's path as the user gave it, and its content. */
 export interface PemFile {
   readonly path: string;
   readonly pem: string | Buffer;
 }
 
-/** The end of a connection at which a certificate is shown. */
+/** The side of a connection that presents the certificate. */
 export type Purpose = 'server' | 'client';
 
 export interface Examination {
-  /** The leaf first; authorities between it and a trusted one may follow. */
+  /** The leaf, optionally followed by intermediate CAs. */
   readonly certificate: PemFile;
   readonly key?: PemFile | undefined;
-  /** The trusted authorities: any one of them is good. Without them the chain is not looked at. */
+  /** The trusted CAs. Any one of them is enough. If absent, the chain is not checked. */
   readonly authorities?: PemFile | undefined;
   readonly purposes: readonly Purpose[];
-  /** IP addresses without brackets and DNS names that it must be good for. */
+  /** The IP addresses (without brackets) and DNS names for which it must be valid. */
   readonly hosts: readonly string[];
   readonly now: Date;
 }
@@ -39,7 +39,9 @@ export type FlawCode =
   | 'wrong-usage'
   | 'wrong-host';
 
-/** A reason why a file cannot be used. Both texts are whole sentences; the first names the file. */
+/**
+ * A reason why a file cannot be used. Both texts are full sentences, and the first names the file.
+ */
 export interface Flaw {
   readonly code: FlawCode;
   readonly path: string;
@@ -47,13 +49,15 @@ export interface Flaw {
   readonly remedy: string;
 }
 
-/** A certificate that becomes valid this soon is taken: clocks differ, and etcd tries again. */
+/**
+ * A certificate that becomes valid this soon is accepted, because clocks differ and etcd retries.
+ */
 export const clockSkewMs = 5 * 60_000;
 
 const leastRsaBits = 2048;
 const mostNamesTold = 20;
 
-/** All that is wrong with a certificate and its key, in the order of the checks. */
+/** Returns all problems with a certificate and its key, in the order of the checks. */
 export function examine(request: Examination): readonly Flaw[] {
   const { certificate } = request;
   const chain = read(certificate);
@@ -70,7 +74,7 @@ export function examine(request: Examination): readonly Flaw[] {
   ];
 }
 
-/** All that is wrong with a bundle of authorities; one that is merely expired is passed over. */
+/** Returns all problems with a CA bundle. An expired CA is not reported. */
 export function examineAuthorities(file: PemFile): readonly Flaw[] {
   const all = read(file);
   if (!Array.isArray(all)) return [all];
@@ -96,9 +100,8 @@ export function examineAuthorities(file: PemFile): readonly Flaw[] {
 }
 
 /**
- * Tells whether the first certificate of a file (PEM) leads to one of the trusted authorities
- * (PEM), directly or through the certificates behind it. It does not check when each of them is
- * valid.
+ * Checks whether the first certificate in a PEM file chains to a trusted CA (PEM), directly or
+ * through the certificates after it. Validity periods are not checked.
  */
 export function leadsTo(certificate: string, trusted: string): boolean {
   const [leaf, ...between] = readCertificates(certificate);
@@ -153,7 +156,7 @@ function readKey(file: PemFile): KeyObject | Flaw {
   try {
     if (!isEncrypted) return createPrivateKey(file.pem);
   } catch {
-    // What OpenSSL says of it would not help anybody.
+    // OpenSSL's error message would not be helpful.
   }
   const sentence = isEncrypted
     ? `The private key ${file.path} is encrypted with a password, which etcd cannot ask for.`
@@ -224,9 +227,7 @@ function chainFlaws(chain: readonly Certificate[], request: Examination): readon
   ];
 }
 
-/**
- * Returns the trusted authorities that a certificate leads to, directly or through those between.
- */
+/** Returns the trusted CAs that a certificate chains to, directly or through intermediates. */
 function anchorsOf(
   leaf: Certificate,
   between: readonly Certificate[],
@@ -276,7 +277,7 @@ function hostFlaws({ x509, names }: Certificate, request: Examination): readonly
   ];
 }
 
-/** Tells whether a certificate names a host: by its alternative names alone, as in etcd. */
+/** Checks whether a certificate covers a host. As in etcd, only subject alternative names count. */
 function isNamed(x509: Certificate['x509'], host: string): boolean {
   const found =
     isIP(host) === 0

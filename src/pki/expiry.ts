@@ -2,22 +2,22 @@ import type { Certificate } from './read-certificates.ts';
 
 const dayMs = 86_400_000;
 
-/** The numbers of days left at which a warning about the end of a certificate is repeated. */
+/** The numbers of remaining days at which the expiry warning is repeated. */
 const noticeDays = [1, 7, 14, 30] as const;
 
 /** The time that a certificate has left, by this machine's clock. */
 export interface Expiry {
   readonly notAfter: Date;
-  /** Negative once it has run out. */
+  /** Negative once it has expired. */
   readonly leftMs: number;
   /**
-   * The stage of the warnings: 0 once it has run out, else the smallest of 1, 7, 14 and 30 days
-   * within which it runs out. Null while it lasts longer than all of them.
+   * The warning stage: 0 if expired, or else the smallest of 1, 7, 14 and 30 days within which it
+   * expires. Null if it lasts longer than that.
    */
   readonly stage: number | null;
 }
 
-/** The expiry of a file's certificates: that of the one which runs out first; null for none. */
+/** Returns the earliest expiry among a file's certificates, or null if there are none. */
 export function expiryOf(certificates: readonly Certificate[], now: Date): Expiry | null {
   if (certificates.length === 0) return null;
   const ends = certificates.map(({ notAfter }) => notAfter.getTime());
@@ -27,10 +27,7 @@ export function expiryOf(certificates: readonly Certificate[], now: Date): Expir
   return { notAfter: new Date(end), leftMs, stage };
 }
 
-/**
- * Returns the sentence for an operator about a file that runs out, with what comes of it or is to
- * be done. Null while there is time.
- */
+/** Returns the warning about an expiring file, including `advice`. Null if no warning is due. */
 export function expirySentence(
   path: string,
   { stage, leftMs, notAfter }: Expiry,
@@ -44,7 +41,7 @@ export function expirySentence(
   return `the certificate ${path} runs out at ${when}, in ${left}: ${advice}`;
 }
 
-/** Returns a time for people: UTC, to the second, as certificates have it. */
+/** Formats a time in UTC with whole seconds, as in certificates. */
 export function inSeconds(time: Date): string {
   return time.toISOString().replace(/\.\d+Z$/, 'Z');
 }

@@ -21,7 +21,7 @@ const extensionOids = {
   extendedKeyUsage: '2.5.29.37',
 } as const;
 
-/** The bits of the key usage, as they stand in their one byte. */
+/** The key usage bits, which fit in one byte. */
 const digitalSignature = 0x80;
 const keyEncipherment = 0x20;
 const keyCertSign = 0x04;
@@ -37,7 +37,7 @@ export function authorityExtensions(publicKey: KeyObject): Extension[] {
 
 export interface LeafExtensions {
   readonly profile: Profile;
-  /** As `distinctHosts` gives them. */
+  /** As returned by `distinctHosts`. */
   readonly hosts: readonly string[];
   readonly publicKey: KeyObject;
   readonly issuer: Certificate;
@@ -59,8 +59,8 @@ export interface RenewedExtensions extends Pick<LeafExtensions, 'publicKey' | 'i
 }
 
 /**
- * The extensions that only the issuer can confirm: where it revokes, where it is found, and who
- * logged the certificate.
+ * Issuer-specific extensions: where to find the issuer and its revocation lists, and which logs
+ * recorded the certificate.
  */
 const issuersOwn: readonly string[] = [
   '2.5.29.18',
@@ -71,8 +71,8 @@ const issuersOwn: readonly string[] = [
 ];
 
 /**
- * Returns the extensions of the old certificate, with new identifiers of the keys. Without
- * `isSameIssuer` those that only the old issuer can confirm are left out.
+ * Returns the old certificate's extensions with new key identifiers. Issuer-specific extensions are
+ * kept only with `isSameIssuer`.
  */
 export function renewedExtensions(
   old: Certificate,
@@ -87,7 +87,7 @@ export function renewedExtensions(
   return [...kept, subjectKeyIdentifier(publicKey), authorityKeyIdentifier(issuer)];
 }
 
-/** Makes the extension of the extended key usages, which are object identifiers. */
+/** Creates the extended key usage extension from object identifiers. */
 export function extendedKeyUsage(usages: readonly string[]): Extension {
   return extension('extendedKeyUsage', new ExtKeyUsage({ keyPurposes: [...usages] }).toSchema());
 }
@@ -96,7 +96,7 @@ export function subjectAltName(hosts: readonly string[]): Extension {
   return extension('subjectAltName', new GeneralNames({ names: hostNames(hosts) }).toSchema());
 }
 
-/** The public key as it stands in a certificate. */
+/** Encodes a public key for a certificate. */
 export function publicKeyInfo(publicKey: KeyObject): PublicKeyInfo {
   return PublicKeyInfo.fromBER(publicKey.export({ type: 'spki', format: 'der' }));
 }
@@ -111,8 +111,8 @@ function authorityKeyIdentifier(issuer: Certificate): Extension {
 }
 
 /**
- * Returns the key identifier in the issuer's own certificate, which is the same for all
- * certificates of one authority, whatever tool made it. It is computed when there is none.
+ * Returns the key identifier from the issuer's own certificate, so that all certificates of one CA
+ * agree, whichever tool issued them. It is computed if the issuer has none.
  */
 function keyIdentifierOf(issuer: Certificate): asn1js.OctetString {
   const own = issuer.extensions?.find(

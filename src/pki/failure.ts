@@ -4,8 +4,7 @@ import type { pkiCodes } from '../errors/pki-codes.ts';
 export type PkiCode = keyof typeof pkiCodes;
 
 /**
- * Makes an error of the PKI. It has no remedy of its own: that is told with the meaning of the
- * code.
+ * Creates a PKI error. It has no remedy of its own, because the error code's description has one.
  */
 export function pkiFailure(code: PkiCode, message: string, cause?: unknown): E2dError {
   return new E2dError(message, { code, cause });

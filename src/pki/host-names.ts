@@ -10,15 +10,15 @@ const dnsName = new RegExp(`^(\\*\\.)?${label}(\\.${label})*\\.?$`);
 const longestDnsName = 253;
 
 /**
- * The hosts in the form in which they are compared, each once, in their order: IPv6 addresses
- * shortened, IPv4 ones out of IPv6, DNS names in small letters. Throws `E2D_PKI_NAME` for what is
+ * Normalizes and deduplicates hosts, keeping their order. IPv6 addresses are shortened, IPv4-mapped
+ * ones become IPv4, and DNS names are lowercased. Throws `E2D_PKI_NAME` for anything that is
  * neither an address nor a DNS name.
  */
 export function distinctHosts(hosts: readonly string[]): readonly string[] {
   return [...new Set(hosts.map(canonicalHost))];
 }
 
-/** Encodes hosts for a certificate. They must be as `distinctHosts` gives them. */
+/** Encodes hosts for a certificate. They must come from `distinctHosts`. */
 export function hostNames(hosts: readonly string[]): GeneralName[] {
   return hosts.map((host) => {
     if (isIP(host) === 0) return new GeneralName({ type: dnsNameType, value: host });
@@ -49,7 +49,7 @@ function canonicalIpv6(host: string): string {
   return mapped === null ? short : ipv6Bytes(short).slice(-4).join('.');
 }
 
-/** Returns the bytes of an IPv6 address that is written in hexadecimal groups alone. */
+/** Returns the bytes of an IPv6 address that consists only of hexadecimal groups. */
 function ipv6Bytes(address: string): number[] {
   const [front = '', back = ''] = address.split('::');
   const groups = (part: string) => part.split(':').filter((group) => group !== '');

@@ -4,7 +4,9 @@ import type { PublicKeyInfo } from 'pkijs';
 import { textOf } from '../errors/e2d-error.ts';
 import { type PkiCode, pkiFailure } from './failure.ts';
 
-/** The keys that e2d makes. It signs with, and for, longer ones of both kinds too. */
+/**
+ * The key types that e2d generates. It can also sign with and certify longer keys of both kinds.
+ */
 export const keyAlgorithms = ['ecdsa-p256', 'rsa-2048'] as const;
 export type KeyAlgorithm = (typeof keyAlgorithms)[number];
 
@@ -21,15 +23,15 @@ export async function generateKey(algorithm: KeyAlgorithm): Promise<KeyObject> {
 }
 
 /**
- * Writes a private key in the form that etcd, openssl and the first e2d read: PKCS#1 for RSA keys,
- * SEC1 for others.
+ * Exports a private key in the format that etcd, openssl and the original e2d read: PKCS#1 for RSA
+ * keys, and SEC1 for others.
  */
 export function privateKeyPem(key: KeyObject): string {
   const type = key.asymmetricKeyType === 'rsa' ? 'pkcs1' : 'sec1';
   return key.export({ type, format: 'pem' }).toString();
 }
 
-/** Reads a private key. Throws an error of `code`, which names no part of the key. */
+/** Reads a private key. Throws an error with `code` that reveals no part of the key. */
 export function readPrivateKey(pem: string, code: PkiCode): KeyObject {
   try {
     return createPrivateKey(pem);
@@ -38,7 +40,7 @@ export function readPrivateKey(pem: string, code: PkiCode): KeyObject {
   }
 }
 
-/** Reads a public key. Throws an error of `code`. */
+/** Reads a public key. Throws an error with `code`. */
 export function readPublicKey(info: PublicKeyInfo, code: PkiCode): KeyObject {
   try {
     const key = Buffer.from(info.toSchema().toBER());
@@ -48,10 +50,7 @@ export function readPublicKey(info: PublicKeyInfo, code: PkiCode): KeyObject {
   }
 }
 
-/**
- * Tells why a key cannot be used, as the end of a sentence: it is too weak, or of a wrong kind.
- * Null for a usable key.
- */
+/** Returns a clause that says why a key is unusable (too weak, or the wrong type), or null. */
 export function keyFlaw(key: KeyObject): string | null {
   const { asymmetricKeyType: type, asymmetricKeyDetails: details } = key;
   if (type === 'rsa') {
@@ -63,7 +62,7 @@ export function keyFlaw(key: KeyObject): string | null {
   return curves.includes(curve) ? null : `an ECDSA key on the curve ${curve}, which TLS lacks`;
 }
 
-/** The algorithm of new keys that stand in for this one. */
+/** Returns the algorithm for a new key that replaces this one. */
 export function algorithmOf(key: KeyObject): KeyAlgorithm {
   return key.asymmetricKeyType === 'rsa' ? 'rsa-2048' : 'ecdsa-p256';
 }

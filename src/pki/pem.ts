@@ -6,14 +6,14 @@ export interface PemBlock {
 }
 
 /**
- * The most certificates that are read of one file: each takes a millisecond, and a chain is looked
- * for among all of them. It is far more than authorities while they are changed, or a chain.
+ * The maximum number of certificates per file. Each takes a millisecond to parse, and chain
+ * building considers all of them. It is far more than a CA rotation or a chain needs.
  */
 export const mostCertificates = 64;
 
 const block = /-----BEGIN ([A-Z0-9 ]{1,40})-----([^-]*)-----END \1-----/g;
 
-/** The blocks of a PEM text, with whatever stands between them passed over. */
+/** Returns the blocks of a PEM text, ignoring anything between them. */
 export function pemBlocks(text: string): readonly PemBlock[] {
   return [...text.matchAll(block)].map(([, label = '', base64 = '']) => ({
     label,

@@ -11,19 +11,19 @@ export const usageOids = {
   clientAuth: '1.3.6.1.5.5.7.3.2',
 } as const;
 
-/** The extended key usages of each profile. Members are servers and clients of one another. */
+/** The extended key usages of each profile. Peers are both servers and clients of each other. */
 export const usagesOf: Readonly<Record<Profile, readonly string[]>> = {
   server: [usageOids.serverAuth],
   peer: [usageOids.serverAuth, usageOids.clientAuth],
   client: [usageOids.clientAuth],
 };
 
-/** The common names that the first e2d gave. */
+/** The common names that the original e2d used. */
 export const defaultCommonNames: Readonly<Record<Profile, string>> = {
   server: 'etcd server',
   peer: 'etcd peer',
   client: 'etcd client',
 };
 
-/** The organizations that give the holder of a certificate a role when e2d is asked remotely. */
+/** The organizations that grant a certificate's holder a role in the remote admin API. */
 export const roleOrganizations = { viewer: 'e2d:viewers', operator: 'e2d:operators' } as const;

@@ -3,9 +3,9 @@ import { isIPv6 } from 'node:net';
 import { E2dError } from '../errors/e2d-error.ts';
 import { mostCertificates } from './pem.ts';
 
-/** The content of a certificate. Reading it proves none of it. */
+/** The parsed, unverified content of a certificate. */
 export interface Certificate {
-  /** Null where its subject has none. */
+  /** Null if the subject has none. */
   readonly commonName: string | null;
   readonly organizations: readonly string[];
   /** The whole name, e.g. `C=US, O=Acme, CN=etcd server`. */
@@ -18,26 +18,30 @@ export interface Certificate {
   readonly notBefore: Date;
   readonly notAfter: Date;
   readonly key: KeyFacts;
-  /** SHA-256 over its DER: upper case, hexadecimal, a colon between bytes. */
+  /** The SHA-256 of the DER, in upper-case hexadecimal with colons between bytes. */
   readonly fingerprint: string;
   readonly x509: X509Certificate;
 }
 
-/** The names that TLS looks at: those of the subject's alternative names, never its CN. */
+/** The names that TLS verifies: the subject alternative names, never the CN. */
 export interface SubjectNames {
   readonly dns: readonly string[];
   /** IPv6 in its short form, lower case. */
   readonly ips: readonly string[];
 }
 
-/** The permitted uses of a certificate. One without any extended usage serves both ends of TLS. */
+/**
+ * A certificate's permitted uses. Without an extended key usage, it can be both server and client.
+ */
 export interface Usages {
   readonly ca: boolean;
   readonly server: boolean;
   readonly client: boolean;
 }
 
-/** `algorithm` as node names it: `rsa`, `ec`, `ed25519`; `curve` of `ec`, `bits` of `rsa`. */
+/**
+ * `algorithm` is Node's name: `rsa`, `ec` or `ed25519`. `curve` is for `ec`, and `bits` for `rsa`.
+ */
 export interface KeyFacts {
   readonly algorithm: string;
   readonly bits: number | null;
@@ -53,10 +57,9 @@ const usageIds = {
 const certificateBlock = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /**
- * The certificates of a PEM file in their order: a chain begins with its leaf. What else stands in
- * the file is passed over; an empty list means that there is none.
- *
- * @throws E2dError `E2D_BAD_CERTIFICATE` when one of them cannot be read, or there are too many.
+ * Returns the certificates in a PEM file in order, so a chain starts with its leaf. Other content
+ * is ignored, and the list may be empty.
+ * @throws E2dError `E2D_BAD_CERTIFICATE` if one is unreadable, or there are too many.
  */
 export function readCertificates(pem: string | Buffer): readonly Certificate[] {
   const blocks = pem.toString().match(certificateBlock) ?? [];
@@ -118,18 +121,18 @@ function dateOf(text: string): Date {
   return date;
 }
 
-/** node gives a lone value as text, and several of one kind as a list. */
+/** Node returns a single value as a string, and repeated values as a list. */
 function textsOf(value: unknown): readonly string[] {
   const all: readonly unknown[] = Array.isArray(value) ? value : [value];
   return all.filter((one) => typeof one === 'string');
 }
 
-/** node writes one part of a name to a line; undefined where the name is empty. */
+/** Node puts each part of a name on its own line, and returns undefined for an empty name. */
 function oneLine(name: string | undefined): string {
   return (name ?? '').split('\n').join(', ');
 }
 
-/** A value with a comma or a quote in it stands in quotes, as a JSON text. */
+/** A value that contains a comma or a quote is written as a JSON string. */
 const alternativeName = /(DNS|IP Address):("(?:[^"\\]|\\.)*"|[^",]*)/y;
 const otherName = /(?:"(?:[^"\\]|\\.)*"|[^",])*/y;
 

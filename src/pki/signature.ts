@@ -18,7 +18,7 @@ const signatureAlgorithms: readonly SignatureAlgorithm[] = [
   { oid: '1.2.840.113549.1.1.13', digest: 'sha512', keyType: 'rsa' },
 ];
 
-/** The algorithm with which a key signs: a digest as strong as its curve. */
+/** Returns the signature algorithm for a key, with a digest as strong as its curve. */
 export function signatureAlgorithm(key: KeyObject): AlgorithmIdentifier {
   const keyType = key.asymmetricKeyType;
   const digest = digestFor(key);

@@ -7,7 +7,7 @@ import { pkiFailure } from './failure.ts';
 import { keyFlaw, readPrivateKey } from './keys.ts';
 import { mostCertificates, pemBlocks } from './pem.ts';
 
-/** An authority's key with the certificate that belongs to it. */
+/** A CA key and its certificate. */
 export interface Signer extends Validity {
   readonly key: KeyObject;
   readonly x509: X509Certificate;
@@ -17,7 +17,7 @@ export interface Signer extends Validity {
 
 /**
  * The requested content of a certificate. The signer adds the serial number and the issuer, and
- * lets it end no later than itself.
+ * caps the expiry at its own.
  */
 export interface LeafContent {
   readonly subject: RelativeDistinguishedNames;
@@ -30,14 +30,11 @@ export interface LeafContent {
 export interface SignedCertificate {
   readonly certificate: string;
   readonly notAfter: Date;
-  /** True when it ends before the requested lifetime, because the authority does. */
+  /** True if the lifetime was shortened because the CA expires earlier. */
   readonly isCutShort: boolean;
 }
 
-/**
- * Opens the key and the certificate of an authority. Throws `E2D_PKI_AUTHORITY`, as `openAuthority`
- * does.
- */
+/** Loads a CA's key and certificate. Throws `E2D_PKI_AUTHORITY`, like `openAuthority`. */
 export function openSigner(certificates: string, keyPem: string): Signer {
   const key = readPrivateKey(keyPem, 'E2D_PKI_AUTHORITY');
   const flaw = keyFlaw(key);
@@ -59,7 +56,7 @@ export function openSigner(certificates: string, keyPem: string): Signer {
   };
 }
 
-/** Signs a certificate. Throws `E2D_PKI_AUTHORITY` when the authority is not valid now. */
+/** Signs a certificate. Throws `E2D_PKI_AUTHORITY` if the CA is not currently valid. */
 export function signLeaf(signer: Signer, content: LeafContent): SignedCertificate {
   const { now, lifetimeMs, subject, publicKey, extensions } = content;
   refuseOutside(signer, now);

@@ -6,7 +6,7 @@ import { EtcdFault } from '../etcd/client/etcd-fault.ts';
 
 const callTimeoutMs = 2_000;
 const lookEveryMs = 250;
-/** etcd looks every four seconds whether its cluster, and then its data, has another version. */
+/** etcd checks the cluster version, and then the storage version, every four seconds. */
 const longestMs = 45_000;
 
 interface Waiting {
@@ -15,10 +15,10 @@ interface Waiting {
 }
 
 /**
- * Has etcd take its data to an earlier minor version such as `3.5`, and resolves once the data of
- * this member is there to stay: with a member of that version (`isBegun`), or while etcd itself is
- * on that way. Otherwise it would go up again at any moment. Others may have asked before: one
- * order counts for all. Rejects with what etcd has against it.
+ * Makes etcd downgrade its storage to an earlier minor version such as `3.5`. Resolves once this
+ * member's storage is downgraded and will stay so: either a member already runs that version
+ * (`isBegun`), or etcd's downgrade is still in progress. Otherwise etcd could upgrade it again at
+ * any time. A request from another node counts too. Rejects with etcd's error.
  */
 export async function lowerStorage(
   own: EtcdEndpoint,
@@ -29,7 +29,7 @@ export async function lowerStorage(
   const untilMs = clock.nowMs() + longestMs;
   for (;;) {
     await askForDowngrade('Enable', own, minor, bounds);
-    // An older etcd, which does not tell the version of its data, has that of the cluster.
+    // An older etcd does not report its storage version, which is then the cluster version.
     const { cluster, storage = cluster } = await own.versions(bounds);
     const isThere = minorOf(cluster) === minor && minorOf(storage) === minor;
     if (isThere && (isBegun || (await isUnderWay(own, cluster, bounds)))) return;
@@ -40,7 +40,9 @@ export async function lowerStorage(
   }
 }
 
-/** Asks for the way to an earlier minor version, or whether there is one, unless it is taken. */
+/**
+ * Validates or enables a downgrade to a minor version, unless it is already in progress or done.
+ */
 export async function askForDowngrade(
   action: 'Validate' | 'Enable',
   etcd: EtcdEndpoint,
@@ -52,7 +54,7 @@ export async function askForDowngrade(
   await unless('already-exists', etcd.downgrade({ action, version: minor }, bounds));
 }
 
-/** Only to the question for the next way down does etcd say that it is on one already. */
+/** etcd reveals a running downgrade only in its response to validating the next lower version. */
 async function isUnderWay(
   etcd: EtcdEndpoint,
   cluster: string,
@@ -70,12 +72,14 @@ async function isUnderWay(
 }
 
 /**
- * Ends etcd's way to an earlier version, wherever it is: all members run that version, or another
- * one is ordered. Meanwhile etcd lets nobody join. A cluster with an older member stays as it is.
+ * Cancels etcd's downgrade at any stage, once all members run the target version or another one is
+ * requested. etcd rejects new members during a downgrade. A cluster that has an older member keeps
+ * its version.
  */
 export function endDowngrade(etcd: EtcdEndpoint, bounds: CallOptions): Promise<void> {
   const end = () => etcd.downgrade({ action: 'Cancel' }, bounds);
-  // etcd 3.5 does so and never answers: the next time it says that there is nothing to end.
+  // etcd 3.5 cancels but never responds. A second call then reports that there is nothing to
+  // cancel.
   const ended = end().catch((problem) => {
     if (problem instanceof EtcdFault && problem.code === 'deadline') return end();
     throw problem;
@@ -84,8 +88,8 @@ export function endDowngrade(etcd: EtcdEndpoint, bounds: CallOptions): Promise<v
 }
 
 /**
- * Ends the way to an earlier version that a snapshot was taken on: etcd goes on with it after a
- * restore, and nobody has ordered it. One before 3.6 has no such way.
+ * Cancels a downgrade that was in progress when the snapshot was taken. etcd would resume it after
+ * a restore, although it is no longer requested. This applies only to etcd 3.6 and later.
  */
 export async function endRestoredDowngrade(etcd: EtcdEndpoint, bounds: CallOptions): Promise<void> {
   const { storage } = await etcd.versions(bounds);

@@ -20,34 +20,34 @@ import { compareMembers } from '../member/compare-members.ts';
 import { askForDowngrade } from './downgrade.ts';
 import { versionRefused } from './version-refused.ts';
 
-/** The way of a running cluster to another version of etcd. */
+/** The path of a running cluster to another etcd version. */
 export interface VersionPlan {
   /** The lowest version that a member runs. */
   readonly from: string;
   readonly to: string;
-  /** The versions to pass through, in this order; empty for none. */
+  /** The intermediate versions, in order. */
   readonly via: readonly string[];
-  /** False where each node has to find this version by itself. */
+  /** False if each node has to locate this version itself. */
   readonly isKnown: boolean;
 }
 
-/** Two versions between which etcd has no way, and why. */
+/** Two versions between which etcd has no upgrade or downgrade path, and why. */
 export interface NoWay extends Pick<VersionPlan, 'from' | 'to'> {
-  /** A sentence without its end. */
+  /** A sentence without its final period. */
   readonly why: string;
 }
 
 interface Asked {
   readonly etcd: EtcdEndpoint;
   readonly endpoints: EndpointPool;
-  /** Versions that this machine has already are preferred on the way. */
+  /** Intermediate versions that are already in this cache are preferred. */
   readonly cacheDir: string;
   readonly bounds: CallOptions & { readonly signal: AbortSignal };
 }
 
 /**
- * Finds the way to the version that is asked for: `3.6.14`, or `3.6` for its newest patch level.
- * Throws `E2D_UPGRADE_REFUSED` where the cluster does not get it.
+ * Plans the path to a version such as `3.6.14`, or `3.6` for its newest patch release. Throws
+ * `E2D_UPGRADE_REFUSED` if the change is refused.
  */
 export async function planVersion(asked: string, parts: Asked): Promise<VersionPlan | NoWay> {
   const { etcd, endpoints, cacheDir, bounds } = parts;
@@ -70,7 +70,7 @@ export async function planVersion(asked: string, parts: Asked): Promise<VersionP
   return { from, to, via: versions.slice(0, -1), isKnown };
 }
 
-/** Returns the change of the settings of every member by which a cluster sets out on that way. */
+/** Returns the change to the cluster-wide settings that starts this version change. */
 export function changeToVersion({
   to,
   via,
@@ -82,7 +82,9 @@ export function changeToVersion({
   });
 }
 
-/** An etcd that starts compares its data: one member that differs keeps the others from serving. */
+/**
+ * etcd compares data at startup, so one member with different data keeps the others from serving.
+ */
 async function refuseDifferingData({ etcd, endpoints }: Asked): Promise<void> {
   const verdict = judgeData((await compareMembers(endpoints, [etcd.url])).members);
   if (verdict.kind === 'differing') {
@@ -93,7 +95,7 @@ async function refuseDifferingData({ etcd, endpoints }: Asked): Promise<void> {
   if (verdict.kind === 'disputed') throw versionRefused('the members have different data');
 }
 
-/** Has etcd itself say whether its data can be taken an earlier minor version down. */
+/** Asks etcd whether its storage can be downgraded by one minor version. */
 async function askForWayDown(from: string, to: string, { etcd, bounds }: Asked): Promise<void> {
   if (!hasDowngrade(from, to)) return;
   await askForDowngrade('Validate', etcd, minorOf(to), bounds).catch((problem) => {
@@ -108,7 +110,7 @@ interface Steps {
   readonly here: readonly EtcdVersion[];
 }
 
-/** Returns the versions to pass through, the wanted one last; or why etcd has no such way. */
+/** Returns the versions to step through, ending with the target, or why there is no such path. */
 function versionsOnTheWay({ from, to, running, here }: Steps): VersionWay {
   const [near, far] = [wayBetween(from, to, newestAmong(here)), wayBetween(from, to, newestOf)];
   const way = 'refusal' in near ? far : near;
@@ -122,7 +124,10 @@ function versionsOnTheWay({ from, to, running, here }: Steps): VersionWay {
   return way;
 }
 
-/** Prefers, on the way, what this machine has already: that can be had. */
+/**
+ * Prefers intermediate versions that this machine already has, because those are known to be
+ * available.
+ */
 function newestAmong(here: readonly EtcdVersion[]): (minor: string) => string | null {
   return (minor) => {
     const fitting = here.filter((version) => matchesPin(version, parseVersionPin(minor)));
@@ -130,7 +135,9 @@ function newestAmong(here: readonly EtcdVersion[]): (minor: string) => string | 
   };
 }
 
-/** Returns the newest patch level that is known of `3.6`, and `3.6.14` as it is. */
+/**
+ * Resolves `3.6` to its newest known patch release. A full version such as `3.6.14` is unchanged.
+ */
 export function newestOf(asked: string): string | null {
   const pin = parseVersionPin(asked);
   if (pin.patch !== null) return pin.text;

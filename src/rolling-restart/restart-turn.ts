@@ -9,14 +9,12 @@ import { attemptLock, type MembershipDeps, stepTimeoutMs } from '../etcd/members
 import { type MembershipLock, releaseLock } from '../etcd/membership/membership-lock.ts';
 
 /**
- * The lifetime of the lock for a restart: as long as an etcd takes to end and to serve again. A
- * node that is slower loses the lock, and harms nobody: while its etcd is away every other node is
- * refused its turn.
+ * The lifetime of the restart lock: enough for etcd to stop and serve again. A slower node loses
+ * the lock, which is harmless, because no other node may restart while its etcd is down.
  */
 export const turnTtlSeconds = 45;
 /**
- * The time within which a restart must begin. etcd has then ended, within its grace, long before
- * the lock may pass on.
+ * A restart must begin within this time, so that etcd has stopped long before the lock can expire.
  */
 const beginWithinMs = 15_000;
 
@@ -26,14 +24,14 @@ export const noTurns: Refusal = {
 };
 
 export interface TurnDeps extends MembershipDeps {
-  /** Asks the members whether this node could talk to them after its restart. */
+  /** Checks with the members whether this node could talk to them after its restart. */
   readonly examineTrust: (members: readonly Member[], signal: AbortSignal) => Promise<TrustReport>;
 }
 
 /**
- * Asks for the one turn in a cluster to restart an etcd that is well (S14): takes the lock on
- * membership, observes the cluster afresh, and asks the rules. A turn that is granted keeps the
- * lock until `yieldTurn`, or until its lease ends. Never rejects.
+ * Requests the cluster's restart lock for a healthy etcd (S14). It takes the membership lock,
+ * observes the cluster again, and applies the safety rules. If granted, the lock is held until
+ * `yieldTurn` or until its lease expires. Never rejects.
  */
 export async function takeTurn(deps: TurnDeps): Promise<TurnOutcome> {
   const untilMs = deps.clock.nowMs() + beginWithinMs;
@@ -54,7 +52,7 @@ export async function takeTurn(deps: TurnDeps): Promise<TurnOutcome> {
   }
 }
 
-/** Ends the lease that the lock hangs on. Rejects with an `EtcdFault`; it then ends by itself. */
+/** Revokes the lock's lease. If this rejects with an `EtcdFault`, the lease expires on its own. */
 export async function yieldTurn(
   own: EtcdEndpoint,
   leaseId: string,
@@ -73,7 +71,7 @@ async function whyNot(
 ): Promise<Exclude<TurnOutcome, { readonly kind: 'granted' }> | null> {
   try {
     const { evidence, found } = await observe({ deps, lock, bounds }, { asksRaft: false });
-    // One that gives space back tells its status, but reads nothing.
+    // A member that is being defragmented reports its status, but serves no reads.
     await Promise.all([...found.values()].map((one) => one.serializableRead(bounds)));
     const trust = await deps.examineTrust(evidence.members, bounds.signal);
     const refusal = refuseRestart(evidence, trust);

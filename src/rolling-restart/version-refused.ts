@@ -1,6 +1,6 @@
 import { E2dError } from '../errors/e2d-error.ts';
 
-/** Returns the error for a version of etcd that the cluster does not get. */
+/** Creates the error for a refused etcd version change. */
 export function versionRefused(why: string): E2dError {
   return new E2dError(`The version of etcd stays as it is: ${why}.`, {
     code: 'E2D_UPGRADE_REFUSED',

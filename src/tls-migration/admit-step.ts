@@ -6,9 +6,7 @@ import { readListing } from './listing-file.ts';
 import { refuseStrangers } from './refuse-strangers.ts';
 
 /**
- * Refuses a step from plain HTTP to TLS, or back, that would cut this node's member off: before
- * anything starts.
- *
+ * Before anything starts, refuses a migration step to or from TLS that would cut off this member.
  * @throws E2dError `E2D_TLS_MIGRATION`
  */
 export async function admitStep(config: NodeConfig): Promise<void> {

@@ -6,7 +6,7 @@ import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
 
 const listingSchema = z.object({
-  /** The peer URLs at which the other members look for this one. */
+  /** This member's peer URLs in the member list. */
   ownPeerUrls: z.array(z.string()),
   others: z.array(
     z.object({
@@ -18,8 +18,8 @@ const listingSchema = z.object({
 });
 
 /**
- * Reads the progress of the migration; null when there is none, or it cannot be read: such a node
- * must be prepared anew.
+ * Reads the migration's progress. Returns null if the file is missing or unreadable, and the node
+ * must then be prepared again.
  */
 export async function readListing(stateDir: string): Promise<TlsListing | null> {
   try {

@@ -3,8 +3,8 @@ import type { NodeConfig } from '../config/node-config.ts';
 import { flagValue } from '../etcd/process/adopt.ts';
 
 /**
- * Returns a sentence when an adopted etcd does not listen, or dial, as it would if it were started
- * now; else null.
+ * Returns a message if an adopted etcd's peer TLS flags differ from the current configuration, or
+ * null.
  */
 export function outdatedFlags(
   { pid, args }: { readonly pid: number; readonly args: readonly string[] },

@@ -3,8 +3,8 @@ import { E2dError } from '../errors/e2d-error.ts';
 import { compareVersions, type EtcdVersion } from '../etcd/binaries/etcd-version.ts';
 
 /**
- * Refuses etcd 3.4 during the migration: in some starts, it mixes up clients over TLS and in plain
- * on one port.
+ * Refuses etcd 3.4 during the migration, because after some starts it confuses TLS and plaintext
+ * clients on the same port.
  */
 export function refuseOldEtcd(
   { version }: { readonly version: EtcdVersion },

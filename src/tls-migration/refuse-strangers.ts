@@ -12,10 +12,9 @@ import { readCertificates } from '../pki/read-certificates.ts';
 const timeoutMs = 2_000;
 
 /**
- * Refuses to listen over TLS to members that this node does not understand: each node reports its
- * certificates and authorities to the cluster. Where nobody can be asked, the step may be taken, as
- * it can be taken back.
- *
+ * Refuses to switch to TLS if this node and another member would reject each other's certificates.
+ * Each node reports its certificates and CAs to the cluster. If no member responds, the step is
+ * allowed, because it can be undone.
  * @throws E2dError `E2D_TLS_MIGRATION`
  */
 export async function refuseStrangers(
@@ -57,7 +56,7 @@ interface OwnFiles {
 
 function acceptEachOther({ certificate, authorities }: OwnFiles, other: RotationReport): boolean {
   const theirs = other.certificates.find(({ role }) => role === 'peer')?.certificate ?? '';
-  // Unreadable: unknown, and no reason to refuse anything.
+  // An unreadable certificate is unknown, which is no reason to refuse.
   if (theirs === '') return true;
   const trusted = other.trusted.flatMap((file) => file.authorities);
   const issuers = readCertificates(authorities).filter(({ x509 }) =>

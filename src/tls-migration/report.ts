@@ -5,14 +5,14 @@ import { isListedOtherwise } from '../../machines/tls-migration/listing.ts';
 import { progressOf, progressSentence } from '../../machines/tls-migration/progress.ts';
 
 /**
- * Returns the progress of the cluster's migration to TLS, by the member list; null before its
- * beginning and after its end.
+ * Returns the progress of the TLS migration according to the member list, or null if none is
+ * running.
  */
 export function tlsProgress({ observation }: Pick<NodeContext, 'observation'>): string | null {
   return progressSentence((observation?.members ?? []).map(progressOf));
 }
 
-/** Returns what keeps this node from its next step of the migration; null when nothing does. */
+/** Returns what blocks this node's next migration step, or null. */
 export function tlsObstacle(context: NodeContext): string | null {
   const own = ownMember(context);
   const isWaiting = own !== undefined && isListedOtherwise(own, ownPeerUrls(context));
