@@ -2,15 +2,15 @@ import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { unlessRefused } from '../etcd/client/etcd-fault.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 
-/** What our own etcd can be asked about itself: each holds only where the one before does. */
+/** Conditions of the local etcd. Each one implies the one before. */
 export type Standing = 'answers' | 'has quorum' | 'leads';
 
 const bounds = { timeoutMs: 1_000 };
 
 /**
- * Asks our own etcd anew: what was seen before this machine stood still may hold no more (S24). It
- * is asked who leads only behind a read through quorum, for an etcd that stood still itself goes on
- * believing that it leads.
+ * Checks with a fresh call to the local etcd, because an observation from before this machine
+ * stalled may be stale (S24). A linearizable read comes first, because an etcd that was stalled
+ * still believes that it is the leader.
  */
 export async function standsNow(own: EtcdEndpoint, standing: Standing): Promise<boolean> {
   try {

@@ -11,19 +11,18 @@ import type {
 import type { Announcement } from '../../machines/node/announcement.ts';
 import { namePattern } from '../errors/shown.ts';
 
-/** memberlist's bound on a node's metadata. */
+/** memberlist's size limit for a node's metadata. */
 export const metadataLimitBytes = 512;
 
 /**
- * The first element of our metadata: tells it from that of other tools, and from later versions.
+ * The first element of our metadata. It distinguishes it from other tools' and from later formats.
  */
 const format = 'e2d1';
 
 const statuses = ['surveying', 'planning', 'restoring', 'starting', 'running', 'stopping'] as const;
 const claims = ['none', 'readable', 'unreadable', 'lost', 'unknown'] as const;
 /**
- * The yes-or-no fields of an announcement, one bit each. A bit that a later version adds is
- * ignored.
+ * The boolean fields of an announcement, one bit each. Bits that a later version adds are ignored.
  */
 const signs = [
   'snapshotsFail',
@@ -48,10 +47,7 @@ const signs = [
 ] as const;
 const stages = ['acknowledged', 'committed', 'launched'] as const;
 
-/**
- * A text without control characters, since it is shown to people, written into logs and given to
- * etcd.
- */
+/** Text without control characters, because it is displayed, logged and passed to etcd. */
 const text = z.string().regex(namePattern);
 const indexOf = (names: readonly string[]) =>
   z
@@ -59,17 +55,15 @@ const indexOf = (names: readonly string[]) =>
     .min(0)
     .max(names.length - 1);
 
-/**
- * The number 0, to keep metadata short: it stands for a value that the rest of it already gives.
- */
+/** To keep the metadata short, 0 stands for a value that can be derived from other fields. */
 const told = z.literal(0);
 const textOrTold = z.union([text, told]);
 
 /**
- * Id, SHA-256 in base64url, revision, the lineage it is to replace (0: the node's own), whether an
- * operator asked for it, what is left behind, how many times revisions are raised, and for a copy
- * the version of etcd that it is for and the revision that it is of. What a later version appends
- * is ignored.
+ * The fields are: id, SHA-256 in base64url, revision, the lineage to replace (0: the node's own),
+ * whether an operator requested it, what is discarded, the number of revision bumps, and for a
+ * copy, its target etcd version and its source revision. Fields that a later version appends are
+ * ignored.
  */
 const snapshotSchema = z
   .tuple([
@@ -103,7 +97,7 @@ const salvageSchema = z.tuple([
   z.literal([0, 1]),
 ]);
 
-/** Marks of eight characters, one after the other. */
+/** Concatenated fingerprints of eight characters each. */
 const marks = z
   .string()
   .regex(/^([0-9a-f]{8}){0,16}$/)
@@ -132,7 +126,7 @@ const announcementSchema = z
     z.union([logSchema, told]).optional(),
     z.int().nonnegative().nullish(),
     z.int().nonnegative().nullish(),
-    // For people alone: one that is too long is no reason not to know the node.
+    // This is only for display, so an overlong value must not invalidate the announcement.
     text.optional().catch(undefined),
     marks,
     text.optional().catch(undefined),
@@ -160,13 +154,16 @@ const announcementSchema = z
   .rest(z.unknown());
 
 /**
- * Encodes a node's announcement as gossip metadata: JSON, by position. What does not fit is
- * shortened, in this order: the fallback message, the free disk space, the list of silent members,
- * the zone, the machine, which then counts as unknown (S2), the older lineages, the member that
- * lost its data, the URL of the store, the marks of the members, the snapshot that the node found
- * sound with the end of its log, the mark of its settings, and the lineage's parent. Then the name
- * and the client URL are abridged, which earlier versions cannot read. Null when it is still too
- * long, which very long names can cause: that is an error of the configuration.
+ * Encodes a node's announcement as gossip metadata, in a positional JSON array. If it does not fit,
+ * fields are shortened or dropped in this order:
+ * - the fallback message, the free disk space, the list of unreachable members, the zone
+ * - the machine, which then counts as unknown (S2)
+ * - the older lineages, the member that lost its data, the backup store URL
+ * - the member fingerprints, the snapshot that the node verified and the end of its log
+ * - the settings fingerprint, the parent lineage
+ *
+ * Then the name and client URL are abbreviated, which earlier versions cannot read. Returns null if
+ * it is still too long. That is a configuration error, caused by very long names.
  */
 export function encodeAnnouncement(announcement: Announcement): Uint8Array | null {
   const { fallback, ...withoutFallback } = announcement;
@@ -217,15 +214,15 @@ function withMessage(announcement: Announcement, message: string): Uint8Array | 
   return null;
 }
 
-/** Returns the fields as metadata; null when they are too long for it. */
+/** Returns the fields as metadata, or null if they are too long. */
 function fitting(fields: readonly unknown[]): Uint8Array | null {
   const bytes = new TextEncoder().encode(JSON.stringify(fields));
   return bytes.length <= metadataLimitBytes ? bytes : null;
 }
 
 /**
- * Returns the fields without what the peer URL tells as well: of a name that its host begins with
- * only the length, and of a client URL at the same host only the port.
+ * Abbreviates fields that can be derived from the peer URL. A name that is a prefix of its host
+ * becomes a length, and a client URL on the same host becomes a port.
  */
 function abridged(announcement: Announcement): readonly unknown[] {
   const { name, peerUrl, clientUrl } = announcement;
@@ -265,7 +262,7 @@ function fieldsOf(a: Announcement, unreachableKept: number): unknown[] {
   ];
 }
 
-/** Returns the optional fields. An absent one is left empty where another one follows. */
+/** Returns the optional fields. An absent one gets an empty value if another one follows it. */
 function appendedFields(announcement: Announcement): readonly unknown[] {
   const { parentLineage, fit, log, storeUrl, kin, salvage, ...seen } = announcement;
   const end = log && [log.term, log.index, log.isOlder ? 1 : 0];
@@ -316,10 +313,7 @@ function snapshotFields(
   return isOrdered ? [...snapshot, 1] : snapshot;
 }
 
-/**
- * Decodes an announcement; null for metadata of anything but an e2d that speaks this format. Never
- * throws.
- */
+/** Decodes an announcement. Null for metadata in any other format. Never throws. */
 export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
   if (bytes.length > metadataLimitBytes) return null;
   const fields = parseJson(bytes);

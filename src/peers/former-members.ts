@@ -4,20 +4,20 @@ import { startLooking } from '../clock/keep-looking.ts';
 import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
-/** Often enough that they hear of our cluster before theirs counts as one that stayed (S15). */
+/** Often enough that they learn of our cluster before theirs counts as one that stayed (S15). */
 const lookEveryMs = 3_000;
 const answersWithinMs = 1_000;
 
 /**
- * Looks for the members of the cluster that ours was restored from. Only where an etcd answers as
- * one of them are they to be met by gossip: their addresses may be those of others by now.
+ * Looks for the members of the cluster that this one was restored from. Gossip contacts an address
+ * only if its etcd answers with the former member's id, because addresses may have been reused.
  */
 export class FormerMembers {
   readonly #resources: Pick<NodeResources, 'clock' | 'config' | 'endpoints'>;
   readonly #onChanged: () => void;
   #former: readonly FormerMember[] = [];
   #looking: { readonly stop: () => void } | null = null;
-  /** The hosts at which one of them answered last. */
+  /** The hosts at which a former member answered in the last poll. */
   hosts: readonly string[] = [];
 
   constructor(

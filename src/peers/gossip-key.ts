@@ -5,13 +5,13 @@ import { E2dError, textOf } from '../errors/e2d-error.ts';
 
 const idLabel = 'e2d gossip key\0';
 const keySizes: ReadonlySet<number> = new Set([16, 24, 32]);
-/** The most keys in a file: a message that cannot be decrypted is tried with each of them. */
+/** The most keys in a file, because every key is tried on a message that cannot be decrypted. */
 const mostKeys = 8;
 const longestFile = 64 * 1024;
 const readableByGroup = 0o040;
 const openToOthers = 0o027;
 
-/** A key that gossip is encrypted with. Its bytes show neither in JSON nor in a log. */
+/** A gossip encryption key. Its bytes never appear in JSON or in a log. */
 export class GossipKey {
   /** 16 hexadecimal digits that identify the key without revealing it. */
   readonly id: string;
@@ -28,8 +28,8 @@ export class GossipKey {
 }
 
 /**
- * Derives the gossip key from the CA's private key; snapshots are encrypted with the same key.
- * Rejects with `E2D_TLS_FILE` when the file cannot be read or holds no such key.
+ * Derives the gossip key from the CA's private key. Snapshots are encrypted with the same key.
+ * Rejects with `E2D_TLS_FILE` if the file cannot be read or has no such key.
  */
 export async function gossipKeyOfCa(caKeyFile: string): Promise<GossipKey> {
   try {
@@ -48,13 +48,13 @@ export async function gossipKeyOfCa(caKeyFile: string): Promise<GossipKey> {
 export interface GossipKeyFile {
   /** The keys, at least one. The first is used to send. */
   readonly keys: readonly GossipKey[];
-  /** Sentences about what is accepted but deserves a look. */
+  /** Warnings about problems that do not prevent using the file. */
   readonly warnings: readonly string[];
 }
 
 /**
- * Reads a gossip key file. Rejects with `E2D_GOSSIP_KEY` when it holds anything but keys, or is
- * open to others.
+ * Reads a gossip key file. Rejects with `E2D_GOSSIP_KEY` if it contains anything but keys, or if
+ * other users can access it.
  */
 export async function readGossipKeyFile(path: string): Promise<GossipKeyFile> {
   const { text, mode } = await readPrivate(path);
@@ -67,8 +67,8 @@ export async function readGossipKeyFile(path: string): Promise<GossipKeyFile> {
 }
 
 /**
- * Parses gossip keys: one a line, as base64 or hexadecimal text of 16, 24 or 32 bytes, with `#`
- * before comments. Throws `E2D_GOSSIP_KEY`.
+ * Parses gossip keys: one per line, each 16, 24 or 32 bytes in base64 or hex. `#` starts a comment.
+ * Throws `E2D_GOSSIP_KEY`.
  */
 export function parseGossipKeys(text: string, path: string): readonly GossipKey[] {
   const byId = new Map<string, GossipKey>();
@@ -93,8 +93,8 @@ export function parseGossipKeys(text: string, path: string): readonly GossipKey[
 }
 
 /**
- * Decodes a key; null when it is none. Hexadecimal text of 16 bytes could also be base64 of 24, but
- * base64 is never all hexadecimal digits by chance.
+ * Decodes a key, or returns null. The hex form of 16 bytes is also valid base64 of 24 bytes. Hex
+ * wins, because random base64 practically never has only hex digits.
  */
 function decodeKey(text: string): Buffer | null {
   const isHex = /^([0-9a-fA-F]{2})+$/.test(text) && keySizes.has(text.length / 2);

@@ -21,7 +21,7 @@ import {
   readGossipKeyFile,
 } from './gossip-key.ts';
 
-/** Looking is as cheap as reading a small file, and sees a link that was moved as well. */
+/** Polling costs only one small read, and also notices a changed symlink. */
 const lookEveryMs = 5_000;
 
 export interface GossipKeysReport {
@@ -29,7 +29,7 @@ export interface GossipKeysReport {
   readonly source: string | null;
   /** The ids of the keys, which do not reveal them; the first key is used to send. */
   readonly ids: readonly string[];
-  /** The reason why the present content of the file is not used; null when it is. */
+  /** Why the file's current content is not in use, or null if it is. */
   readonly problem: string | null;
 }
 
@@ -38,15 +38,17 @@ export interface GossipKeysDeps {
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
-/** The keys that gossip is encrypted with. Changes of a key file take effect without a gap. */
+/** The gossip encryption keys. Changes to the key file take effect without interruption. */
 export class GossipKeys {
-  /** The same object for life: whoever holds it always has the present keys. */
+  /** This object is never replaced, so its holders always have the current keys. */
   readonly keyring: Keyring;
-  /** What the key file holds, at once and whenever that changes. Looking puts nothing to use. */
+  /**
+   * Emits the key file's content immediately and on every change. It does not activate the keys.
+   */
   readonly readings$: Observable<GossipKeyReading>;
   readonly #path: string;
   readonly #log: GossipKeysDeps['log'];
-  /** The file as it was when it could last be used. */
+  /** The last valid content of the file. */
   #found: GossipKeyFile;
   #inUse: readonly string[];
   #problem: string | null = null;
@@ -66,9 +68,9 @@ export class GossipKeys {
   }
 
   /**
-   * Opens the configured keys; null when gossip is not encrypted, or there is none. A key file
-   * outranks the CA's key. Rejects with `E2D_GOSSIP_KEY` or `E2D_TLS_FILE` when a file cannot be
-   * used.
+   * Loads the configured keys. Null if gossip is not encrypted or not used. A key file takes
+   * precedence over the CA key. Rejects with `E2D_GOSSIP_KEY` or `E2D_TLS_FILE` if a file is
+   * unusable.
    */
   static async open(
     config: Pick<NodeConfig, 'gossipKeyFile' | 'caKeyFile'>,
@@ -88,14 +90,13 @@ export class GossipKeys {
     return { source: this.#path, ids: this.#inUse, problem: this.#problem };
   }
 
-  /** Sentences for the status. */
   warnings(): readonly string[] {
     const { warnings } = this.#found;
     if (this.#problem === null) return warnings;
     return [...warnings, `The gossip keys stay as they were: ${this.#problem}`];
   }
 
-  /** Has gossip go on with these keys, unless the file holds others by now: those come next. */
+  /** Activates these keys, unless the file has changed again. A later call then activates those. */
   use(ids: readonly string[]): void {
     const { keys } = this.#found;
     const before = this.#inUse;
@@ -111,12 +112,12 @@ export class GossipKeys {
     }
   }
 
-  /** Uses whatever the file holds, for as long as the node's chart does not see to it. */
+  /** Activates each change of the file directly, for periods when the chart does not do that. */
   follow(): Unsubscribable {
     return this.readings$.subscribe(({ inFile }) => this.use(inFile));
   }
 
-  /** Reads the key file again. One that cannot be used leaves everything as it was. */
+  /** Reads the key file again. An invalid file changes nothing. */
   async #look(): Promise<GossipKeyReading> {
     const found = await readGossipKeyFile(this.#path).catch(textOf);
     const problem = typeof found === 'string' ? found : null;

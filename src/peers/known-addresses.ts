@@ -6,7 +6,7 @@ import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
 import type { Log } from '../log/create-log.ts';
 
-/** More than any cluster has, with the dead ones that it still remembers. */
+/** More than any cluster has, even with the dead nodes that it still remembers. */
 const mostAddresses = 100;
 const addressesSchema = z.array(z.string().min(1)).max(mostAddresses);
 
@@ -16,9 +16,9 @@ export interface KnownAddressesParts {
 }
 
 /**
- * Reads the gossip addresses at which this node last met the others. `--bootstrap-addrs` names the
- * machines of the first day, which may have been replaced and renumbered since. Empty when no
- * addresses are known: the node then uses `--bootstrap-addrs` alone.
+ * Reads the gossip addresses at which this node last saw its peers. `--bootstrap-addrs` names the
+ * original machines, which may have been replaced or renumbered since. If the result is empty, the
+ * node uses only `--bootstrap-addrs`.
  */
 export async function readKnownAddresses({
   stateDir,

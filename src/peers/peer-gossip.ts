@@ -15,14 +15,14 @@ import type { Log } from '../log/create-log.ts';
 import { decodeAnnouncement, encodeAnnouncement } from './announcement-codec.ts';
 
 const leaveTimeoutMs = 1_500;
-/** The most gossip warnings in a status: anybody can send us messages that cannot be read. */
+/** The most gossip warnings in a status, because anyone can send unreadable messages. */
 const mostWarnings = 5;
 
 const untold =
   'The other nodes cannot be told what this one does: its name and addresses are too long.';
 const shorter = 'Use IP addresses or shorter host names.';
 
-/** Returns the configuration of a node's gossip, over real sockets and simulated ones. */
+/** Returns a node's gossip configuration, for both real and simulated sockets. */
 export function poolConfig(config: NodeConfig, name: string): GossipConfig {
   const { gossip, bootstrapAddresses, gossipLabel } = config;
   return {
@@ -31,15 +31,15 @@ export function poolConfig(config: NodeConfig, name: string): GossipConfig {
     advertise: { addr: gossip.advertise.host, port: gossip.advertise.port },
     bootstrap: bootstrapAddresses.map(({ host, port }) => hostPort(host, port)),
     ...(gossipLabel === null ? {} : { label: gossipLabel }),
-    // A dead node's name is free at once: a machine that was replaced may keep its name.
+    // A dead node's name is free immediately, so that a replacement machine can reuse it.
     settings: { deadNodeReclaimTimeMs: 1, givesNameUp, plaintext: plaintextAt(config) },
   };
 }
 
 /**
- * S22: a clone of a machine may have taken a member's name while that one's e2d was away. Once it
- * says that it may be a copy, the member gets the name back. An empty machine does not: the copy
- * may be all that is left of the data, and must go on to be heard (S2).
+ * S22: a cloned machine may have taken a member's name while that member's e2d was down. Once the
+ * clone announces that it may be a copy, the member gets the name back. An empty machine does not,
+ * because the copy may be the only data left and must stay visible (S2).
  */
 function givesNameUp(holder: Uint8Array, claimant: Uint8Array): boolean {
   const [copy, claim] = [holder, claimant].map(decodeAnnouncement);
@@ -48,8 +48,8 @@ function givesNameUp(holder: Uint8Array, claimant: Uint8Array): boolean {
 }
 
 /**
- * Returns the use of unencrypted gossip. Keys come with TLS, and during the migration nodes with
- * keys and nodes without must hear each other.
+ * Returns how to treat unencrypted gossip. Keys are introduced together with TLS, and during that
+ * migration nodes with and without keys must be able to communicate.
  */
 function plaintextAt({ tls }: NodeConfig): 'refused' | 'accepted' | 'sent' {
   switch (tls?.migration ?? null) {
@@ -64,36 +64,36 @@ function plaintextAt({ tls }: NodeConfig): 'refused' | 'accepted' | 'sent' {
 
 /** The state of the search for other nodes, by gossip addresses. */
 export interface GossipSearch {
-  /** The address at which the others find this node. */
+  /** This node's advertised address. */
   readonly own: string;
-  /** The addresses of `--bootstrap-addrs` at which no living peer is heard. */
+  /** The addresses of `--bootstrap-addrs` at which no live peer is known. */
   readonly silent: readonly string[];
-  /** True when `--bootstrap-addrs` is known to lead to this very node alone. */
+  /** True if `--bootstrap-addrs` is known to lead only to this node. */
   readonly seeksNobody: boolean;
 }
 
 interface PeerGossipOptions {
-  /** The addresses, as `host:port`, at which this node last met the others. */
+  /** The addresses (`host:port`) at which this node last saw its peers. */
   readonly known?: readonly string[];
   readonly log?: Pick<Log, 'error'> | null;
 }
 
-/** The gossip pool as this project sees it: other nodes, each with what it announces of itself. */
+/** e2d's view of the gossip pool: the other nodes, each with its announcement. */
 export class PeerGossip {
   readonly name: string;
   readonly #gossip: Gossip;
   readonly #known: readonly string[];
   readonly #log: PeerGossipOptions['log'];
-  /** Addresses at which nodes were met since the start. */
+  /** The addresses at which peers were seen since startup. */
   #met: readonly string[] = [];
-  /** Addresses by the member list, and by discovery. */
+  /** Addresses from the member list, and from discovery. */
   #listed: readonly string[] = [];
   #discovered: readonly string[] = [];
   #discovery: DiscoveryWatch | null = null;
   readonly #looks = new Subject<void>();
   /** Emits whenever a source of `--peer-discovery` has answered, or has failed to. */
   readonly looks$: Observable<void> = this.#looks.asObservable();
-  /** A sentence for the status while the others cannot be told how this node is. */
+  /** A status warning while this node's announcement is too long to send. */
   #untold: string | null = null;
   #hasLeft = false;
 
@@ -104,7 +104,6 @@ export class PeerGossip {
     this.#log = log;
   }
 
-  /** Starts gossip. */
   static async start(
     name: string,
     gossip: Gossip,
@@ -112,7 +111,7 @@ export class PeerGossip {
   ): Promise<PeerGossip> {
     gossip.seek(options.known ?? []);
     const peers = new PeerGossip(name, gossip, options);
-    // Ends with gossip.
+    // The subscription ends when gossip stops.
     peers.addresses$().subscribe((addresses) => {
       peers.#met = addresses;
       peers.#seekAll();
@@ -121,7 +120,7 @@ export class PeerGossip {
     return peers;
   }
 
-  /** Returns the other nodes now, without those whose announcement we cannot read. */
+  /** Returns the current peers, except those whose announcement cannot be decoded. */
   peers(): readonly Peer[] {
     return peersIn(this.#gossip.view());
   }
@@ -136,9 +135,9 @@ export class PeerGossip {
   }
 
   /**
-   * Emits the gossip addresses of the other nodes, dead ones included, whenever there is a new one
-   * among them. That nodes are missing is no news: both halves of a network that was cut forget one
-   * another, and need these addresses to become one again.
+   * Emits the gossip addresses of all peers, including dead ones, whenever a new one appears. It
+   * does not emit when peers disappear: the halves of a partitioned network forget each other, and
+   * need these addresses to merge again.
    */
   addresses$(): Observable<readonly string[]> {
     return this.#gossip.events$.pipe(
@@ -152,7 +151,7 @@ export class PeerGossip {
   }
 
   /**
-   * Also looks for the others at these addresses (`host:port`), in place of those of the last call.
+   * Also looks for peers at these addresses (`host:port`), replacing those of the previous call.
    */
   seek(addresses: readonly string[]): void {
     this.#listed = addresses;
@@ -163,7 +162,7 @@ export class PeerGossip {
     this.#gossip.seek([...this.#known, ...this.#met, ...this.#listed, ...this.#discovered]);
   }
 
-  /** Looks for the others also where they are discovered, until gossip ends. */
+  /** Also looks for peers at the addresses from discovery, until gossip stops. */
   discover(parts: Omit<DiscoveryParts, 'isComplete' | 'onFound'>, requiredSize: number): void {
     this.#discovery = followDiscovery({
       ...parts,
@@ -178,8 +177,8 @@ export class PeerGossip {
   }
 
   /**
-   * Announces the present state of this node to all others. What is too long for gossip is not
-   * told, and that is an error for people: the others go by what they heard last.
+   * Announces this node's current state. If it is too long for gossip, an error is logged and the
+   * peers keep the previous announcement.
    */
   announce(announcement: Announcement): void {
     if (this.#hasLeft) return;
@@ -196,8 +195,8 @@ export class PeerGossip {
   }
 
   /**
-   * Returns sentences for the status, about nodes with another key, a flood of messages, and what
-   * the others cannot be told.
+   * Returns status warnings, such as for a wrong key, a flood of messages or an overlong
+   * announcement.
    */
   warnings(): readonly string[] {
     const problems = this.#gossip.standingProblems().map(({ message }) => message);
@@ -208,12 +207,12 @@ export class PeerGossip {
     return [...own, ...(this.#discovery?.warnings() ?? []), ...told, ...others];
   }
 
-  /** Returns a sentence for each source of `--peer-discovery` that fails, or has yet to answer. */
+  /** Returns a message for each `--peer-discovery` source that fails or has not answered yet. */
   discoveryProblems(): readonly string[] {
     return this.#discovery?.unanswered() ?? [];
   }
 
-  /** Returns the addresses that explain why this node and the others do not find one another. */
+  /** Returns the addresses that help explain why this node and its peers do not find each other. */
   search(): GossipSearch {
     const { addr: host, port } = this.#gossip.view().self;
     return {
@@ -227,7 +226,7 @@ export class PeerGossip {
     this.#gossip.setLocalDelay(delayMs);
   }
 
-  /** Tells the others that this node leaves, within a time-out, and ends gossip. */
+  /** Announces that this node leaves, with a timeout, and stops gossip. */
   async leave(): Promise<void> {
     this.#hasLeft = true;
     this.#discovery?.stop();
@@ -235,7 +234,7 @@ export class PeerGossip {
     await this.#gossip.stop();
   }
 
-  /** Ends gossip without telling the others. */
+  /** Stops gossip without an announcement. */
   async stop(): Promise<void> {
     this.#hasLeft = true;
     this.#discovery?.stop();
@@ -247,7 +246,7 @@ function peersIn(view: GossipView): readonly Peer[] {
   return [...view.members.values()].flatMap(peerOf).sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
 }
 
-/** By its bytes, which are the same ones until the member says something else. */
+/** Caches decoded announcements by their buffer, which is the same until the metadata changes. */
 const announcements = new WeakMap<Uint8Array, Announcement | null>();
 
 function announcementOf({ meta }: Member): Announcement | null {

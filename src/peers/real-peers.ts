@@ -13,7 +13,7 @@ import { keepKnownAddresses, readKnownAddresses } from './known-addresses.ts';
 import { PeerGossip, poolConfig } from './peer-gossip.ts';
 
 export interface RealPeersOptions {
-  /** Absent: gossip is not encrypted. */
+  /** Undefined if gossip is not encrypted. */
   readonly keyring: Keyring | undefined;
   readonly log: Log;
 }
@@ -55,8 +55,8 @@ export async function meetRealPeers(
 }
 
 /**
- * Returns the error for gossip that cannot start. It names no remedy for an address that is taken,
- * which may be free a minute later.
+ * Returns the error for gossip that cannot start. An address in use gets no remedy, because it may
+ * be free a minute later.
  */
 function cannotGossip(cause: GossipError): E2dError {
   const isTaken = cause.code === 'GOSSIP_ADDRESS_IN_USE';
@@ -70,8 +70,8 @@ function cannotGossip(cause: GossipError): E2dError {
 const highestFirst = 0xf000_0000;
 
 /**
- * Returns an incarnation above that of every earlier run, if the clock went on. If it did not, the
- * pool still knows the earlier one, and the node exceeds it once it hears of it (S21).
+ * Returns an incarnation above that of every earlier run, provided that the clock has advanced. If
+ * it has not, the node raises its incarnation once the pool tells it the earlier one (S21).
  */
 function incarnationAt(now: Date): number {
   return Math.min(Math.max(1, Math.floor(now.getTime() / 1000)), highestFirst);

@@ -9,8 +9,8 @@ const etcdsSchema = z.array(
 );
 
 /**
- * The memory of a real host, in the state dir. Without a file, or with one that cannot be read, it
- * is empty: a member with data must start all the same.
+ * Stores unheard etcds in the state dir. A missing or unreadable file counts as empty, because a
+ * member with data must start anyway.
  */
 export function unheardFile(stateDir: string): UnheardMemory {
   const path = join(stateDir, 'unheard.json');

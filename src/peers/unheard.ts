@@ -12,16 +12,14 @@ import type { NodeSight } from '../runtime/resources.ts';
 const askEveryMs = 1_000;
 const askTimeoutMs = 1_000;
 
-/** What gossip shows now: the other nodes, and the etcds where it hears nobody. */
+/** The current peers, and the etcds at addresses where gossip sees no node ("unheard" etcds). */
 interface Heard {
   readonly peers: readonly Peer[];
   readonly unheard?: Unheard;
   readonly undiscovered?: readonly string[];
 }
 
-/**
- * It tells of unheard etcds as soon as all required nodes are here: before, nobody acts on it.
- */
+/** Includes unheard etcds only once all required nodes are present. Nothing acts on them before. */
 export function heardNow(resources: NodeSight): Heard {
   const { gossip, unheard: known } = resources;
   const undiscovered = gossip?.discoveryProblems() ?? [];
@@ -43,9 +41,9 @@ function areAllHere(
 }
 
 /**
- * Asks for etcd wherever gossip hears nobody, again and again, once the answer matters. Emits after
- * every round. What may only be starting again stays there until a peer is heard in its place, also
- * when this machine itself starts anew (S7).
+ * Repeatedly probes for etcd at addresses where gossip sees no node, once the answer matters, and
+ * emits after each round. An etcd that stops answering may only be restarting, so it stays listed
+ * until a peer appears at its address, even across a restart of this machine (S7).
  */
 export function askUnheard$(resources: NodeSight): Observable<unknown> {
   const { endpoints, gossip, host, unheard, scheduler } = resources;
@@ -56,7 +54,7 @@ export function askUnheard$(resources: NodeSight): Observable<unknown> {
     const found = await etcdAt(endpoints.at(url), signal);
     if (!signal.aborted) unheard.set(url, found ?? lasting(unheard.get(url), resources));
   };
-  // No effect of the chart: it is for the next start of this machine, and decides nothing now.
+  // This is not an effect of the chart, because it only matters for this machine's next start.
   const remember = async () => {
     const etcds = [...unheard].flatMap(([url, found]) => {
       const etcd = lasting(found, resources);
@@ -64,7 +62,7 @@ export function askUnheard$(resources: NodeSight): Observable<unknown> {
     });
     const text = JSON.stringify(etcds);
     if (text === written) return;
-    // A disk that takes no writes is looked after elsewhere; the next round tries again.
+    // An unwritable disk is handled elsewhere. The next round retries.
     await host.unheard.write(new Map(etcds)).then(
       () => {
         written = text;
@@ -74,13 +72,13 @@ export function askUnheard$(resources: NodeSight): Observable<unknown> {
   };
   const round = async (signal: AbortSignal) => {
     if (!areAllHere(gossip?.peers() ?? [], resources)) {
-      // Where nobody was, somebody may be by the time when it matters.
+      // Forget negative results, because an etcd may appear there before it matters again.
       for (const [url, found] of unheard) if (found === null) unheard.delete(url);
       return;
     }
     const urls = silentUrls(resources);
-    // Whoever is heard again, and falls silent later, is asked anew. What was remembered at the
-    // start waits until its address is known here again.
+    // A peer that reappears and later disappears is probed again. An entry that was remembered from
+    // before the start stays until its address is known again.
     for (const url of asked) {
       if (!urls.includes(url) && asked.delete(url)) unheard.delete(url);
     }
@@ -101,8 +99,9 @@ async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<Unhe
 }
 
 /**
- * Returns an etcd that was found if it counts although it is silent now: to a node without a
- * cluster, and unless it was of the very cluster that this node has lost. That one is restored.
+ * Returns an etcd found earlier if it still counts although it no longer answers. It counts only
+ * for a node without a cluster, and not if it belonged to the cluster that this node has lost,
+ * which is to be restored.
  */
 function lasting(
   found: UnheardEtcd | null | undefined,
@@ -113,13 +112,13 @@ function lasting(
   return isOther ? found : null;
 }
 
-/** Returns the client URLs at the hosts where gossip hears nobody. */
+/** Returns the client URLs on the hosts where gossip sees no node. */
 function silentUrls({ gossip, config }: NodeSight): readonly string[] {
   const urls = (gossip?.search().silent ?? []).flatMap((address) => {
     const host = parseAddress(address)?.host ?? null;
     return host === null ? [] : [clientUrlAt(host, config.urls.clientAdvertise)];
   });
-  // Whoever answers at our own address is nobody else (S22).
+  // An etcd at our own address is not another node (S22).
   const isElsewhere = (url: string) => url !== config.urls.clientAdvertise && !isEverybodys(url);
   return [...new Set(urls)].filter(isElsewhere);
 }

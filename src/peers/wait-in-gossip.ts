@@ -12,7 +12,7 @@ import { surveyDataDir } from '../etcd/data-dir/own-data.ts';
 import type { Log } from '../log/create-log.ts';
 import type { GossipKeys } from './gossip-keys.ts';
 
-/** Trouble that is over once somebody makes room, or all files are replaced. */
+/** Temporary errors, which end once disk space is freed or all TLS files are replaced. */
 const passing: ReadonlySet<string> = new Set([
   'E2D_DISK',
   'E2D_TLS_OUT_OF_DATE',
@@ -24,20 +24,20 @@ export interface Waiting {
   readonly log: Log;
   readonly signal: AbortSignal;
   readonly openKeys: (config: NodeConfig) => Promise<Pick<GossipKeys, 'keyring' | 'follow'> | null>;
-  /** Loads the configuration as it is now; null while there is none that can be used. */
+  /** Loads the current configuration. Null while there is no usable one. */
   readonly reload: () => Promise<NodeConfig | null>;
-  /** Called after each attempt that passing trouble has stopped. */
+  /** Called after each attempt that failed with a temporary error. */
   readonly onTrouble: (problem: E2dError, config: NodeConfig) => Promise<void>;
 }
 
 /**
- * Gets something ready, and where passing trouble is in the way tries again until it is over. The
- * others hear meanwhile that this member's data is here: a machine without e2d and etcd is dead to
- * them, and its member would be removed (S11). Each time it goes by the configuration of then: the
- * trouble may be an address that was the only one at boot, or an option that is corrected.
+ * Runs `getReady`, and retries it after temporary errors. Meanwhile it gossips that this member's
+ * data is here, because peers would consider a machine without e2d and etcd dead, and remove its
+ * member (S11). Each attempt reloads the configuration: the cause may be an address that was the
+ * only one at boot, or an option that has since been corrected.
  *
- * Resolves to null when `signal` comes first. Rejects with trouble of any other kind, and, unless
- * the disk takes no writes, where this node is no member that others could miss.
+ * Resolves to null if `signal` fires first. Rejects on any other error. It also rejects if this
+ * node is not a member that peers could miss, unless the error is an unwritable disk.
  */
 export async function readyOrHeard<T>(
   first: NodeConfig,
@@ -60,7 +60,7 @@ export async function readyOrHeard<T>(
         heard ??= await heardAsMember(config, waiting);
         if (heard === null && !isUnwritable) throw thrown;
         const remedy = problem.remedy ?? '';
-        // A file of the moment has another name each time.
+        // Compare the remedy if there is one, because the message may name a new temporary file.
         const trouble = `${problem.code} ${remedy || problem.message}`;
         if (trouble !== told) log.error({ remedy }, `${problem.message} This node waits.`);
         told = trouble;
@@ -80,7 +80,7 @@ export async function readyOrHeard<T>(
   }
 }
 
-/** A file that is read while it is written may name another node, or none. */
+/** A config file that is read while it is being written may describe another node, or none. */
 function isOfSameNode(one: NodeConfig, other: NodeConfig): boolean {
   return (
     one.dataDir === other.dataDir &&
@@ -89,12 +89,12 @@ function isOfSameNode(one: NodeConfig, other: NodeConfig): boolean {
   );
 }
 
-/** This node's part in gossip, which follows its key file until it ends. */
+/** This node's temporary gossip membership, which follows the key file until it is stopped. */
 interface Heard {
   stop(): Promise<void>;
 }
 
-/** Joins gossip as the member that has its data here; null where it is none, or cannot gossip. */
+/** Joins gossip as the member whose data is here. Null if there is none, or gossip cannot start. */
 async function heardAsMember(
   config: NodeConfig,
   { log, openKeys }: Waiting,
@@ -116,7 +116,7 @@ async function heardAsMember(
     };
     return { stop };
   } catch {
-    // Whoever cannot gossip either says what is wrong, and ends.
+    // If gossip fails too, the caller reports the original error and exits.
     following?.unsubscribe();
     return null;
   }

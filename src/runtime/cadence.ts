@@ -7,20 +7,20 @@ import type { NodeConfig } from '../config/node-config.ts';
 const attentiveMs = 200;
 const learnerMs = 100;
 const quietOwnMs = 2_000;
-/** Nobody else could tell a cluster of one that it is to grow. */
+/** A single-node cluster has no peers that could tell it about a request to grow. */
 const aloneMs = 1_000;
 const suspectMs = 1_000;
-/** Nobody waits for an e2d that only observes, and its etcd has others to serve. */
+/** Nothing waits for an observing e2d, so it should put little load on etcd. */
 const observerMs = 1_000;
 
-/** Returns the pause of this node between looks that one that acts would take after `everyMs`. */
+/** Returns this node's probe interval, given the interval `everyMs` of an active node. */
 export function pauseOf({ observes }: Pick<NodeConfig, 'observes'>, everyMs: number): number {
   return observes ? Math.max(everyMs, observerMs) : everyMs;
 }
 
 /**
- * Returns the interval between probes of our own etcd: short for a learner, without quorum, and
- * where other nodes know of an order that this one has yet to read.
+ * Returns the probe interval for the local etcd. It is short for a learner, without quorum, and
+ * while peers know of a settings request that this node has not read yet.
  */
 export function ownProbeEveryMs({ context }: NodeSnapshot): number {
   const { identity, peers } = context;
@@ -34,8 +34,8 @@ export function ownProbeEveryMs({ context }: NodeSnapshot): number {
 }
 
 /**
- * Returns the interval between probes of all members: `healthCheckIntervalMs` while all is well, at
- * most a second while anything is off, and less while our own member is a learner.
+ * Returns the probe interval for all members: `healthCheckIntervalMs` while all is healthy, at most
+ * a second while anything is wrong, and less while the local member is a learner.
  */
 export function membersProbeEveryMs(
   { context }: NodeSnapshot,
@@ -52,8 +52,8 @@ export function membersProbeEveryMs(
 }
 
 /**
- * Returns the client URLs at which members of the cluster may answer a person's question: our own
- * first, and then those of the running peers, for a node that stands by has no etcd.
+ * Returns the client URLs for answering an operator's query: our own first, then those of running
+ * peers, because a standby node has no etcd.
  */
 export function membersKnownTo({ context }: Pick<NodeSnapshot, 'context'>): readonly string[] {
   const running = context.peers.filter(runsWithQuorum).map(({ clientUrl }) => clientUrl);
@@ -61,8 +61,8 @@ export function membersKnownTo({ context }: Pick<NodeSnapshot, 'context'>): read
 }
 
 /**
- * Returns the client URLs to read the member list from, in the order in which they are tried: our
- * own or, while our member is a learner, which may not give the list, those of the running peers.
+ * Returns the client URLs to read the member list from, in order. That is our own, except that a
+ * learner may not list members and uses those of the running peers.
  */
 export function memberListFrom({ context }: NodeSnapshot): readonly string[] {
   const { settings, peers } = context;

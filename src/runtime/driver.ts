@@ -36,7 +36,7 @@ export interface DriverEntry extends Step {
   readonly event: AnyEventObject;
 }
 
-/** A delay of the chart that is running, as `inspect` shows it. */
+/** A pending delay of the chart, as `inspect` shows it. */
 export interface PendingTimer {
   readonly id: string;
   /** The time left until it fires. */
@@ -48,7 +48,7 @@ export interface DriverOptions {
   readonly effects: Effects;
   readonly observers: Observers;
   readonly clock: Clock;
-  /** Maps anything an effect threw to plain data: an `Error` does not survive a recording. */
+  /** Converts what an effect threw to plain data, because an `Error` cannot be recorded. */
   readonly toFault: (thrown: unknown) => Fault;
   /** Called with every step before any of its effects begins. Must not throw. */
   readonly record: (entry: DriverEntry) => void;
@@ -62,8 +62,8 @@ interface Timer {
 }
 
 /**
- * Runs one node's chart: folds events through the pure `transition()`, records each step, and only
- * then lets the effects of the step begin. Results come back as events, like every other fact.
+ * Runs one node's chart. It passes each event through the pure `transition()`, records the step,
+ * and only then starts the step's effects. Their results return as events.
  */
 export class Driver {
   readonly #options: DriverOptions;
@@ -75,7 +75,9 @@ export class Driver {
   /** Set while an event is processed, and until the chart is started: other events wait. */
   #busy = true;
   #settle: (snapshot: NodeSnapshot) => void = () => {};
-  /** Resolves with the final snapshot once the chart has ended, and nothing of it runs any more. */
+  /**
+   * Resolves with the final snapshot once the chart has ended and all of its actors are stopped.
+   */
   readonly ended: Promise<NodeSnapshot>;
 
   constructor(options: DriverOptions) {
@@ -96,13 +98,13 @@ export class Driver {
     this.#workOff();
   }
 
-  /** The delays of the chart that run now. */
+  /** Returns the chart's pending delays. */
   timers(): readonly PendingTimer[] {
     const nowMs = this.#options.clock.nowMs();
     return [...this.#timers].map(([id, { dueMs }]) => ({ id, leftMs: Math.max(0, dueMs - nowMs) }));
   }
 
-  /** Sends an event to the chart. It waits for its turn while another one is processed. */
+  /** Sends an event to the chart. It is queued while another event is being processed. */
   send(event: NodeEvent): void {
     this.#enqueue(event);
   }
@@ -162,7 +164,7 @@ export class Driver {
       return;
     }
     const controller = new AbortController();
-    // An effect may ask all members at once, and each request listens.
+    // An effect may query all members at once, and each request adds a listener.
     setMaxListeners(0, controller.signal);
     this.#running.set(id, controller);
     const perform = effects[src as keyof Effects] as (
@@ -176,7 +178,7 @@ export class Driver {
     perform(input, controller.signal).then(
       (output) => answer({ type: `xstate.done.actor.${id}`, output }),
       (thrown) => {
-        // Whatever an effect says that was called off is nobody's fault.
+        // An error from a cancelled effect is not a failure.
         if (controller.signal.aborted) return;
         answer({ type: `xstate.error.actor.${id}`, error: this.#options.toFault(thrown) });
       },

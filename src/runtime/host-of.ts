@@ -1,13 +1,13 @@
 import { formatUrl } from '../config/address.ts';
 
-/** The host of a URL as sockets and certificates have it: an IPv6 address without brackets. */
+/** Returns a URL's host as sockets and certificates use it, with IPv6 addresses unbracketed. */
 export function hostOf(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '');
 }
 
 /**
- * The client URL of a node on another host. It is taken to use the port and scheme of this node's
- * own, as it nearly always does.
+ * Returns the client URL of a node on another host. It assumes this node's port and scheme, which
+ * is nearly always right.
  */
 export function clientUrlAt(host: string, own: string): string {
   const { protocol, port } = new URL(own);

@@ -36,7 +36,7 @@ import type { ShutdownHost } from '../shutdown/shutdown-host.ts';
 
 export interface ChosenSnapshot {
   readonly choice: PinnedSnapshot;
-  /** A sentence for every newer snapshot that was passed over. */
+  /** A message for each newer snapshot that was skipped. */
   readonly passedOver: readonly string[];
 }
 
@@ -50,54 +50,52 @@ export interface FoundEtcd {
 export interface VitalSigns {
   readonly condition: ProcessCondition;
   /**
-   * True when the process reacts to a connection at an address where it listens: answers, or hangs
-   * up. Null when these addresses are not known.
+   * True if the process answers or closes a connection at one of its listen addresses. Null if
+   * those addresses are unknown.
    */
   readonly responds: boolean | null;
-  /** The same for the addresses of its clients: it reacts there once it has found a leader. */
+  /** The same for its client addresses, where it responds only once it has found a leader. */
   readonly serves: boolean | null;
 }
 
-/** A running etcd process, as its node handles it. */
+/** A handle for a running etcd process. */
 export interface EtcdProcess {
   readonly pid: number;
-  /** For an adopted etcd: a sentence about flags that differ from those it would get now. */
+  /** For an adopted etcd, a message about flags that differ from those it would get now. */
   readonly outdatedFlags?: string;
-  /** The mark of the shared settings that it was started with; absent for none. */
+  /** The fingerprint of the cluster-wide settings that it was started with, if any. */
   readonly startedWith?: string;
   /** Present if an adopted etcd was started as a fallback. */
   readonly fallback?: FailedSettings;
-  /** For an adopted etcd: its data was never compared with that of the others since its start. */
+  /** For an adopted etcd: its data has not been compared with its peers' since it started. */
   readonly isUncompared?: true;
-  /** Notes that it was, for the next e2d. */
+  /** Records that the data was compared, for the next e2d. */
   noteCompared?(): Promise<void>;
   readonly exited: Promise<{ readonly reason: EtcdExitReason }>;
-  /** Asks it to end, and kills it after `graceMs`. For `hang` see `StopOptions`. */
+  /** Asks it to exit, and kills it after `graceMs`. For `hang`, see `StopOptions`. */
   stop(options: { readonly graceMs: number; readonly hang?: string }): Promise<unknown>;
   /** Stops watching it and leaves it running (S16). */
   release(): void;
 }
 
-/** The snapshot store, as a node uses it. Every method rejects when the store fails. */
+/** A node's access to the backup store. Every method rejects if the backup store fails. */
 export interface SnapshotManager {
-  /** Tells whether new snapshots of the running cluster have long failed to appear in the store. */
+  /** Returns true if no new snapshot of the running cluster has been stored for too long. */
   areMissed(): boolean;
-  /** When the latest time of the schedule had come, on the monotonic clock; null for none. */
+  /** The most recent scheduled snapshot time, on the monotonic clock, or null. */
   scheduledAtMs(): number | null;
   /**
-   * Reads what the store holds for a cluster of these lineages, the latest first; without lineages,
-   * for a cluster that is not known.
+   * Reads what the backup store has for a cluster with these lineages, latest first. An empty list
+   * means that the cluster is unknown.
    */
   read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading>;
-  /**
-   * Takes a snapshot from the endpoint, unless the store already holds one of the same revision.
-   */
+  /** Takes a snapshot from the endpoint, unless one with the same revision is already stored. */
   take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot>;
-  /** Follows the changes since a snapshot in the store; it never ends by itself. */
+  /** Follows the changes since a stored snapshot. The stream never completes. */
   followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges>;
   /**
-   * Brings the changes that lie ready into the store; null when there are none. The last ones are
-   * all that etcd has by now, after they have been followed.
+   * Uploads the pending changes to the backup store. Null if there are none. With `areLast`, it
+   * first catches up with everything that etcd has.
    */
   storeChanges(
     signal: AbortSignal,
@@ -106,13 +104,20 @@ export interface SnapshotManager {
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
   proofs(lineage: string, signal: AbortSignal): Promise<ProofStatus>;
   prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotProof>;
-  /** Opens the store for its control files, once it has shown that it is the expected one (S1). */
+  /**
+   * Opens the backup store for its control files, after verifying that it is the right one (S1).
+   */
   openControl(signal: AbortSignal): Promise<ObjectStore>;
 }
 
-/** That the data of this member differs from another's, and nobody can tell which is right. */
+/**
+ * Records that this member's data differs from another's, and that it is unknown which is right.
+ */
 export interface DisputeMemory {
-  /** Returns the members that were seen with a copy of the leader's data; null for no dispute. */
+  /**
+   * Returns the members that were seen with a copy of the leader's data. Null if there is no
+   * dispute.
+   */
   read(): Promise<readonly string[] | null>;
   write(copies: readonly string[] | null): Promise<void>;
 }
@@ -121,13 +126,13 @@ export type OwnMember = NodeEffects['publishCertificates']['input']['member'];
 
 /** The certificates of this node, and the authorities that its etcd trusts. */
 export interface CertificateManager {
-  /** Emits a reading of the certificates whenever it differs from the one before. */
+  /** This node's certificates, and the CAs that its etcd trusts. */
   readings$(): Observable<CertificateReading>;
   /** See the effect `publishCertificates`. Never resolves; rejects when it is aborted. */
   publish(member: OwnMember, signal: AbortSignal): Promise<never>;
   /** Renews the certificates of these roles. */
   renew(roles: readonly string[]): Promise<void>;
-  /** Does this node's work in a change of the cluster's authority, if it is still to be done. */
+  /** Does this node's part of a CA rotation, unless it is already done. */
   follow(work: RotationWork): Promise<void>;
   /** Tells whether an etcd that starts now could talk to these members. */
   examineTrust(members: readonly Member[], signal: AbortSignal): Promise<TrustReport>;
@@ -142,9 +147,9 @@ export interface SnapshotRequest
   readonly endpoint: EtcdEndpoint;
 }
 
-/** An etcd at an address where gossip hears nobody. */
+/** An etcd at an address where gossip sees no node. */
 export interface UnheardEtcd {
-  /** Null where it lets nobody in who could ask. */
+  /** Null if that etcd refuses this node's requests. */
   readonly clusterId: ClusterId | null;
 }
 
@@ -160,7 +165,7 @@ export type ChoiceRequest = Pick<
   'order' | 'lineages' | 'foundFit'
 >;
 
-/** What a node sees of its host without changing anything there. A shadow's host has no more. */
+/** The read-only part of a host. It is all that an observing e2d has. */
 export interface HostSight
   extends Pick<
     Host,
@@ -174,13 +179,13 @@ export interface HostSight
 }
 
 /**
- * The host that a node runs on: its disk, and its etcd. The rest of a node is the same on a real
- * host and on a simulated one.
+ * The host that a node runs on: its disk and its etcd. The rest of a node is the same on real and
+ * simulated hosts.
  */
 export interface Host {
-  /** Makes the data dir and the state dir, or checks them. */
+  /** Creates the data dir and the state dir, or checks them if they exist. */
   ensureFolders(): Promise<void>;
-  /** Reads who this node is; null before the first start. */
+  /** Reads this node's identity. Null before the first start. */
   readIdentity(): Promise<Identity | null>;
   /** Durable when it returns. */
   writeIdentity(identity: Identity): Promise<void>;
@@ -188,60 +193,56 @@ export interface Host {
   readListing(): Promise<TlsListing | null>;
   writeListing(listing: TlsListing | null): Promise<void>;
   readonly unheard: UnheardMemory;
-  /** Absent where no data is ever compared. */
+  /** Absent on a host that never compares data. */
   readonly dispute?: DisputeMemory;
-  /** The latest measurement of the data directory's disk; null if unknown. A shadow has none. */
+  /** The latest free space on the data disk, or null if unknown. Absent for an observing e2d. */
   readonly disk?: { freeBytes(): number | null };
   /** Returns a new random node id: 12 hexadecimal digits. */
   newNodeId(): string;
   /**
-   * Looks at the disks once. Data that cannot be seen is reported as `unknown`, not as a failure.
+   * Inspects the disks once. Data that cannot be accessed is reported as `unknown`, not as an
+   * error.
    */
   surveyData(): Promise<HostSurvey>;
   /** Reads all of the data to find out what is damaged. Absent on a host that cannot. */
   checkData?(signal: AbortSignal): Promise<DataCheck>;
-  /**
-   * Reads from etcd's own log which member and cluster the data belongs to; null when it does not
-   * say.
-   */
+  /** Reads the member and cluster ids from etcd's WAL. Null if they cannot be read. */
   readOwner(): Promise<DataOwner | null>;
   /**
-   * Records outside of the data how far the log has come: a later look recognises an older copy of
-   * the data by this (S2).
+   * Records the log position outside the data dir, so that a later check can recognize an older
+   * copy of the data (S2).
    */
   rememberReach(reach: LogReach): Promise<void>;
   /**
-   * Records outside of the data which member this machine is from now on: a later look recognises a
-   * disk of before (S2). Never rejects.
+   * Records this machine's member identity outside the data dir, so that a later check can
+   * recognize an outdated disk (S2). Never rejects.
    */
   rememberMember(owner: DataOwner): Promise<void>;
-  /** Moves aside what a first start that was cut short has left. */
+  /** Moves aside the leftovers of an interrupted first start. */
   clearAbandonedStart(): Promise<void>;
-  /** S3: renames what lies in the data dir, and returns its new path. */
+  /** S3: renames the data in the data dir, and returns its new path. */
   moveDataAside(cause: string): Promise<string | null>;
   /**
-   * Moves the restored data aside, and the data of before into its place: rejects where that is
-   * gone, or what was restored has had a leader. Returns whose data it is.
+   * Undoes a restore: moves the restored data aside and the previous data back, and returns its
+   * owner. Rejects if the previous data is gone, or if the restored data has had a leader.
    */
   takeDataBack(): Promise<DataOwner>;
-  /** Completes such a way back that was cut short; null where none was begun. */
+  /** Completes an interrupted `takeDataBack`. Null if none was started. */
   resumeTakingBack(): Promise<DataOwner | null>;
-  /**
-   * Removes data that was moved aside long ago, but none that may be needed back. Never rejects.
-   */
+  /** Removes expired moved-aside data, except data that may be needed again. Never rejects. */
   expireMovedAside(): Promise<void>;
   /**
-   * Finds or installs etcd. Unless somebody named another, it is of the minor version that last ran
-   * here: nobody is upgraded by accident (S23).
+   * Finds or installs etcd. Unless the operator chose another, it has the minor version that last
+   * ran here, so that nothing is upgraded by accident (S23).
    */
   findEtcd(signal: AbortSignal): Promise<FoundEtcd>;
-  /** Gets the programs of this version for a later launch; what runs goes on. */
+  /** Fetches the binaries of this version for a later launch. A running etcd is not affected. */
   fetchEtcd(version: string, signal: AbortSignal): Promise<void>;
   /** S27: checks that etcd would start here. Absent on a host that has no real binaries. */
   preflight?(plan: LaunchPlan, signal: AbortSignal): Promise<readonly Finding[]>;
   /**
-   * Returns the reason why the etcd of this host cannot join such a cluster, or null. Unless the
-   * operator named an etcd, it is first changed for one of the cluster's minor version.
+   * Returns why this host's etcd cannot join such a cluster, or null. Unless the operator chose an
+   * etcd, it first switches to one with the cluster's minor version.
    */
   fitEtcd(cluster: ClusterVersions, signal: AbortSignal): Promise<Misfit | null>;
   /**
@@ -249,34 +250,36 @@ export interface Host {
    */
   adoptEtcd(name: string): Promise<EtcdProcess | null>;
   /**
-   * Tells whether the etcd that ran last on the data is known to have ended. If not, the disk may
-   * be a copy.
+   * Returns true if the last etcd on this data is known to have exited. If not, the disk may be a
+   * copy.
    */
   hasLastEtcdEnded(): Promise<boolean>;
-  /** Null where no store is configured. */
+  /** Null if no backup store is configured. */
   readonly snapshots: SnapshotManager | null;
-  /** Absent where no store is configured, and for a shadow. */
+  /** Absent if no backup store is configured, and for an observing e2d. */
   readonly shutdown?: ShutdownHost | undefined;
   /** Null without TLS. */
   readonly certificates: CertificateManager | null;
-  /** Fetches the snapshot that is to be restored, and opens it; nothing else changes (S4). */
+  /** Downloads and opens the snapshot to restore, and changes nothing else (S4). */
   chooseSnapshot(request: ChoiceRequest, signal: AbortSignal): Promise<ChosenSnapshot>;
   /**
    * Fetches the snapshot that a node with these lineages would choose first, and returns its id;
    * null when there is none.
    */
   fetchAhead(lineages: readonly string[], signal: AbortSignal): Promise<string | null>;
-  /** Restores the plan's snapshot beside the data dir. */
+  /** Restores the plan's snapshot into the staging directory. */
   stageSnapshot(plan: BootstrapPlan, signal: AbortSignal): Promise<void>;
-  /** Tells whether the plan's snapshot is restored, and has not taken its place yet. */
+  /** Returns true if the plan's snapshot is staged but not yet installed. */
   hasStaged(plan: BootstrapPlan): Promise<boolean>;
-  /** S3: moves what lies in the data dir aside, and what was staged into its place. */
+  /** S3: moves the current data aside, and the staged data into its place. */
   installSnapshot(plan: BootstrapPlan): Promise<{ readonly movedTo: string | null }>;
-  /** Writes down the result of a restore, once the restored cluster runs and has this record. */
+  /** Records the result of a restore, once the restored cluster runs and has this record. */
   concludeRestore(record: ClusterRecord, etcd: EtcdEndpoint): Promise<void>;
   /** Removes what earlier restores fetched and staged, except for this plan. */
   discardStaged(keep: BootstrapPlan | null): Promise<void>;
-  /** Looks first whether the program of etcd is still the one that was found, and finds it anew. */
+  /**
+   * First checks that the etcd binary is still the one that was found, and searches again if not.
+   */
   launchEtcd(launch: EtcdLaunch, name: string, signal: AbortSignal): Promise<EtcdProcess>;
   vitalSigns(pid: number): Promise<VitalSigns>;
 }

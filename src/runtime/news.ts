@@ -51,15 +51,13 @@ export const newsMeanings = {
   'tls.progress': 'A member took a step on the way from plain HTTP to TLS, or back.',
 } as const;
 
-/** An event that an operator is woken for, or reads first afterwards. */
+/** An event that an operator is paged for, or reads first after an incident. */
 export interface News {
-  /**
-   * The log level. The end of a trouble is a warning too, so that whoever reads warnings sees both.
-   */
+  /** The log level. A recovery is a warning too, so that a reader of warnings sees both events. */
   readonly level: 'info' | 'warn' | 'error';
   readonly news: keyof typeof newsMeanings;
   readonly rule?: RuleId;
-  /** What a person can do, where the sentence does not say it. */
+  /** A remedy for the operator, if the message does not include one. */
   readonly whatHelps?: string;
   readonly sentence: string;
 }

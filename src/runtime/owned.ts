@@ -1,19 +1,14 @@
-/**
- * Resources that were opened and must be released, in the reverse of the order in which they were
- * opened, also when a later one could not be opened.
- */
+/** Resources that must be released in reverse order, even if opening a later one failed. */
 export class Owned {
   readonly #ends: (() => unknown)[] = [];
 
-  /**
-   * Adds a resource with the function that ends it, and returns the resource; null needs no end.
-   */
+  /** Registers a resource with its release function, and returns it. Null is not registered. */
   add<T>(opened: T, end: (opened: NonNullable<T>) => unknown): T {
     if (opened !== null && opened !== undefined) this.#ends.push(() => end(opened));
     return opened;
   }
 
-  /** Ends all resources, even if some of them fail; then rejects with the first failure. */
+  /** Releases all resources, even if some fail, and then rejects with the first error. */
   async release(): Promise<void> {
     const failures: unknown[] = [];
     for (let end = this.#ends.pop(); end !== undefined; end = this.#ends.pop()) {

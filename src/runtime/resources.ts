@@ -15,10 +15,10 @@ import type { EtcdProcess, Host, HostSight, UnheardEtcd } from './host.ts';
 export interface NodeResources<Reached extends HostSight = Host> {
   readonly config: NodeConfig;
   readonly clock: Clock;
-  /** The same time, for streams. */
+  /** The same clock, for streams. */
   readonly scheduler: SchedulerLike;
   readonly host: Reached;
-  /** The keys of gossip; null or absent where it is not encrypted. */
+  /** The gossip keys. Null or absent if gossip is not encrypted. */
   readonly gossipKeys?: Pick<GossipKeys, 'readings$' | 'use' | 'follow'> | null;
   /** Starts gossip under this identity. */
   readonly meetPeers: (identity: Identity) => Promise<PeerGossip>;
@@ -27,52 +27,55 @@ export interface NodeResources<Reached extends HostSight = Host> {
     request: NodeEffects['publishEndpoints']['input'],
     signal: AbortSignal,
   ) => Promise<never>;
-  /** Resolves once the cloud says that all of these machines are gone for good. */
+  /** Resolves once the cloud reports that all of these machines are permanently gone. */
   readonly awaitMachinesGone: (machines: readonly string[], signal: AbortSignal) => Promise<null>;
   /** Asks the cloud whether this machine was terminated. */
   readonly isTerminated: (machine: string, signal: AbortSignal) => Promise<boolean>;
-  /** What the cloud has said of this machine until now; absent where none is asked. */
+  /** This machine's identity in the cloud, as known so far. Absent if no cloud is queried. */
   readonly ownPlace?: () => CloudPlace | undefined;
-  /** One connection for each client URL that is asked. */
+  /** One connection per client URL. */
   readonly endpoints: EndpointPool;
   /** Our own etcd's client endpoint. */
   readonly own: EtcdEndpoint;
-  /** The interval between probes of the members, in milliseconds: long while all is quiet. */
+  /** The member probe interval in milliseconds. It is long while all is healthy. */
   readonly membersEveryMs$: Observable<number>;
   readonly ownEveryMs$: Observable<number>;
   /** The client URLs to read the member list from: our own, unless our member is a learner. */
   readonly listFrom$: Observable<readonly string[]>;
-  /** These are set once the host was read. */
+  /** These are set once the host has been read. */
   etcd: EtcdProcess | null;
   /**
-   * The latest work that may still bring us an etcd, such as the look at this host, or a launch.
+   * Work in progress that may still produce an etcd process, such as preparing the host or a
+   * launch.
    */
   underWay: Promise<unknown> | null;
   gossip: PeerGossip | null;
-  /** The same: a cluster of one has none until it is to grow. */
+  /** `gossip` as a stream. A single-node cluster has no gossip until it is asked to grow. */
   readonly gossip$: BehaviorSubject<PeerGossip | null>;
   /** The sum of the delays of our own event loop (S17). */
   loopDelayMs: number;
   /** The cluster that this node belongs to, as the chart knows it after its latest step. */
   belonging: Belonging;
-  /** The machines of the nodes in their cloud, by name: gossip soon forgets those of the dead. */
+  /**
+   * The cloud machine ids by node name. They are kept here because gossip soon forgets dead nodes.
+   */
   readonly machines: Map<string, string>;
   /**
-   * The etcd at each client URL that was asked because gossip hears nobody there; null for none.
+   * The etcd at each client URL that was probed because gossip sees no node there. Null for none.
    */
   readonly unheard: Map<string, UnheardEtcd | null>;
-  /** Its etcd was started without a look at the data of the others: nobody served. */
+  /** True if etcd started without comparing its data with its peers', because none was serving. */
   hasYetToCompare?: boolean;
-  /** Its size, as the chart knows it; absent before the state dir was read. */
+  /** The cluster size that the chart knows. Absent until the state dir has been read. */
   requiredSize?: number;
-  /** The voters of that cluster, as the chart knows them; empty while it does not. */
+  /** The cluster's voters that the chart knows. Empty while they are unknown. */
   voters: readonly Member[];
 }
 
-/** The same for whoever only looks. */
+/** The same resources with a read-only host. */
 export type NodeSight = NodeResources<HostSight>;
 
-/** The other nodes as gossip shows them now, without the strangers among them (S22). */
+/** Returns the current peers from gossip, except nodes of unrelated clusters (S22). */
 export function peersOf({ gossip, belonging }: NodeSight): readonly Peer[] {
   return (gossip?.peers() ?? []).filter((peer) => !isStranger(peer, belonging));
 }

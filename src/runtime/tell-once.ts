@@ -2,10 +2,7 @@ import type { Clock } from '../clock/clock.ts';
 
 const tellAgainAfterMs = 3_600_000;
 
-/**
- * Returns a function that tells a sentence at once, and repeats it at most once an hour, however
- * often it is called.
- */
+/** Returns a function that logs a message immediately, and then at most once an hour. */
 export function tellOnce(
   tell: (sentence: string) => void,
   clock: Pick<Clock, 'nowMs'>,

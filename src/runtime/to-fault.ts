@@ -3,8 +3,8 @@ import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
 import { EtcdFault } from '../etcd/client/etcd-fault.ts';
 
 /**
- * Turns anything that an effect throws into plain data. The code is `unexpected` for what is
- * neither an expected failure nor a fault of etcd: that is a defect.
+ * Converts anything that an effect throws to plain data. The code `unexpected` marks a bug: an
+ * error that is neither an `E2dError` nor an `EtcdFault`.
  */
 export function toFault(thrown: unknown): Fault {
   if (thrown instanceof EtcdFault) return thrown.fault();

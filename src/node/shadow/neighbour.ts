@@ -11,14 +11,14 @@ import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { toEtcdFault } from '../../etcd/client/etcd-fault.ts';
 import { abortable$, repeatProbe$ } from '../../etcd/probes/repeat-probe.ts';
 
-/** The etcd that another manager runs on this machine, by what a look at its address tells. */
+/** The state of the etcd that another manager runs on this machine, from a probe of its address. */
 export type Neighbour =
-  /** Nobody listens there. */
+  /** Nothing listens at the address. */
   | { readonly kind: 'gone' }
-  /** Somebody may listen, and does not say who it is. */
+  /** Something may be listening, but does not identify itself. */
   | {
       readonly kind: 'silent';
-      /** Why it hangs up on e2d, as a clause; absent where it only does not answer. */
+      /** Why it closes e2d's connection, as a clause. Absent if it just does not answer. */
       readonly hangsUp?: string;
     }
   | {
@@ -30,10 +30,10 @@ export type Neighbour =
 
 const lookEveryMs = 1_000;
 const answersWithinMs = 1_000;
-/** etcd writes a line into its log for each connection that comes to nothing. */
+/** Probes slow down after repeated rejections, because etcd logs each failed connection. */
 const hangsUpForGood = { afterLooks: 3, lookEveryMs: 30_000 };
 
-/** Looks again and again, for as long as anybody listens; a later subscriber gets the latest. */
+/** Probes repeatedly while there are subscribers. A late subscriber gets the latest result. */
 export function neighbourAt$(
   endpoint: Pick<EtcdEndpoint, 'url' | 'status'>,
   scheduler: SchedulerLike,
@@ -41,7 +41,7 @@ export function neighbourAt$(
   const look = (signal: AbortSignal) => lookAt(endpoint, signal);
   const everyMs$ = new BehaviorSubject(lookEveryMs);
   let hungUp = 0;
-  /** An etcd that ends hangs up, too, and only once. */
+  /** An etcd that exits also closes the connection, but only once. */
   const inContext = (seen: Neighbour): Neighbour => {
     hungUp = 'hangsUp' in seen ? hungUp + 1 : 0;
     const isForGood = hungUp >= hangsUpForGood.afterLooks;
@@ -66,7 +66,7 @@ async function lookAt(
     return { kind: 'answers', owner: { memberId, clusterId }, version, isFull };
   } catch (problem) {
     const { code, message } = toEtcdFault(problem);
-    // The kernel says that nobody listens. Whatever else is in the way says nothing of etcd (S1).
+    // Only a refused connection proves that nothing listens. Other errors say nothing of etcd (S1).
     if (message.includes('ECONNREFUSED')) return { kind: 'gone' };
     return code === 'unavailable'
       ? { kind: 'silent', hangsUp: causeIn(message) }
@@ -74,7 +74,7 @@ async function lookAt(
   }
 }
 
-/** Returns the part of the message that says what is wrong, and is the same each time. */
+/** Returns the part of the message that names the cause and does not vary between attempts. */
 function causeIn(message: string): string {
   const [cause = 'it hangs up'] = /alert [a-z ]+|[^:(]*certificate.*?(?=\)?$)/.exec(message) ?? [];
   return cause.trim();

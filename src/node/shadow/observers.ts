@@ -6,12 +6,14 @@ import type { Observers } from '../../runtime/driver.ts';
 import { createObservers } from '../observers.ts';
 import type { ShadowResources } from './shadow-host.ts';
 
-/** The streams of facts of a shadow: those of any node, but for the etcd that is not its own. */
+/**
+ * The observers of an observing e2d. Only `watchEtcd` differs, because e2d does not own the etcd.
+ */
 export function createShadowObservers(resources: ShadowResources): Observers {
   return { ...createObservers(resources), watchEtcd: () => watchNeighbour(resources) };
 }
 
-/** Tells when the etcd that runs here has ended, by its address: its process may be hidden. */
+/** Detects the exit of the local etcd by its address, because its process may be hidden. */
 function watchNeighbour(resources: ShadowResources): Observable<NodeEvent> {
   const { host, clock } = resources;
   const first: { readonly owner: DataOwner | null; readonly hasEnded: boolean } = {
@@ -34,7 +36,7 @@ function watchNeighbour(resources: ShadowResources): Observable<NodeEvent> {
 
 const answersWithinMs = 1_000;
 
-/** Asks the other members whether this one was removed: etcd ends by itself then. */
+/** Asks the other members whether this one was removed, which makes etcd exit. */
 async function reasonOfEnd(
   { endpoints, voters, own }: ShadowResources,
   owner: DataOwner | null,

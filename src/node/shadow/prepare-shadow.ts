@@ -5,8 +5,8 @@ import { heardNow } from '../../peers/unheard.ts';
 import type { ShadowResources } from './shadow-host.ts';
 
 /**
- * Finds out who this node is, by the etcd that another manager runs here. One that runs is adopted,
- * as far as the chart can tell: it is looked after from then on, and nothing more.
+ * Derives this node's identity from the etcd that another manager runs here. The chart sees a
+ * running etcd as adopted, but e2d only watches it.
  */
 export async function prepareShadow(
   resources: ShadowResources,
@@ -41,7 +41,7 @@ async function seenMember(
 ): Promise<SeenMember | null> {
   const owner = await host.readOwner();
   if (owner === null) return null;
-  // The member's own account will do: only names and their number are read from it.
+  // The member's local list is enough, because only the names and their number are used.
   const bounds = { signal, linearizable: false };
   const { members } = await own.memberList(bounds).catch(() => ({ members: [] }));
   return { owner, members };

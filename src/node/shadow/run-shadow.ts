@@ -44,8 +44,8 @@ const onlyObserves = 'e2d only observes here, and changes nothing (--observe)';
 type ShadowParts = Pick<RunParts, 'stop' | 'control'>;
 
 /**
- * Runs a shadow until it is told to stop: the chart of a node, beside an etcd that another manager
- * looks after. What it would do is in its event log, and nowhere else.
+ * Runs an observing e2d (`--observe`) until it is asked to stop. It runs a node's chart alongside
+ * an etcd that another manager supervises, and only records what it would do in its event log.
  */
 export async function runShadow(
   config: NodeConfig,
@@ -71,7 +71,9 @@ export async function runShadow(
   }
 }
 
-/** A shadow that wrote between the notes of an e2d that acts would mislead that one. */
+/**
+ * An observing e2d must not share a state dir with an active one, which its files would mislead.
+ */
 async function refuseActingState({ stateDir }: NodeConfig): Promise<void> {
   const isThere = await access(signOfActing(stateDir)).then(
     () => true,
@@ -90,7 +92,7 @@ interface LifeParts extends ShadowParts {
   readonly touch: Touch;
 }
 
-/** One life of the chart: it begins anew where the world has gone on without it. */
+/** One run of the chart. A new run starts if the chart gets out of sync with reality. */
 async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
   const { log, stop, control, owned, touch } = parts;
   let lastThrown: unknown = null;
@@ -116,7 +118,7 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
       observers: createShadowObservers(resources),
     }),
     meetPeers: (identity) => meetRealPeers(config, identity, { keyring: gossipKeys?.keyring, log }),
-    // These belong to effects that a shadow does not have.
+    // Only effects that an observing e2d never runs use these.
     publishEndpoints: () => new Promise(() => undefined),
     awaitMachinesGone: () => new Promise(() => undefined),
     isTerminated: async () => false,
@@ -154,7 +156,7 @@ async function live(config: NodeConfig, parts: LifeParts): Promise<void> {
   if (last.matches('failed')) throw failureOf(last, lastThrown);
 }
 
-/** Opens the connections of a shadow: here alone it gets any, and all of them only read. */
+/** Opens the only connections that an observing e2d has. All of them are read-only. */
 async function openReading(config: NodeConfig, log: Log, owned: Owned): Promise<EndpointPool> {
   const { tls, urls } = config;
   const parts = { caKeyFile: null, urls, clock: systemClock, log };
@@ -164,7 +166,9 @@ async function openReading(config: NodeConfig, log: Log, owned: Owned): Promise<
   return createReadingPool({ dialled: dialledOwn(urls), onFault, ...shown });
 }
 
-/** Returns what logs each wish when it comes up, and again after an hour if it still stands. */
+/**
+ * Returns a function that logs each proposed effect, and again after an hour if it still applies.
+ */
 function wishTeller(log: Log, node: () => ComposedNode<ShadowHost>): OnWish {
   const tell = tellOnce((sentence) => log.info(sentence), systemClock);
   return (effect, input) => {
@@ -185,7 +189,7 @@ interface Reporting {
   readonly recording: () => ReturnType<ReturnType<typeof recordingOf>['report']>;
 }
 
-/** What a shadow can be asked. It takes no orders. */
+/** The admin methods of an observing e2d, which are all read-only. */
 function methodsOf(
   { driver, resources }: ComposedNode<ShadowHost>,
   { inspection, warnings, recording }: Reporting,

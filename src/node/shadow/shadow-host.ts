@@ -21,8 +21,8 @@ import type { Neighbour } from './neighbour.ts';
 const respondsWithinMs = 3_000;
 
 /**
- * The host of a shadow: it sees the disk and the etcd of another manager, and has nothing to change
- * them with. All that it writes is a note in the state dir of who it takes itself for.
+ * The host of an observing e2d. It can see another manager's disk and etcd, but cannot change them.
+ * It writes only its own notes, such as its identity, into the state dir.
  */
 export class ShadowHost implements HostSight {
   readonly snapshots = null;
@@ -31,7 +31,7 @@ export class ShadowHost implements HostSight {
   readonly neighbour$: Observable<Neighbour>;
   readonly #config: NodeConfig;
   readonly #place: DataPlace;
-  /** What keeps e2d from seeing the etcd that runs here as it is, as a clause; null for nothing. */
+  /** Why e2d cannot observe the local etcd correctly, as a clause, or null. */
   #obstacle: string | null = null;
 
   constructor(config: NodeConfig, neighbour$: Observable<Neighbour>) {
@@ -41,7 +41,7 @@ export class ShadowHost implements HostSight {
     this.#place = new DataPlace(config);
   }
 
-  /** Follows the etcd that runs here, and warns once of each thing that hides it. */
+  /** Watches the local etcd, and warns once about each problem that hides it. */
   follow(log: Pick<Log, 'warn'>): Subscription {
     const look = async (neighbour: Neighbour) => {
       const obstacle = await this.#obstacleTo(neighbour).catch(textOf);
@@ -72,7 +72,7 @@ export class ShadowHost implements HostSight {
     return firstValueFrom(this.neighbour$);
   }
 
-  /** Where an etcd runs there is data, whether this user may read it or not. */
+  /** If etcd runs, its data exists, even if this user cannot read it. */
   readonly surveyData = async (): Promise<HostSurvey> => {
     const neighbour = await this.neighbour();
     if (neighbour.kind !== 'gone') {
@@ -96,11 +96,11 @@ export class ShadowHost implements HostSight {
     return neighbour.kind === 'answers' ? neighbour.owner : null;
   }
 
-  /** Returns what stands for the etcd of another manager: there is nothing to stop it with. */
+  /** Returns a handle for the other manager's etcd, which cannot stop it. */
   async seeEtcd(): Promise<EtcdProcess> {
     const found = await findEtcd(this.#config.dataDir);
     return {
-      // A container hides its process, but not its address.
+      // A container hides etcd's process, but not its address.
       pid: found?.pid ?? 0,
       exited: new Promise(() => undefined),
       stop: () => Promise.reject(new Error('a shadow has nothing to stop etcd with')),
@@ -108,7 +108,9 @@ export class ShadowHost implements HostSight {
     };
   }
 
-  /** As `Host` has it. Its peers' port tells for all: one that hangs reacts at none. */
+  /**
+   * Like the method of `Host`. The peer port is enough, because a hanging etcd answers on no port.
+   */
   async vitalSigns(
     etcd: Pick<EtcdProcess, 'pid'> | null,
   ): Promise<Pick<VitalSigns, 'condition' | 'responds'>> {
@@ -128,15 +130,14 @@ export class ShadowHost implements HostSight {
   }
 }
 
-/** The resources of a shadow. */
 export type ShadowResources = NodeResources<ShadowHost>;
 
-/** Apart from where an e2d that acts looks for its own. */
+/** Separate from where an active e2d keeps its files. */
 function notesIn(stateDir: string): string {
   return join(stateDir, 'shadow');
 }
 
-/** Returns the file that only an e2d that acts has in its state dir. */
+/** Returns the path of a file that exists only in the state dir of an active e2d. */
 export function signOfActing(stateDir: string): string {
   return identityPath(stateDir);
 }
