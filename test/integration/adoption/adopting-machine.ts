@@ -14,7 +14,7 @@ for ((i = 1; ; i += 1)); do
 done
 `;
 
-/** A machine below systemd with e2d and its service, as an administrator installs them. */
+/** A machine running systemd, with e2d and its service installed as an administrator would. */
 export class AdoptingMachine {
   readonly #machine: BootedMachine;
 
@@ -40,17 +40,17 @@ export class AdoptingMachine {
     return new AdoptingMachine(machine);
   }
 
-  /** Runs lines of a shell there, and returns what they print. */
+  /** Runs a shell script on the machine and returns its output. */
   run(lines: string, input = ''): Promise<string> {
     return this.#machine.run(`export PATH=/usr/local/bin:$PATH\n${lines}`, input);
   }
 
-  /** Copies a file there. */
+  /** Copies a file to the machine. */
   copy(from: string, to: string): Promise<void> {
     return this.#machine.copy(from, to);
   }
 
-  /** Runs lines that fail, and returns what they say. */
+  /** Runs a script that is expected to fail, and returns its stdout and stderr. */
   async fails(lines: string): Promise<string> {
     return this.run(`! { ${lines}; } 2>&1`);
   }
@@ -68,7 +68,7 @@ export class AdoptingMachine {
     await this.run('kill -KILL "$(cat /run/writer.pid)"; rm /run/acknowledged');
   }
 
-  /** Resolves when so many more writes than now are acknowledged. */
+  /** Waits until `count` more writes are acknowledged. */
   async hasWritten(count: number): Promise<void> {
     const written = async () =>
       Number(await this.run('cat /run/acknowledged 2> /dev/null | wc -l'));
@@ -80,7 +80,7 @@ export class AdoptingMachine {
     });
   }
 
-  /** Returns the acknowledged writes that etcd does not have, one a line. */
+  /** Returns the acknowledged writes that etcd does not have, one per line. */
   lostWrites(variables: string): Promise<string> {
     return this.run(`cp /run/acknowledged /run/expected
       ${variables} etcdctl --command-timeout 60s get --prefix /written/ --print-value-only |

@@ -6,7 +6,7 @@ import { printed } from '../../support/printed-blocks.ts';
 import { AdoptingMachine } from './adopting-machine.ts';
 import { issue, startKubelet, staticPod } from './kubelet.ts';
 
-/** As distributions have it: without flags, so that its member is listed at localhost. */
+/** The unit that distributions ship. It has no flags, so the member advertises localhost. */
 const unit = `[Service]
 Type=notify
 User=etcd
@@ -17,7 +17,7 @@ Restart=always
 WantedBy=multi-user.target
 `;
 
-/** The first e2d: etcd with these settings in its own process, under a name by chance. */
+/** The first e2d embedded etcd with these settings, under a random name. */
 const firstE2d = `[Service]
 ExecStart=/opt/first/etcd --name 5f3a91c2 --data-dir /var/lib/e2d --listen-client-urls http://127.0.0.5:2379 \\
   --advertise-client-urls http://127.0.0.5:2379 --listen-peer-urls http://127.0.0.5:2380 \\
@@ -27,7 +27,7 @@ ExecStart=/opt/first/etcd --name 5f3a91c2 --data-dir /var/lib/e2d --listen-clien
 WantedBy=multi-user.target
 `;
 
-describe.skipIf(obstacleToBoot() !== null)('the pages on moving to e2d', () => {
+describe.skipIf(obstacleToBoot() !== null)('the migration guides', () => {
   let machine: AdoptingMachine;
 
   beforeAll(async () => {
@@ -40,7 +40,7 @@ describe.skipIf(obstacleToBoot() !== null)('the pages on moving to e2d', () => {
     machine.run(`systemctl disable --now etcd; kill $(pgrep --exact etcd)
       while pgrep --exact etcd; do sleep 0.1; done`);
 
-  test('take over plain etcd as it is installed, list it anew, and have it back', async () => {
+  test('adopt a packaged etcd, change its peer URL, and roll back', async () => {
     await machine.run(
       'install -d -o etcd /var/lib/etcd; cat > /etc/systemd/system/etcd.service',
       unit,
@@ -60,7 +60,7 @@ describe.skipIf(obstacleToBoot() !== null)('the pages on moving to e2d', () => {
     await endEtcd();
   });
 
-  test('take over the data of the first e2d, and leave it to etcd alone', async () => {
+  test('adopt the data of the first e2d, and roll back to plain etcd', async () => {
     const programs = join(cacheDir, '3.4.23');
     await machine.run('mkdir /opt/first');
     for (const program of ['etcd', 'etcdctl']) {
@@ -84,7 +84,7 @@ describe.skipIf(obstacleToBoot() !== null)('the pages on moving to e2d', () => {
     await endEtcd();
   });
 
-  test('take over the etcd of kubeadm, and have it back', async () => {
+  test('adopt the etcd of kubeadm, and roll back', async () => {
     await startKubelet(machine);
     const pki = '/etc/kubernetes/pki/etcd';
     await machine.run(`rm -f /etc/e2d.yaml; ${issue(pki, 'etcd-ca', { server: '127.0.0.6' })}`);
@@ -100,7 +100,7 @@ describe.skipIf(obstacleToBoot() !== null)('the pages on moving to e2d', () => {
       ...['--initial-cluster=cp1=https://127.0.0.6:2380', `--peer-cert-file=${pki}/server.crt`],
       ...[`--peer-key-file=${pki}/server.key`, `--peer-trusted-ca-file=${pki}/ca.crt`],
     ]);
-    // As the benchmark of CIS has it: the folder alone belongs to etcd, and all else to root.
+    // As in the CIS benchmark, only the directory belongs to etcd. Everything else belongs to root.
     await machine.run(`install -d -m 700 -o etcd -g etcd /var/lib/etcd /var/lib/etcd/cp1
       cd /etc/kubernetes/pki; for end in crt key; do
         cp etcd/server.$end apiserver-etcd-client.$end

@@ -15,7 +15,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 const versions = ['3.4.23', '3.5.30', '3.6.14'].map((version) => join(cacheDir, version));
 const folders = [`${process.env['E2D_ETCD_BIN_DIR']}`, ...versions];
 
-/** One life of three members of plain etcd, which nobody looks after. */
+/** The tests run in order on one cluster of three unmanaged etcd members. */
 describe.each(folders)('the etcd of %s', (programs) => {
   const cluster = new TestCluster({ size: 3, flags: ['--etcd-bin-dir', programs] });
   let before: HealthyView;
@@ -39,7 +39,7 @@ describe.each(folders)('the etcd of %s', (programs) => {
 
   afterAll(() => cluster.destroy());
 
-  test('S16: goes on as it runs when e2d comes to look after it', async () => {
+  test('S16: keeps running without a restart when e2d adopts it', async () => {
     const [first, second] = cluster.nodes as [TestNode, TestNode, TestNode];
     const pids = [first.etcdPid, second.etcdPid];
     const places = ['--data-dir', first.dataDir, '--config', `${first.dataDir}.yaml`];
@@ -53,7 +53,7 @@ describe.each(folders)('the etcd of %s', (programs) => {
     for (const { gateway } of cluster.nodes) await witnesses.writer.assertAllAcknowledged(gateway);
   });
 
-  test('S11: stays a member when it dies before e2d comes to it, and goes on later', async () => {
+  test('S11: stays a member if it dies before adoption, and is adopted later', async () => {
     const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
     await third.killEtcd();
     await waitUntil(async () => /n3 .*stays a member/.test(JSON.stringify(await first.report())), {
@@ -66,7 +66,7 @@ describe.each(folders)('the etcd of %s', (programs) => {
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
-  test('is started again by e2d, with its data', async () => {
+  test('is restarted by e2d with its data', async () => {
     await cluster.node(0).killEtcd();
     await expectNothingLost(cluster, witnesses);
   });

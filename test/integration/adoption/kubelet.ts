@@ -1,6 +1,6 @@
 import type { AdoptingMachine } from './adopting-machine.ts';
 
-/** Does with the manifests of static pods what the kubelet does: starts, restarts and ends them. */
+/** A fake kubelet that starts, restarts and stops static pods from their manifests. */
 const kubelet = `#!/bin/bash
 declare -A pids
 cd /etc/kubernetes/manifests
@@ -26,7 +26,7 @@ export async function startKubelet(machine: AdoptingMachine): Promise<void> {
     systemd-run --unit kubelet --property Restart=always /usr/local/bin/kubelet`);
 }
 
-/** A static pod as far as the kubelet needs it here. */
+/** A static pod manifest that the fake kubelet can run. */
 export function staticPod(name: string, command: readonly string[]): string {
   return `apiVersion: v1
 kind: Pod
@@ -46,8 +46,8 @@ ${command.map((word) => `    - ${word}\n`).join('')}    image: registry.k8s.io/e
 }
 
 /**
- * Makes an authority, and certificates as kubeadm and etcd-manager do: for servers that are clients
- * as well.
+ * Creates a CA and certificates. As with kubeadm and etcd-manager, each certificate is valid for
+ * both server and client use.
  */
 export function issue(folder: string, authority: string, hosts: Readonly<Record<string, string>>) {
   const files = Object.entries(hosts).map(

@@ -38,7 +38,10 @@ function commandOfKubeadm(name: string, host: string): readonly string[] {
   ];
 }
 
-/** As etcd-manager starts its etcd, again whenever it ends: by variables alone. */
+/**
+ * A fake etcd-manager. It configures etcd only through environment variables, and restarts etcd
+ * whenever it exits.
+ */
 function managerOf(name: string, host: string): string {
   const folder = `/mnt/master-${name}`;
   const [clients, peers] = ['clients', 'peers'].map((side) => `${folder}/pki/AbCd/${side}`);
@@ -59,7 +62,7 @@ while true; do /usr/local/bin/etcd & wait $!; done
 `;
 }
 
-describe.skipIf(obstacleToBoot() !== null)('a machine of Kubernetes', () => {
+describe.skipIf(obstacleToBoot() !== null)('a Kubernetes node', () => {
   let machine: AdoptingMachine;
 
   beforeAll(async () => {
@@ -80,7 +83,7 @@ describe.skipIf(obstacleToBoot() !== null)('a machine of Kubernetes', () => {
     expect(status).toContain('healthy');
   };
 
-  test('gives the etcd of kubeadm to e2d, and has it back', async () => {
+  test('e2d adopts the etcd of kubeadm and releases it again', async () => {
     const asked = variables(2379, pki);
     await machine.run(issue(pki, 'etcd-ca', hosts));
     for (const { name, host } of nodes) {
@@ -103,7 +106,7 @@ describe.skipIf(obstacleToBoot() !== null)('a machine of Kubernetes', () => {
     );
   });
 
-  test('gives the etcd of etcd-manager to e2d, once its manager is named', async () => {
+  test('e2d adopts the etcd of etcd-manager only when given the manager’s manifest', async () => {
     const asked = variables(4001, '/srv/clients');
     await machine.run(
       `${issue('/srv/clients', 'etcd-clients-ca', hosts)} ${issue('/srv/peers', 'etcd-peers-ca', hosts)}`,

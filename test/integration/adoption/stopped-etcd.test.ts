@@ -14,7 +14,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.stop());
 
-test('an etcd that does not run is adopted at the port that its clients know', async () => {
+test('a stopped etcd is adopted with its existing client port', async () => {
   const { clientUrl, dataDir } = cluster.member(0);
   const file = `${dataDir}.yaml`;
   const { exit, out } = await callE2d('adopt', '--yes', '--data-dir', dataDir, '--config', file);
@@ -26,7 +26,7 @@ test('an etcd that does not run is adopted at the port that its clients know', a
   expect(out).toContain(`set them as etcd-extra-args in ${file} first. Start e2d now: `);
 });
 
-test('a member tells where it serves its clients only of itself', async () => {
+test('a data directory reveals the client URLs of its own member, but not of another', async () => {
   const { clientUrl, dataDir } = cluster.member(0);
   const { memberId = '' } = (await readOwner(`${dataDir}/member/wal`)) ?? {};
   expect(await readPublishedUrls(dataDir, memberId)).toEqual([clientUrl]);
@@ -37,7 +37,7 @@ test('a member tells where it serves its clients only of itself', async () => {
   expect(await readPublishedUrls(later, memberId), 'by its snapshot').toEqual([clientUrl]);
 });
 
-test('a file that cannot be read is told with its line, and stays as it is', async () => {
+test('an invalid config file is reported with the line number and left unchanged', async () => {
   const { dataDir } = cluster.member(0);
   const file = `${dataDir}.broken.yaml`;
   writeFileSync(file, 'name: n1\nhost: "a\n');

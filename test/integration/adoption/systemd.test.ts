@@ -11,7 +11,7 @@ const everyone = `ETCDCTL_ENDPOINTS=${Object.values(hosts)
   .join()}`;
 const cluster = names.map((name) => `${name}=http://${hosts[name]}:2380`).join();
 
-/** As distributions have it: the unit calls etcd, and a file of variables says the rest. */
+/** As in distributions, the unit runs etcd without flags and sets environment variables. */
 const unitOf = (name: keyof typeof hosts) => `[Service]
 Type=notify
 User=etcd
@@ -26,7 +26,7 @@ Restart=always
 WantedBy=multi-user.target
 `;
 
-/** Sends signals to whoever has called it for that step, once it is done. */
+/** A systemctl wrapper that signals its caller after the step in $KILLED_AFTER has completed. */
 const killing = `#!/bin/sh
 /usr/bin/systemctl "$@" || exit
 [ "$1" != "$KILLED_AFTER" ] || for signal in \${SIGNALS:-KILL}; do kill -$signal "$PPID"; done
@@ -38,7 +38,7 @@ Requires=etcd-n1.service
 ExecStart=sleep infinity
 `;
 
-/** One life of three members: each test goes on from where the one before has left them. */
+/** The tests run in order on one cluster of three members. */
 describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`, () => {
   let machine: AdoptingMachine;
   const listed = () => machine.run(`${everyone} etcdctl member list | sort`);
@@ -56,7 +56,7 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
 
   afterAll(() => machine.end());
 
-  test('S14: is not taken over while another member is away', async () => {
+  test('S14: is not adopted while another member is down', async () => {
     await machine.run('systemctl stop etcd-n3');
     const said = await machine.fails(
       'e2d adopt --yes --cluster-name n1 --data-dir /var/lib/etcd/n1',
@@ -65,7 +65,7 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     await machine.run('test ! -e /etc/e2d/n1.yaml; systemctl start etcd-n3');
   });
 
-  test('is not taken over for stopped, hidden or forgotten', async () => {
+  test('finds the unit of a stopped etcd, and refuses a locked database or a directory hidden from the service', async () => {
     const adopt = (name: string, folder = `/var/lib/etcd/${name}`) =>
       `e2d adopt --dry-run --cluster-name ${name} --data-dir ${folder}`;
     await machine.run(`systemctl stop etcd-n3; cd /etc/systemd/system
@@ -73,7 +73,7 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
       sed -i 's|^Environment=.*|EnvironmentFile=-/etc/default/%p|' etcd-n3.service
       systemctl daemon-reload`);
     expect(await machine.run(adopt('n3'))).toContain('etcd-n3.service, which waits to start it');
-    // As by an etcd in a container whose flags are out of sight.
+    // Simulates the lock of an etcd in a container, whose flags e2d cannot see.
     const locked = `flock /var/lib/etcd/n3/member/snap/db sh -c '! ${adopt('n3')}'`;
     expect(await machine.run(`${locked} 2>&1`)).toContain('has the database in /var/lib/etcd/n3');
     await machine.run('cp -a /var/lib/etcd/n3 /var/tmp/n4');
@@ -82,13 +82,13 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     await machine.run('systemctl start etcd-n3; rm -r /var/tmp/n4');
   });
 
-  test('is taken over member by member, the last one by the call after one that was killed', async () => {
+  test('is adopted one member at a time, and a killed adoption can be repeated', async () => {
     const before = await listed();
     const adopt = (name: string) =>
       `e2d adopt --yes --cluster-name ${name} --data-dir /var/lib/etcd/${name} 2>&1`;
     await machine.run('mkdir /opt/killing; cat > /opt/killing/systemctl', killing);
     await machine.run('chmod +x /opt/killing/systemctl');
-    // A service that would end with it.
+    // This service depends on etcd and would stop with it.
     await machine.run('cat > /etc/systemd/system/client.service', client);
     await machine.run('systemctl start client');
     expect(await machine.fails(adopt('n1'))).toContain(
@@ -100,17 +100,18 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
       expect(await machine.run(adopt(name))).toContain(`e2d looks after ${name} now.`);
       await machine.hasWritten(5);
     }
-    // Another manager, which starts it whenever it is not there, would go on doing so.
+    // Another supervisor would keep restarting etcd after the adoption.
     const monit = 'while sleep 0.1; do systemctl start etcd-n3; done';
     await machine.run(`systemd-run --unit monit bash -c '${monit}'`);
     expect(await machine.fails(adopt('n3'))).toContain('or something starts it again');
     await machine.fails('systemctl is-active e2d@n3');
     await machine.run('systemctl stop monit');
-    // S18: whichever step was the last.
+    // S18: the adoption can be killed after any step.
     for (const step of ['daemon-reload', 'disable', 'enable']) {
       await machine.fails(`PATH=/opt/killing:$PATH KILLED_AFTER=${step} ${adopt('n3')}`);
     }
-    // A session that ends while etcd is away, and a person who does not wait, leave it to e2d.
+    // If the session closes or the operator presses Ctrl-C while etcd is stopped, e2d still takes
+    // over.
     const interrupted = 'PATH=/opt/killing:$PATH KILLED_AFTER=enable SIGNALS="HUP INT"';
     await machine.fails(`${interrupted} ${adopt('n3')}`);
     await machine.run('e2d status --cluster-name n3 --wait');
@@ -125,10 +126,10 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     expect(seen).not.toContain('its e2d is missing');
   });
 
-  test('is released as it runs, and started again by the unit that is left', async () => {
+  test('is released without a restart, and the remaining unit restarts it after a crash', async () => {
     const keys = '--cluster-name n1 --dry-run --remove-keys';
     expect(await machine.fails(`e2d release ${keys}`)).toContain('n2 and n3 have an e2d');
-    // S23: what the kubelet would do is known before etcd ends.
+    // S23: e2d checks what the kubelet would start before it stops etcd.
     const toKubelet = 'e2d release --dry-run --cluster-name n1 --manifest /etc/pods/manifests/a';
     expect(await machine.fails(toKubelet)).toContain('there is no /etc/pods/a.before-e2d');
     await machine.run('mkdir /etc/pods; echo image: etcd:3.4.13-0 > /etc/pods/a.before-e2d');
@@ -149,7 +150,7 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     await machine.hasWritten(5);
     // The other two members can take those writes while n1 is still starting.
     await machine.run(`until ${everyone} etcdctl endpoint health; do sleep 1; done`);
-    // And back again, from the units that wait beside the etcds of n2 and n3.
+    // Adopt again, now from the units that wait alongside the running etcd of n2 and n3.
     const other = await pidOf('n2');
     const again = await machine.run('e2d adopt --yes --cluster-name n2');
     expect(again).toContain('etcd-n2.service, which waits to start it, is disabled');

@@ -58,7 +58,7 @@ test('a read-only bucket fails the first check and skips the others', async () =
   expect(new Set(checks.slice(1).map(({ result }) => result))).toEqual(new Set(['skipped']));
 });
 
-test('a bucket that denies deleting works, and what is left disturbs nothing', async () => {
+test('a bucket that denies deletes passes with a warning, and leftover objects do not affect the listing', async () => {
   const { server, call } = await startBucket();
   server.faults.add({ operation: 'DeleteObject', status: 403 });
   const before = await call('list', '--json');

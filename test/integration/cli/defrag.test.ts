@@ -23,7 +23,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-test('shows what there is to gain, asks, and has one member after the other give it back', async () => {
+test('shows the reclaimable space, asks for confirmation, and defragments one member at a time', async () => {
   const shown = await callE2d('defrag', '--dry-run', ...flags);
   expect(shown).toMatchObject({ exit: 0, err: '' });
   expect(shown.out).toMatch(/^MEMBER +DATABASE +IN USE +GIVES BACK +STALLS FOR\n(n\d .*\n){3}$/);
@@ -54,7 +54,7 @@ test('shows what there is to gain, asks, and has one member after the other give
   for (const { gateway } of cluster.nodes) await writer.assertAllAcknowledged(gateway);
 });
 
-test('leaves members alone that have little to give, unless one is named', async () => {
+test('skips members with little reclaimable space unless one is named', async () => {
   expect(await askE2d('defrag', '--yes', ...flags)).toMatchObject({ done: [] });
   const { done } = await askE2d('defrag', 'n2', '--yes', ...flags);
   expect(done).toMatchObject([{ name: 'n2' }]);

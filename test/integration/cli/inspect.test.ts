@@ -31,7 +31,7 @@ async function serve(methods: Readonly<Record<string, ControlMethod>>): Promise<
   control = await serveControl(join(folder, 'e2d.sock'), methods);
 }
 
-/** Something else behind the socket, which says this much and no more. */
+/** Starts a server that is not e2d on the socket. It sends only `answer`, if there is one. */
 async function impostor(answer?: string): Promise<() => Promise<void>> {
   const server = createServer((socket) => {
     socket.on('error', () => undefined).resume();
@@ -61,7 +61,7 @@ describe('e2d inspect', () => {
     expect(out).toBe(stripVTControlCharacters(out));
   });
 
-  test('--format json is the report as it was sent', async () => {
+  test('--format json prints the report unchanged', async () => {
     await serve({ inspect });
     const { out } = await e2d('--format', 'json');
     expect(JSON.parse(out)).toEqual(run.report());
@@ -97,14 +97,14 @@ describe('e2d inspect', () => {
     expect(out).toContain('Node a at 1970-01-01T01:00:07.100Z');
   });
 
-  test('as many as like may inspect at the same time', async () => {
+  test('several clients can inspect at the same time', async () => {
     await serve({ inspect });
     const all = await Promise.all(Array.from({ length: 8 }, () => e2d('--format', 'json')));
     expect(new Set(all.map(({ exit, out }) => `${exit} ${out.length}`)).size).toBe(1);
     expect(all[0]?.exit).toBe(0);
   });
 
-  test('a request may name the step after which it wants to hear', async () => {
+  test('a request with "since" returns only later steps', async () => {
     await serve({ inspect });
     const path = join(folder, 'e2d.sock');
     const ask = (since: number) =>
@@ -115,7 +115,7 @@ describe('e2d inspect', () => {
     await expect(ask(-1)).rejects.toMatchObject({ code: 'E2D_CONTROL_REFUSED' });
   });
 
-  test('an aborted question is given up at once', async () => {
+  test('an aborted request rejects immediately', async () => {
     const close = await impostor();
     const path = join(folder, 'e2d.sock');
     const ended = new AbortController();
@@ -129,21 +129,21 @@ describe('e2d inspect', () => {
   });
 });
 
-describe('what cannot be inspected is told in a sentence:', () => {
-  test('nobody is there', async () => {
+describe('e2d inspect reports a clear error for', () => {
+  test('a missing socket', async () => {
     const { exit, out, err } = await e2d();
     expect({ exit, out }).toEqual({ exit: 1, out: '' });
     expect(err).toMatch(/^e2d: No e2d runs with this state dir: .*e2d\.sock\.\nStart it with/);
   });
 
-  test('the socket is a dead one’s', async () => {
+  test('a stale socket', async () => {
     await writeFile(join(folder, 'e2d.sock'), '');
     const { exit, err } = await e2d();
     expect(exit).toBe(1);
     expect(err).toMatch(/^e2d: The e2d that made .* is no longer running\.\n/);
   });
 
-  test('nobody answers in time', async () => {
+  test('a timeout', async () => {
     const close = await impostor();
     const { exit, err } = await e2d('--timeout', '200ms');
     expect(exit).toBe(1);
@@ -154,7 +154,7 @@ describe('what cannot be inspected is told in a sentence:', () => {
   test.each([
     ['another program', 'HTTP/1.1 400 Bad Request\r\n', 'does not speak as this e2d does'],
     ['another report', '{"result":{"node":1}}\n', 'reports in a form that this e2d does not know'],
-  ])('%s answers', async (_, answer, sentence) => {
+  ])('a response with %s', async (_, answer, sentence) => {
     const close = await impostor(answer);
     const { exit, out, err } = await e2d();
     expect({ exit, out }).toEqual({ exit: 1, out: '' });
@@ -162,7 +162,7 @@ describe('what cannot be inspected is told in a sentence:', () => {
     await close();
   });
 
-  test('an older e2d answers', async () => {
+  test('a response from an older e2d', async () => {
     await serve({ status: () => ({}) });
     const { exit, err } = await e2d();
     expect(exit).toBe(1);
@@ -174,7 +174,7 @@ describe('what cannot be inspected is told in a sentence:', () => {
     [['--watch', '--format', 'svg'], 'it cannot be had with --format svg.'],
     [['--format', 'png'], '--format "png" must be tree, json, mermaid, dot or svg.'],
     [['S1'], '"e2d inspect" takes no argument; "S1" was given.'],
-  ])('%j', async (args, sentence) => {
+  ])('the arguments %j', async (args, sentence) => {
     await serve({ inspect });
     const { exit, out, err } = await e2d(...args);
     expect({ exit, out }).toEqual({ exit: 2, out: '' });
@@ -186,7 +186,7 @@ const main = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.
 const hasScript = spawnSync('script', ['--version']).status === 0;
 
 describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
-  /** Runs it in a terminal of 40 columns; `script` makes one, and passes keys on. */
+  /** Runs the command in a 40-column terminal. `script` creates the terminal and forwards keys. */
   function watching() {
     const called =
       `stty cols 40 rows 24; trap : HUP; node ${main} inspect --watch ` +
@@ -212,7 +212,7 @@ describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
   test.each([
     ['Ctrl-C', '\u0003'],
     ['q', 'q'],
-  ])('lives through a restart of the daemon, and ends with %s', async (_, key) => {
+  ])('survives a restart of the daemon, and exits on %s', async (_, key) => {
     await mkdir(folder, { recursive: true });
     await serve({ inspect });
     const view = watching();
@@ -227,7 +227,7 @@ describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
     expect(view.raw().trimEnd().endsWith('\u001b[?1049l')).toBe(true);
   });
 
-  test('ends by SIGHUP when the terminal is closed', async () => {
+  test('exits with SIGHUP when the terminal is closed', async () => {
     await serve({ inspect });
     const view = watching();
     await view.shows('● active.running');

@@ -50,7 +50,7 @@ async function e2d({ args, env = {}, uid, deaf }: Called) {
   return { exit, signal, ...said };
 }
 
-test('by the name of etcd-manager-ctl it is that tool', async () => {
+test('acts as etcd-manager-ctl when called by that name', async () => {
   const link = join(folder, 'etcd-manager-ctl');
   await symlink(main, link);
   const child = spawn(process.execPath, [link, '-backup-store', folder, 'list-backups'], {
@@ -62,13 +62,13 @@ test('by the name of etcd-manager-ctl it is that tool', async () => {
 });
 
 describe('exit codes and streams', () => {
-  test('an answer goes to standard output', async () => {
+  test('results go to standard output', async () => {
     const found = await e2d({ args: ['version', '--json'] });
     expect(found).toMatchObject({ exit: 0, err: '' });
     expect(JSON.parse(found.out)).toHaveProperty('e2d');
   });
 
-  test('bad usage ends with 2 and says so on standard error', async () => {
+  test('bad usage exits with 2 and prints the errors to standard error', async () => {
     const found = await e2d({
       args: ['run', '-n', '2', '--host=x y'],
       env: { E2D_LOG_LEVEL: 'loud', E2D_NAEM: 'm1' },
@@ -81,7 +81,7 @@ describe('exit codes and streams', () => {
     expect(found.err).toMatch(/- E2D_LOG_LEVEL "loud" must/);
   });
 
-  test('a failure ends with 1', async () => {
+  test('a failure exits with 1', async () => {
     const found = await e2d({ args: ['status'] });
     expect(found).toMatchObject({ exit: 1, out: '' });
     expect(found.err).toBe(
@@ -91,7 +91,7 @@ describe('exit codes and streams', () => {
     );
   });
 
-  test('a reader that went away is no failure', async () => {
+  test('a closed pipe is not a failure', async () => {
     expect(await e2d({ args: ['completion', 'bash'], deaf: true })).toMatchObject({
       exit: 0,
       signal: null,
@@ -111,13 +111,13 @@ describe('exit codes and streams', () => {
   });
 });
 
-test('the build has made the hash of the chart, which a start then need not make', async () => {
+test('the build contains the precomputed chart hash, so startup does not compute it', async () => {
   const parts = (await readdir(dirname(main))).filter((name) => /^node-[^.]+\.cjs$/.test(name));
   const texts = await Promise.all(parts.map((name) => readFile(join(dirname(main), name), 'utf8')));
   expect(texts.some((text) => text.includes(`"${ownChartHash()}"`))).toBe(true);
 });
 
-test('Ctrl-C at a question ends with 130, and says that nothing was done', async () => {
+test('Ctrl-C at a prompt exits with 130 and says that nothing was done', async () => {
   const store = join(folder, 'store');
   await mkdir(join(store, record.id), { recursive: true });
   await writeFile(join(store, record.id, 'e2d.json'), JSON.stringify(record));
@@ -140,7 +140,7 @@ test('Ctrl-C at a question ends with 130, and says that nothing was done', async
   expect(await readdir(store)).toEqual([record.id]);
 });
 
-describe('e2d run on a machine that is still starting', () => {
+describe('e2d run on a machine that is still booting', () => {
   const begin = (...args: readonly string[]) => {
     const program = [main, 'run', ...args];
     const child = spawn(process.execPath, program, {
@@ -152,7 +152,7 @@ describe('e2d run on a machine that is still starting', () => {
     return { child, ended, line: async () => String((await lines.next()).value) };
   };
 
-  test('waits for what its disk will bring, and goes on by what is in it', async () => {
+  test('waits for a missing config file and reads it once it exists', async () => {
     const late = join(folder, 'late.yaml');
     const { ended, line } = begin('--config', late);
     expect(await line()).toMatch(/Waiting for what the configuration names: --config .*ENOENT/);
@@ -161,14 +161,14 @@ describe('e2d run on a machine that is still starting', () => {
     expect(await ended).toBe(2);
   });
 
-  test('waits for an address that no network has brought yet', async () => {
+  test('waits for an address that the machine does not have yet', async () => {
     const { child, ended, line } = begin('--host', '192.0.2.1');
     expect(await line()).toMatch(/This machine does not have the address 192\.0\.2\.1, where/);
     child.kill('SIGTERM');
     expect(await ended).toBe(0);
   });
 
-  test('is stopped by a signal as ever', async () => {
+  test('stops on SIGTERM while it waits for a host name to resolve', async () => {
     const { child, ended, line } = begin('--host', 'db1.invalid');
     expect(await line()).toMatch(/--host names the host .*db1.invalid.*, which has no address/);
     child.kill('SIGTERM');
@@ -220,7 +220,7 @@ describe('e2d status', () => {
     });
   });
 
-  test('compares members, and ends with 3 when none knows a leader', async () => {
+  test('compares members, and exits with 3 when none knows a leader', async () => {
     const stateDir = join(folder, 'e');
     const view = { name: 'm1', clientUrl: null, clusterId: 'c', leader: 'm1', members: 'm1, m2' };
     const one = { ...view, version: '3.6.14', revision: 9, hash: 5 };
@@ -234,7 +234,7 @@ describe('e2d status', () => {
     expect(await exitFor([alone], ['m2 does not answer'])).toMatchObject({ exit: 3 });
   });
 
-  test.skipIf(process.getuid?.() !== 0)('says that another user may not ask', async () => {
+  test.skipIf(process.getuid?.() !== 0)('denies access to another user', async () => {
     const stateDir = join(folder, 'c');
     await withNode(stateDir, async () => {
       await chmod(join(stateDir, 'e2d.sock'), 0o600);
@@ -244,7 +244,7 @@ describe('e2d status', () => {
       expect(found.err).toMatch(denied);
       const probe = ['status', '--check', '--state-dir', stateDir];
       expect(await e2d({ args: probe, uid: 65_534 })).toMatchObject({ exit: 3, err: found.err });
-      // It would go on to ask an etcd, or a store, that the flags of nobody lead to.
+      // These commands must not fall back to the etcd or backup store that default flags point to.
       for (const command of ['save', 'list']) {
         const args = ['snapshot', command, '--data-dir', folder, '--state-dir', stateDir];
         expect((await e2d({ args, uid: 65_534 })).err).toMatch(denied);
@@ -252,7 +252,7 @@ describe('e2d status', () => {
     });
   });
 
-  test('says that a node which was killed is gone', async () => {
+  test('reports that a killed node is no longer running', async () => {
     const stateDir = join(folder, 'd');
     await mkdir(stateDir);
     const socket = join(stateDir, 'e2d.sock');

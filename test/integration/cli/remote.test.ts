@@ -66,7 +66,7 @@ function flags({ endpoint = `${host}:${remote.port}`, shown = viewer, ...more }:
   ];
 }
 
-test('status and metrics of another machine are as those of this one', async () => {
+test('status and metrics work through the remote admin API', async () => {
   const status = await e2d('status', '--json', ...flags());
   expect(status).toMatchObject({ code: 0, err: '' });
   expect(JSON.parse(status.out)).toEqual(degraded);
@@ -107,21 +107,21 @@ test.each([
     () => ({ endpoint: 'nobody.invalid' }),
     /nobody\.invalid:7981 cannot be asked/,
   ],
-])('says so of %s', async (_, asking: () => Asking, sentence) => {
+])('reports a clear error for %s', async (_, asking: () => Asking, sentence) => {
   const { code, out, err } = await e2d('status', ...flags(asking()));
   expect(err).toMatch(sentence);
   expect(out).toBe('');
   expect(code).not.toBe(0);
 });
 
-test('needs all that mutual TLS needs, and a host', async () => {
+test('--endpoint requires a host and all mutual TLS flags', async () => {
   const { code, err } = await e2d('status', '--endpoint', ':7981');
   expect(code).toBe(2);
   expect(err).toContain('--endpoint also needs --ca-cert, --client-cert, --client-key.');
   expect(err).toContain('--endpoint needs the host of the node.');
 });
 
-test('tells what is no e2d from what is', async () => {
+test('recognizes a server that is not e2d', async () => {
   const shown = { cert: readFileSync(server.cert), key: readFileSync(server.key) };
   const answer = (socket: Socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n');
   const others = [createServer(answer), createTlsServer(shown, answer)];

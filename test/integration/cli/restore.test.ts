@@ -30,22 +30,22 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** Every node runs: without one of them no cluster goes back. */
+/** All nodes are running, which a restore of a live cluster requires. */
 const whole: StatusReport = {
   ...degraded,
   peers: [...degraded.peers, ...degraded.peers.map((peer) => ({ ...peer, name: 'm3' }))],
 };
 
-/** Answers as a test says; an order is taken unless there is a refusal, and is carried out. */
+/** A fake node whose responses the test sets. It accepts every request unless `refusal` is set. */
 class ScriptedNode {
   status: StatusReport = whole;
-  /** What etcd says at the moment. */
+  /** The position that etcd currently reports. */
   position: object | null = { revision: 4_752, raftTerm: 3, raftIndex: 6_000 };
   refusal: string | null = null;
-  /** What it says to whoever asks before ordering. */
+  /** The blocker that the node reports in the preflight check. */
   obstacle: string | null = null;
   freeBytes = 2 ** 40;
-  /** What inspections show after the order, one after the other, the last one for good. */
+  /** The inspect results after the request, in sequence. The last one repeats. */
   after: readonly Partial<InspectReport>[] = [];
   readonly orders: ControlParameters['order'][] = [];
   leftBehind: ControlParameters['leftBehind'] = null;
@@ -95,7 +95,7 @@ class ScriptedNode {
   }
 }
 
-/** As the node writes it. */
+/** A receipt in the format that the node writes. */
 const receipt: RestoreReceipt = {
   version: 1,
   kind: 'approve',
@@ -133,7 +133,7 @@ async function e2d(...args: readonly string[]) {
   return { exit, ...said };
 }
 
-/** A store with the snapshot of the example in it. */
+/** Creates a backup store that contains the example snapshot, and returns the flag for it. */
 async function store(): Promise<string> {
   const at = join(folder, 'store', record.id);
   await mkdir(at, { recursive: true });
@@ -145,7 +145,7 @@ async function store(): Promise<string> {
 }
 
 describe('e2d restore', () => {
-  test('calls off what a coordinator that is gone has left unfinished', async () => {
+  test('cancels a restore that a dead coordinator left unfinished', async () => {
     node.status = { ...degraded, cluster: { ...degraded.cluster, lineage: 'l-1' } };
     const { exit, out } = await e2d('restore', '--call-off', '--yes', '--lineage', 'l-1');
     expect({ exit, out }).toMatchObject({
@@ -155,7 +155,7 @@ describe('e2d restore', () => {
     expect(node.orders).toEqual([{ kind: 'callOff', snapshotId: null, lineage: 'l-1' }]);
   });
 
-  test('calls off a plan for a cluster that never was', async () => {
+  test('cancels a plan for a cluster that has no lineage yet', async () => {
     node.status = { ...degraded, cluster: { ...degraded.cluster, lineage: null } };
     const unsure = await e2d('restore', '--call-off');
     expect(unsure.err).toContain('run: e2d restore --call-off --yes');
@@ -168,7 +168,7 @@ describe('e2d restore', () => {
     expect(node.orders).toEqual([{ kind: 'callOff', snapshotId: null, lineage: null }]);
   });
 
-  test('asks for no word where the node would refuse the order', async () => {
+  test('does not ask for confirmation if the node would refuse the request', async () => {
     node.obstacle = 'there is nothing to call off';
     const found = await e2d('restore', '--call-off');
     expect(found).toMatchObject({ exit: 1, out: '' });
@@ -176,7 +176,7 @@ describe('e2d restore', () => {
     expect(node.orders).toEqual([]);
   });
 
-  test('has a running cluster go back, and shows the receipt of the node', async () => {
+  test('rolls back a running cluster and shows the node’s receipt', async () => {
     const url = await store();
     node.after = [
       { node: { ...degraded.node, state: 'active.restoringFromSnapshot.staging' } },
@@ -196,14 +196,14 @@ describe('e2d restore', () => {
     ['no word on a terminal or in flags', [], /no terminal on which to ask/, 2],
     ['--yes alone', ['--yes'], /no terminal on which to ask/, 2],
     ['another lineage', ['--yes', '--lineage=l-9'], /--lineage l-9 .* of lineage l-1/, 1],
-  ] as const)('orders nothing with %s', async (_, flags, why, exit) => {
+  ] as const)('sends no request with %s', async (_, flags, why, exit) => {
     const found = await e2d('restore', 'latest', ...flags, await store());
     expect(found.exit).toBe(exit);
     expect(found.err).toMatch(why);
     expect(node.orders).toEqual([]);
   });
 
-  test('shows and orders nothing with --dry-run', async () => {
+  test('--dry-run shows the plan and sends no request', async () => {
     const found = await e2d('restore', 'latest', '--dry-run', await store());
     expect(found).toMatchObject({ exit: 0, err: '' });
     expect(found.out).toContain('First e2d takes a fresh snapshot');
@@ -214,7 +214,7 @@ describe('e2d restore', () => {
     expect(unsaid.out).toContain('HOW MUCH is left behind is not known');
   });
 
-  /** Empty nodes that cannot tell which cluster they are to be. */
+  /** The status of an empty node that cannot tell which lineage to restore. */
   const ambiguous = (peers: StatusReport['peers']): StatusReport => ({
     ...surveying,
     node: { ...surveying.node, state: 'active.deciding.awaitingOperator' },
@@ -222,7 +222,7 @@ describe('e2d restore', () => {
     peers,
   });
 
-  test('wants the lineage too where the store was what the node asked for (S2)', async () => {
+  test('S2: requires confirmation when the backup store is ambiguous, and refuses while a peer has data', async () => {
     node.status = ambiguous([]);
     const found = await e2d('restore', 'latest', await store());
     expect(found.err).toContain('no terminal on which to ask');
@@ -234,7 +234,7 @@ describe('e2d restore', () => {
     expect(node.orders).toEqual([]);
   });
 
-  test('approves the restore of a lost cluster, with nobody asked', async () => {
+  test('approves the restore of a lost cluster without a prompt', async () => {
     node.status = ambiguous(
       degraded.peers.map((peer) => ({ ...peer, data: 'none', status: 'surveying' })),
     );
@@ -245,7 +245,7 @@ describe('e2d restore', () => {
     expect(found.out).toContain('no snapshot was taken of it');
   });
 
-  test('wants the lineage where a machine that is away may have the data', async () => {
+  test('requires --lineage if an unreachable machine may still have data', async () => {
     node.status = {
       ...surveying,
       node: { ...surveying.node, state: 'active.deciding.awaitingOperator' },
@@ -261,14 +261,14 @@ describe('e2d restore', () => {
     expect(node.orders).toHaveLength(1);
   });
 
-  test('passes on why the node refuses', async () => {
+  test('reports why the node refused', async () => {
     node.refusal = '2 of 3 nodes run: to go back, every one of them must';
     const found = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await store());
     expect(found.exit).toBe(1);
     expect(found.err).toContain('2 of 3 nodes run: to go back, every one of them must');
   });
 
-  test('tells of a restore that came to nothing', async () => {
+  test('reports a failed restore', async () => {
     const summary = 'takeSnapshot failed: the store is full';
     const [step] = suspectingRun().report().recent;
     if (step === undefined) throw new Error('there are steps');
@@ -283,7 +283,7 @@ describe('e2d restore', () => {
     expect(found.err).toContain('The restore came to nothing: the store is');
   });
 
-  test('knows no snapshot, or no store', async () => {
+  test('reports an unknown snapshot or a missing backup store', async () => {
     const unknown = await e2d('restore', '1999', '--yes', '--lineage=l-1', await store());
     expect(unknown).toMatchObject({ exit: 2 });
     expect(unknown.err).toContain('There is no snapshot "1999"');
@@ -298,7 +298,7 @@ describe('e2d recover', () => {
     ...degraded,
     snapshots: degraded.snapshots && { ...degraded.snapshots, storeUrl },
     quorum: { state: 'lost', sinceMs: 1, witnesses: [] },
-    // Nothing listens there: no etcd is left.
+    // Nothing listens on this port, because no etcd is left.
     etcd: { ...degraded.etcd, clientUrl: 'http://127.0.0.1:1', version: '3.6.6', data },
     peers: degraded.peers.map((peer) => ({ ...peer, clientUrl: 'http://127.0.0.1:1', data })),
   });
@@ -309,7 +309,7 @@ describe('e2d recover', () => {
     expect(found.err).toContain('use "e2d restore ID"');
   });
 
-  test('shows what is left, and orders nothing, with --dry-run', async () => {
+  test('--dry-run shows the remaining sources and sends no request', async () => {
     node.status = lost();
     const found = await e2d('recover', '--dry-run', await store());
     expect(found).toMatchObject({ exit: 0 });
@@ -318,7 +318,7 @@ describe('e2d recover', () => {
     expect(node.orders).toEqual([]);
   });
 
-  test('S15: looks into the store of the running node, and refuses to go on without it', async () => {
+  test('S15: uses the backup store of the running node, and refuses to continue without it', async () => {
     const [, url = ''] = (await store()).split('=');
     node.status = lost(url);
     const seen = await e2d('recover', '--dry-run');
@@ -329,7 +329,7 @@ describe('e2d recover', () => {
     expect(node.orders).toEqual([]);
   });
 
-  test('S1: refuses --yes alone while a survivor with data does not answer', async () => {
+  test('S1: refuses --yes without a source while a survivor with data is unreachable', async () => {
     node.status = lost(null, 'readable');
     const found = await e2d('recover', '--yes', '--lineage=l-1', await store());
     expect(found.exit).toBe(1);
@@ -338,7 +338,7 @@ describe('e2d recover', () => {
     expect(node.orders).toEqual([]);
   });
 
-  test('rebuilds from the store where no survivor has data', async () => {
+  test('rebuilds from the backup store if no survivor has data', async () => {
     node.status = lost();
     node.after = [restored];
     const found = await e2d('recover', '--yes', '--lineage=l-1', await store());
@@ -348,7 +348,7 @@ describe('e2d recover', () => {
     expect(found.out).toContain(`The cluster is built anew from ${record.id}, with m1`);
   });
 
-  test('refuses data that it cannot see, and goes on without a store', async () => {
+  test('lists sources without a backup store, and refuses local data that it cannot check', async () => {
     node.status = lost(null, 'readable');
     const found = await e2d('recover', '--source=this-node', '--yes', '--lineage=l-1');
     expect(found.exit).toBe(1);
@@ -378,25 +378,25 @@ describe.each(['restore', 'recover'])('S27: the preflight of e2d %s', (command) 
     expect(node.orders).toEqual([]);
   }
 
-  test('finds a lack of disk space', async () => {
+  test('detects insufficient disk space', async () => {
     expect(await call('--dry-run')).toMatchObject({ exit: 0 });
     node.freeBytes = 1;
     await expectBlocked('Not enough disk space in /data');
   });
 
-  test('finds a snapshot of a newer etcd', async () => {
+  test('detects a snapshot from a newer etcd', async () => {
     node.status = { ...node.status, etcd: { ...node.status.etcd, version: '3.5.30' } };
     await expectBlocked('3.5.30');
   });
 
-  test('finds what the node would refuse', async () => {
+  test('detects a request that the node would refuse', async () => {
     node.obstacle = 'this node is bound by plan p already';
     await expectBlocked(node.obstacle);
   });
 });
 
 describe('e2d endpoints', () => {
-  test('prints the members that serve, for etcdctl, a shell or a program', async () => {
+  test('prints the serving members as a list, as a variable or as JSON', async () => {
     expect(await e2d('endpoints')).toEqual({
       exit: 0,
       err: '',
@@ -407,7 +407,7 @@ describe('e2d endpoints', () => {
     expect(first).toEqual({ name: 'm1', url: 'http://m1:2379', leader: expect.any(Boolean) });
   });
 
-  test('is a failure while nobody serves', async () => {
+  test('fails if no member is serving', async () => {
     node.status = { ...degraded, members: [] };
     const found = await e2d('endpoints');
     expect(found).toMatchObject({ exit: 1, out: '' });
@@ -416,7 +416,7 @@ describe('e2d endpoints', () => {
 });
 
 describe('e2d metrics', () => {
-  test('prints them, or writes them as a whole', async () => {
+  test('prints the metrics, or writes them to a file and leaves no temporary file', async () => {
     const printed = await e2d('metrics');
     expect(printed).toMatchObject({ exit: 0, err: '' });
     expect(printed.out).toContain('\ne2d_up 1\n');
@@ -427,14 +427,14 @@ describe('e2d metrics', () => {
     expect((await readdir(folder)).sort()).toEqual(['data', 'e2d.prom']);
   });
 
-  test('say that e2d is down', async () => {
+  test('reports e2d_up 0 when e2d is down', async () => {
     const found = await e2d('metrics', '--state-dir=nowhere');
     expect(found).toMatchObject({ exit: 0 });
     expect(found.out).toContain('\ne2d_up 0\n');
     expect(found.err).toContain('No e2d runs with this state dir');
   });
 
-  test('that cannot be written are a failure', async () => {
+  test('fails if the output file cannot be written', async () => {
     const found = await e2d('metrics', '--output=nowhere/e2d.prom');
     expect(found.exit).toBe(1);
     expect(found.err).toContain('The metrics cannot be written to');

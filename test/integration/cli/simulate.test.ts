@@ -7,7 +7,7 @@ import { runScenario } from '../../../src/simulation/run-scenario.ts';
 const run = promisify(execFile);
 const program = new URL('../../../dist/src/cli/main.js', import.meta.url).pathname;
 
-test('e2d simulate gives each seed the trace that it has here', async () => {
+test('the built e2d simulate produces the same trace for a seed as the source code', async () => {
   const args = [program, 'simulate', '--seeds', '1', '--from', '7', '--json'];
   const { stdout } = await run(process.execPath, args, { maxBuffer: 64 * 1024 * 1024 });
   const { results } = JSON.parse(stdout) as { results: { seed: number; traceHash: string }[] };

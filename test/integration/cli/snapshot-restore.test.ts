@@ -8,7 +8,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
 let cluster: TestCluster;
-/** The flags that lead to the store. */
+/** The flags that select the backup store. */
 let store: readonly string[];
 
 async function prepare(size: number): Promise<void> {
@@ -37,7 +37,7 @@ function etcdctl(node: TestNode, ...args: readonly string[]): string {
 const storedAt = (node: TestNode, key: string) =>
   etcdctl(node, 'get', key, '--print-value-only').trim();
 
-/** As `run` gets them of the test cluster. */
+/** The same flags that the test cluster passes to `run`. */
 function flagsOf(node: TestNode, size: number): readonly string[] {
   return [
     ...['--host', node.host, '--name', node.name ?? '', '-n', String(size)],
@@ -53,7 +53,7 @@ async function save(node: TestNode): Promise<{ readonly id: string; readonly lin
 
 const restore = (...args: readonly string[]) => callE2d('snapshot', 'restore', ...args);
 
-describe('a restore by hand into one node', () => {
+describe('a manual restore of one node', () => {
   let node: TestNode;
   let flags: readonly string[];
   let saved: Awaited<ReturnType<typeof save>>;
@@ -67,7 +67,7 @@ describe('a restore by hand into one node', () => {
     etcdctl(node, 'put', '/app', 'later');
   });
 
-  test('goes back, as a new lineage that begins where the old one was', async () => {
+  test('rolls back to the snapshot as a new lineage whose parent is the old one', async () => {
     await node.stop();
     const before = JSON.parse(await readFile(join(node.dataDir, 'e2d/identity.json'), 'utf8'));
     const { exit, out, err } = await restore('latest', ...flags, ...store, '--yes');
@@ -102,7 +102,7 @@ describe('a restore by hand into one node', () => {
     expect(existsSync(join(node.dataDir, 'restoring'))).toBe(false);
   });
 
-  test('is refused while e2d or its etcd runs, and without a word; nothing changes', async () => {
+  test('is refused while e2d or etcd runs, or without confirmation, and changes nothing', async () => {
     const refused = await restore('latest', ...flags, ...store, '--yes');
     expect(refused).toMatchObject({ exit: 1, out: '' });
     expect(refused.err).toMatch(/is in use by another e2d: process \d+\./);
@@ -120,7 +120,7 @@ describe('a restore by hand into one node', () => {
     expect(storedAt(node, '/app')).toBe('later');
   });
 
-  test('takes a file in place of a store, into a folder that does not exist', async () => {
+  test('accepts a snapshot file and a data directory that does not exist', async () => {
     const file = join(cluster.folder, 'plain.db');
     const own = ['--host', node.host, '--output', file];
     expect((await callE2d('snapshot', 'save', ...own)).exit).toBe(0);
@@ -133,7 +133,7 @@ describe('a restore by hand into one node', () => {
     expect(storedAt(node, '/app')).toBe('later');
   });
 
-  test('that was cut short after its pin is finished by the next start', async () => {
+  test('is completed by the next start if it was interrupted after its plan was pinned', async () => {
     await node.stop();
     const { plan } = (await askE2d(
       'snapshot',
@@ -145,7 +145,7 @@ describe('a restore by hand into one node', () => {
     )) as {
       plan: { id: string };
     };
-    // As it was between the two: the restored data is still beside, and the old in its place.
+    // Recreate the state before the swap: the restored data is staged and the old data is in place.
     const [aside = ''] = await node.movedAside();
     const staged = join(node.dataDir, 'restoring', plan.id);
     await mkdir(staged, { recursive: true });
@@ -159,7 +159,7 @@ describe('a restore by hand into one node', () => {
   });
 });
 
-describe('a restore by hand into three nodes', () => {
+describe('a manual restore of three nodes', () => {
   const members = () => cluster.nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
 
   async function startAndLoseAll() {
@@ -171,7 +171,7 @@ describe('a restore by hand into three nodes', () => {
     return saved;
   }
 
-  test('brings all of them back as one cluster', async () => {
+  test('restores all nodes as one cluster', async () => {
     const { id } = await startAndLoseAll();
     const together = ['--initial-cluster', members(), '--initial-cluster-token', 'again-1'];
     for (const node of cluster.nodes) {
@@ -189,7 +189,7 @@ describe('a restore by hand into three nodes', () => {
     expect(records[0]).toMatch(/"lineage":"again-1-[0-9a-f]{12}"/);
   });
 
-  test('may be made of one, which the others then join empty', async () => {
+  test('can restore a single node, which the empty nodes then join', async () => {
     const { id, lineage } = await startAndLoseAll();
     const first = cluster.node(0);
     const givingUp = ['--yes', '--lineage', lineage];
@@ -199,7 +199,7 @@ describe('a restore by hand into three nodes', () => {
     expect(storedAt(cluster.node(2), '/app')).toBe('saved');
   });
 
-  test('makes no second cluster beside the one that serves', async () => {
+  test('does not create a second cluster alongside the serving one', async () => {
     await start(3);
     const [first, ...others] = [cluster.node(0), cluster.node(1), cluster.node(2)];
     const { id, lineage } = await save(first);
@@ -211,7 +211,7 @@ describe('a restore by hand into three nodes', () => {
     expect(await first.movedAside()).toEqual([]);
     const drill = ['--data-dir', join(cluster.folder, 'drill'), ...store, '--yes'];
     expect(await restore(id, ...drill)).toMatchObject({ exit: 0 });
-    // S2: members that are switched off may have newer data, which only their lineage gives up.
+    // S2: stopped members may have newer data. Discarding it requires `--lineage`.
     await Promise.all(others.map((node) => node.killBoth()));
     const again = [id, ...flagsOf(first, 3), ...store, '--yes'];
     const unsaid = await restore(...again);
@@ -222,7 +222,7 @@ describe('a restore by hand into three nodes', () => {
     expect(await restore(...again, '--lineage', 'another')).toMatchObject({ exit: 1 });
     expect(await first.movedAside()).toEqual([]);
     expect(await restore(...again, '--lineage', lineage)).toMatchObject({ exit: 0 });
-    // They come back all the same.
+    // The stopped members come back anyway.
     for (const node of others) node.start();
     await Promise.all(others.map((node) => node.isSettled()));
     first.start();
@@ -234,7 +234,7 @@ describe('a restore by hand into three nodes', () => {
     await cluster.isHealthy();
   });
 
-  test('needs a token, an ID and a list that fits', async () => {
+  test('requires a token, an explicit snapshot ID and a matching member list', async () => {
     await prepare(3);
     const [first] = [cluster.node(0)];
     const wanted = ['--initial-cluster', members(), ...store, '--yes'];

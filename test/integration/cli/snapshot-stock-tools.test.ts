@@ -9,7 +9,7 @@ import { askE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { startEtcdCluster } from '../../support/etcd-launcher.ts';
 
-/** The page is what a person has in the worst hour: its own lines are run here. */
+/** Operators rely on this page in an emergency, so these tests run its commands as printed. */
 const page = resolve(import.meta.dirname, '../../../docs/snapshots.md');
 const firstE2d = resolve(import.meta.dirname, '../../fixtures/e2d-go-snapshots');
 const folder = mkdtempSync(join(tmpdir(), 'e2d-stock-tools-'));
@@ -52,7 +52,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** The fenced block that begins with this comment. */
+/** Returns the first fenced code block that contains `begin`. */
 async function block(begin: string): Promise<string> {
   const blocks = (await readFile(page, 'utf8')).matchAll(/^```\w*\n(.*?)^```$/gms);
   const found = [...blocks].map(([, text = '']) => text).find((text) => text.includes(begin));
@@ -60,7 +60,7 @@ async function block(begin: string): Promise<string> {
   return found;
 }
 
-/** A folder with the data alone, as it is fetched from a bucket. */
+/** Creates a directory with only the snapshot data, as if downloaded from a bucket. */
 async function fetched(form: Form): Promise<string> {
   const from = saved.get(form)?.folder ?? '';
   const work = mkdtempSync(join(folder, 'work-'));
@@ -76,7 +76,7 @@ function shell(script: string, cwd: string, env: NodeJS.ProcessEnv = {}): string
   return stdout;
 }
 
-/** What the restored database holds, read with a tool of etcd. */
+/** Checks that the restored database file contains the test value. */
 function expectRestored(work: string): void {
   const keys = shell(
     'strings -a restored/member/snap/db 2>/dev/null || cat restored/member/snap/db',
@@ -85,7 +85,7 @@ function expectRestored(work: string): void {
   expect(keys).toContain('precious');
 }
 
-describe('with nothing but the bucket, the key and stock tools', () => {
+describe('restoring with only the bucket, the key and standard tools', () => {
   test.each(['stored', 'compressed'] as const)('a snapshot that is %s', async (form) => {
     const work = await fetched(form);
     shell(await block('# plain or compressed'), work);
@@ -95,7 +95,7 @@ describe('with nothing but the bucket, the key and stock tools', () => {
   test.each([
     ['encrypted with the key of the CA', caKey],
     ['encrypted with the ECDSA key of the CA', curveKey],
-  ])('one that is %s, by openssl', async (form, key) => {
+  ])('a snapshot that is %s, using openssl', async (form, key) => {
     const work = await fetched(form);
     await copyFile(key, join(work, 'ca.key'));
     const content = String(saved.get(form)?.contentBytes);
@@ -108,7 +108,7 @@ describe('with nothing but the bucket, the key and stock tools', () => {
     ['encrypted with the key of the CA', caKey],
     ['encrypted with the ECDSA key of the CA', curveKey],
     ['encrypted with a key of its own', keyFile],
-  ])('one that is %s, by the script', async (form, key) => {
+  ])('a snapshot that is %s, using the script', async (form, key) => {
     const work = await fetched(form);
     await writeFile(join(work, 'decrypt.mjs'), await block('// decrypt.mjs'));
     const run = (...args: readonly string[]) =>
@@ -123,7 +123,7 @@ describe('with nothing but the bucket, the key and stock tools', () => {
     );
   });
 
-  test('one of the first e2d, which has no hash at its end', async () => {
+  test('a snapshot from the first e2d, which has no trailing hash', async () => {
     const work = join(folder, 'first-e2d');
     await mkdir(work);
     await copyFile(join(firstE2d, 'gzip'), join(work, 'etcd.backup.gz'));

@@ -10,10 +10,10 @@ import { type S3Server, startS3Server } from '../../support/s3-server/s3-server.
 
 const folder = mkdtempSync(join(tmpdir(), 'e2d-snapshot-cli-'));
 let cluster: EtcdCluster;
-/** The flags that lead to the running etcd. */
+/** The flags that select the running etcd. */
 let own: readonly string[];
 let stores = 0;
-/** The flags that lead to the store of a test, which is new and empty. */
+/** The flags that select the backup store, which is new and empty for each test. */
 let store: readonly string[];
 let storeDir: string;
 
@@ -56,7 +56,7 @@ async function save(...flags: readonly string[]): Promise<Saved> {
 }
 
 describe('e2d snapshot save', () => {
-  test('takes one into the store, and says which', async () => {
+  test('saves a snapshot to the backup store and prints its ID', async () => {
     const { exit, out, err } = await callE2d('snapshot', 'save', ...own, ...store);
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
     const [id = ''] = await readdir(storeDir);
@@ -64,7 +64,7 @@ describe('e2d snapshot save', () => {
     expect(out).toMatch(/ of lineage oak, .* as stored, in \d+\.\d s\n$/);
   });
 
-  test('makes a folder that is named with --to, and no other', async () => {
+  test('creates a missing directory only if it is given with --to', async () => {
     const to = join(folder, 'named');
     const missing = ['--snapshot-backup-url', `file://${join(folder, 'missing')}`];
     expect(await callE2d('snapshot', 'save', ...own, '--to', `file://${to}`)).toMatchObject({
@@ -77,7 +77,7 @@ describe('e2d snapshot save', () => {
     });
   });
 
-  test('refuses the store to a cluster without a lineage, but not a file', async () => {
+  test('saves a cluster without a lineage to a file, but not to the backup store', async () => {
     const other = await startEtcdCluster(1);
     try {
       const { host, hostname } = new URL(other.member(0).clientUrl);
@@ -97,14 +97,14 @@ describe('e2d snapshot save', () => {
     }
   });
 
-  test('says that nothing answers', async () => {
+  test('reports an unreachable etcd', async () => {
     const flags = ['--host', '127.0.0.1', '--client-addr', '127.0.0.1:1'];
     const { exit, err } = await callE2d('snapshot', 'save', ...flags, ...store);
     expect(exit).toBe(1);
     expect(err).toMatch(/^e2d: etcd did not do what it was asked \(unavailable\)/);
   });
 
-  test('writes plain and packed files that stock tools read', async () => {
+  test('writes plain and compressed files that standard tools can read', async () => {
     const plain = join(folder, 'plain.db');
     const packed = join(folder, 'packed.db.gz');
     for (const file of [plain, packed]) await callE2d('snapshot', 'save', ...own, '--output', file);
@@ -119,7 +119,7 @@ describe('e2d snapshot save', () => {
     }
   });
 
-  test('rotates the files of its own pattern in a folder, and no others', async () => {
+  test('rotates only the files that match its own naming pattern', async () => {
     const backups = join(folder, 'backups');
     await mkdir(backups);
     const strangers = ['etcd-20200101-000000.backup.old', 'etcd-mine.backup', 'notes'];
@@ -139,7 +139,7 @@ describe('e2d snapshot save', () => {
   });
 });
 
-describe('what is in the store', () => {
+describe('a stored snapshot', () => {
   test('is listed, and shown in full', async () => {
     const { id, revision } = await save('--snapshot-compression');
     await mkdir(join(storeDir, '2020-01-01T00:00:00Z-000001'));
@@ -157,7 +157,7 @@ describe('what is in the store', () => {
     expect(shown.out).toMatch(/^restored\? +Yes, before all others\. It is of lineage oak/m);
   });
 
-  test('is fetched as a file for etcdutl, or as it is stored', async () => {
+  test('can be downloaded as a file for etcdutl, or as stored', async () => {
     const { id, content } = await save('--snapshot-compression');
     const [file, raw] = [join(folder, 'got.db'), join(folder, 'got.gz')];
     const got = await callE2d('snapshot', 'get', id.slice(0, -2), '--output', file, ...store);
@@ -169,7 +169,7 @@ describe('what is in the store', () => {
     expect(await readFile(raw)).toEqual(await readFile(join(storeDir, id, 'etcd.backup.gz')));
   });
 
-  test('leaves no file behind that is not whole', async () => {
+  test('leaves no partial file if it is corrupt', async () => {
     const { id } = await save();
     await appendFile(join(storeDir, id, 'etcd.backup.gz'), 'x');
     const file = join(folder, 'damaged.db');
@@ -180,7 +180,7 @@ describe('what is in the store', () => {
     expect((await readdir(folder)).filter((name) => name.includes('damaged'))).toEqual([]);
   });
 
-  test('is read back and compared', async () => {
+  test('is verified against its checksum', async () => {
     const [first, second] = [await save(), await save()];
     const { exit, out } = await callE2d('snapshot', 'verify', '--all', ...store);
     expect({ exit, lines: out.match(/^ok /gm)?.length }).toEqual({ exit: 0, lines: 2 });
@@ -194,7 +194,7 @@ describe('what is in the store', () => {
     expect(again.out).toMatch(new RegExp(`^ok +${second.id} `, 'm'));
   });
 
-  test('is put to the proof, and the outcome stays beside it', async () => {
+  test('is restore-tested, and the result is stored with it', async () => {
     const { id } = await save();
     const workDir = join(folder, 'proofs');
     const flags = ['--restore', '--work-dir', workDir, ...store];
@@ -207,7 +207,7 @@ describe('what is in the store', () => {
     expect(entries).toMatchObject([{ id, proof: { outcome: 'proven' } }]);
   });
 
-  test('is encrypted where that is asked for, and needs the key', async () => {
+  test('is encrypted on request, and then requires the key', async () => {
     const key = join(folder, 'snapshot.key');
     await writeFile(key, Buffer.alloc(32, 7));
     const withKey = ['--snapshot-encryption-key-file', key];
@@ -226,8 +226,8 @@ describe('what is in the store', () => {
   });
 });
 
-describe('what goes from the store', () => {
-  test('goes by the retention, of this lineage alone', async () => {
+describe('removing snapshots', () => {
+  test('prune applies the retention policy only to the selected lineage', async () => {
     const records = [await save(), await save(), await save()];
     const keepOne = ['--snapshot-keep-count', '1'];
     const dry = await callE2d('snapshot', 'prune', '--dry-run', ...own, ...store, ...keepOne);
@@ -244,7 +244,7 @@ describe('what goes from the store', () => {
     expect(await readdir(storeDir)).toHaveLength(1);
   });
 
-  test('goes by name, but not without a word, nor the best of a lineage', async () => {
+  test('delete requires confirmation, and --force for the newest snapshot of a lineage', async () => {
     const ids = [(await save()).id, (await save()).id, (await save()).id];
     const { entries } = await askE2d('snapshot', 'list', ...store);
     const listed = (entries as { id: string; record: Saved }[]).map(({ id }) => id);
@@ -272,13 +272,13 @@ describe('bad usage', () => {
     [['verify', 'x', '--all'], /^e2d: Give an ID or --all/],
     [['delete', 'latest', '--yes'], /^e2d: "latest" may be another one by now/],
     [['restore', './nothing', '--etcd-version', '9'], /^e2d: --etcd-version "9" must be/],
-  ])('%j ends with 2', async (args, said) => {
+  ])('%j exits with 2', async (args, said) => {
     const { exit, err, out } = await callE2d('snapshot', ...args);
     expect({ exit, out }).toEqual({ exit: 2, out: '' });
     expect(err).toMatch(said);
   });
 
-  test('an unknown ID ends with 2 and names what is near', async () => {
+  test('an unknown ID exits with 2 and suggests a similar one', async () => {
     const { id } = await save();
     const { exit, err } = await callE2d('snapshot', 'show', `${id.slice(0, -3)}xyz`, ...store);
     expect(exit).toBe(2);
@@ -294,7 +294,7 @@ describe('a bucket', () => {
   });
   afterAll(() => s3.close());
 
-  test('is used as a folder is, and its secret is never shown', async () => {
+  test('works like a directory, and its secret key is never printed', async () => {
     const flags = [
       ...['--snapshot-backup-url', 's3://backups/etcd', '--s3-endpoint', s3.url],
       ...['--aws-access-key', credentials.accessKeyId],

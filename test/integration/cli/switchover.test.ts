@@ -15,14 +15,14 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-/** The flags that lead to a node, with its certificates. */
+/** The flags that select a node, including its certificates. */
 function flagsOf({ host, dataDir }: TestNode): readonly string[] {
   const tls = cluster.tls?.flagsFor(host) ?? [];
   const ofAuthority = tls.indexOf('--ca-key');
   return ['--data-dir', dataDir, ...tls.toSpliced(ofAuthority, 2)];
 }
 
-test('leadership moves to the member that is named, and no acknowledged write is lost', async () => {
+test('leadership moves to the named member, and no acknowledged write is lost', async () => {
   const leader = await cluster.leader();
   const follower = await cluster.follower();
   const name = follower.name ?? '';
@@ -44,7 +44,7 @@ test('leadership moves to the member that is named, and no acknowledged write is
   for (const { gateway } of cluster.nodes) await writer.assertAllAcknowledged(gateway);
 });
 
-test('without a name another voter takes over; a name that is unknown is refused for good', async () => {
+test('without --to another voter takes over, and an unknown name is refused', async () => {
   const leader = await cluster.leader();
   const { from, leader: now } = await askE2d('switchover', ...flagsOf(leader));
   expect(from).toBe(leader.name);
@@ -54,7 +54,7 @@ test('without a name another voter takes over; a name that is unknown is refused
   expect(refused.err).toMatch(/no member "n9", only n1, n2, n3\.\nName one of them/);
 });
 
-test('the cluster is asked and ordered about from afar, through any node', async () => {
+test('the remote admin API of a follower serves cluster commands and switchover', async () => {
   const { tls } = cluster;
   if (tls === null) throw new Error('the cluster has no certificates');
   const { host } = await cluster.follower();

@@ -7,8 +7,8 @@ import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** Each test goes on where the one before has left the node and its store. */
-describe('a cluster that heeds the control files of etcd-manager', () => {
+/** The tests run in order on one node and its backup store. */
+describe('a cluster that follows the control files of etcd-manager', () => {
   let cluster: TestCluster;
   let node: TestNode;
   let store: string;
@@ -61,13 +61,13 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
       { what: `${path} says ${JSON.stringify(expected)}`, withinMs: 15_000 },
     );
 
-  test('does nothing that was left there before its time', async () => {
+  test('ignores a command that is older than the cluster', async () => {
     await answered(/for 2019, was answered: nothing was done, for it is older than lineage/);
     // The node writes the answer first, and then removes the command.
     await expect.poll(async () => (await ctl('list-commands')).out).not.toContain('restore_backup');
   });
 
-  test('lives on, with all its keys, when the mark of its creation is lost', async () => {
+  test('keeps running with its keys when the cluster-created marker is deleted', async () => {
     await waitUntil(() => readFileSync(join(store, created), 'utf8').includes('timestamp'), {
       what: 'the cluster is marked as created',
       withinMs: 15_000,
@@ -83,8 +83,8 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
     expect(await node.gateway.list('before')).toHaveLength(1);
   });
 
-  test('is told its size by the file, and tells the file what it was told elsewhere', async () => {
-    // Before both have said the same once, nobody could tell which of them has changed.
+  test('takes its size from the spec file, and writes a size set elsewhere back to it', async () => {
+    // Until the file and the cluster have agreed once, e2d cannot tell which of them changed.
     await waitUntil(
       async () => (await node.gateway.list(controlKey))[0]?.value.includes('memberCount'),
       {
@@ -104,7 +104,7 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
     await says(specFile, { memberCount: 1 });
   });
 
-  test('goes back only for whoever gives up what it has written since', async () => {
+  test('rolls back a live cluster only if the command confirms the lineage', async () => {
     await waitUntil(async () => (await node.report()).cluster.wantedSize === undefined, {
       what: 'the size is reached',
       withinMs: 15_000,
@@ -130,7 +130,7 @@ describe('a cluster that heeds the control files of etcd-manager', () => {
     expect((await ctl('list-commands')).out).not.toContain('restore_backup');
   });
 
-  test('is restored from what a command names, once all data is lost', async () => {
+  test('restores the backup named in a command after all data is lost', async () => {
     const { out } = await ctl('list-backups');
     await node.killBoth();
     await node.loseDisk();

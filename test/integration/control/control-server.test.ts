@@ -34,7 +34,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** Sends text, and gives what comes back until the server hangs up. */
+/** Sends text and returns the response once the server closes the connection. */
 function ask(text: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = createConnection(socketPath);
@@ -48,16 +48,16 @@ function ask(text: string): Promise<string> {
   });
 }
 
-/** With the token, as whoever can read it asks. */
+/** Sends a request with the valid token. */
 const askFor = (method: string) => ask(`${JSON.stringify({ token, method })}\n`);
 
 describe('the control socket', () => {
-  test('may be used by its owner only', async () => {
+  test('is accessible only to its owner', async () => {
     expect((await stat(socketPath)).mode & 0o777).toBe(0o600);
     expect((await stat(join(folder, 'control.token'))).mode & 0o777).toBe(0o600);
   });
 
-  test('is at no moment for anybody else, however generous the mask', async () => {
+  test('is never accessible to other users, even with umask 0', async () => {
     const usual = process.umask(0);
     const watch = await ModeWatch.of(join(folder, 'watched.sock'));
     try {
@@ -73,12 +73,12 @@ describe('the control socket', () => {
     expect(await watch.othersHad()).toBe(0);
   });
 
-  test('answers a line with a line', async () => {
+  test('answers each request line with one response line', async () => {
     expect(await askFor('greet')).toBe('{"result":{"hello":"world"}}\n');
     expect(await askFor('wait')).toBe('{"result":"at last"}\n');
   });
 
-  test('serves nobody who cannot show its token', async () => {
+  test('refuses requests without the correct token', async () => {
     const other = `${token.startsWith('A') ? 'B' : 'A'}${token.slice(1)}`;
     for (const shown of [undefined, '', other, `${token}x`, token.slice(1), 42]) {
       const answer = await ask(`${JSON.stringify({ token: shown, method: 'greet' })}\n`);
@@ -90,7 +90,7 @@ describe('the control socket', () => {
     expect(JSON.stringify(asked)).not.toContain(other);
   });
 
-  test('has another token after each start, and none after its end', async () => {
+  test('has a new token after each start, and removes it on close', async () => {
     const again = await serveControl(socketPath, {});
     const next = await readFile(join(folder, 'control.token'), 'utf8');
     expect(next.trim()).not.toBe(token);
@@ -99,7 +99,7 @@ describe('the control socket', () => {
     await expect(stat(join(folder, 'control.token'))).rejects.toThrow('ENOENT');
   });
 
-  test('gives account of what was asked, without the token', async () => {
+  test('reports each request for auditing, without the token', async () => {
     const order = { kind: 'callOff', snapshotId: null, lineage: 'l1' };
     await ask(`${JSON.stringify({ token, method: 'fail', order })}\n`);
     await askFor('greet');
@@ -115,7 +115,7 @@ describe('the control socket', () => {
     ]);
   });
 
-  test('answers many at the same time', async () => {
+  test('serves concurrent requests', async () => {
     const answers = await Promise.all(Array.from({ length: 50 }, () => askFor('greet')));
     expect(new Set(answers)).toEqual(new Set(['{"result":{"hello":"world"}}\n']));
   });
@@ -123,7 +123,7 @@ describe('the control socket', () => {
   test.each([
     ['no JSON', 'hello\n', 'cannot be served'],
     ['no method', '{}\n', 'cannot be served'],
-  ])('refuses %s with a sentence', async (_, request, sentence) => {
+  ])('refuses a request with %s and says why', async (_, request, sentence) => {
     expect(await ask(request)).toContain(sentence);
   });
 
@@ -131,17 +131,17 @@ describe('the control socket', () => {
     ['an unknown method', 'fly', 'knows no method \\"fly\\"'],
     ['a method of Object', 'toString', 'knows no method \\"toString\\"'],
     ['a method that fails', 'fail', 'not today'],
-  ])('refuses %s with a sentence', async (_, method, sentence) => {
+  ])('refuses %s and says why', async (_, method, sentence) => {
     expect(await askFor(method)).toContain(sentence);
   });
 
-  test('hangs up on a request without an end, and goes on serving', async () => {
+  test('disconnects on an oversized request and keeps serving', async () => {
     expect(await ask('x'.repeat(100_000))).toBe('');
     expect(await ask(`${' '.repeat(70_000)}{}\n`)).toBe('');
     expect(await askFor('greet')).toContain('world');
   });
 
-  test('takes over the socket that a dead e2d left behind', async () => {
+  test('replaces a stale socket left by a dead e2d', async () => {
     const left = join(folder, 'left.sock');
     await writeFile(left, '');
     const next = await serveControl(left, {});
@@ -149,22 +149,25 @@ describe('the control socket', () => {
     await next.close();
   });
 
-  test('says so when the path is too long for a socket', async () => {
+  test('reports a path that is too long for a socket', async () => {
     const path = join(folder, 'x'.repeat(120));
     await expect(serveControl(path, {})).rejects.toMatchObject({ code: 'E2D_CONTROL_SOCKET' });
   });
 
-  test('says so when the disk is the cause', async () => {
+  test('reports a disk error as E2D_DISK', async () => {
     const refused = serveControl('/sys/e2d.sock', {});
     await expect(refused).rejects.toMatchObject({ code: 'E2D_DISK' });
   });
 });
 
-/** Looks at a path all the time, from a thread of its own, and remembers the modes it ever had. */
+/** Polls a path from a worker thread and records every mode that it sees. */
 class ModeWatch {
   readonly path: string;
   readonly #worker: Worker;
-  /** How often it looked and found something; then, per bit, whether it was ever granted. */
+  /**
+   * Shared slots: the number of times the path was seen, the group and other mode bits seen, and a
+   * stop flag.
+   */
   readonly #seen: Int32Array;
   #count = 0;
 
@@ -200,7 +203,7 @@ class ModeWatch {
     this.#count = Atomics.load(this.#seen, 0);
   }
 
-  /** What others were ever granted. */
+  /** Returns the mode bits that group and others ever had. */
   async othersHad(): Promise<number> {
     Atomics.store(this.#seen, 2, 1);
     await this.#worker.terminate();

@@ -21,7 +21,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 import { buildRecord, objectsOf } from '../../unit/backup/catalogue/build-entries.ts';
 import { degraded } from '../../unit/cli/status-example.ts';
 
-/** It follows m2, and serves. */
+/** The status of a serving node that follows m2. */
 const serving: StatusReport = {
   ...degraded,
   etcd: { ...degraded.etcd, alarms: [], memberId: degraded.members[0]?.id ?? null },
@@ -41,7 +41,7 @@ async function served(report: StatusReport) {
   };
 }
 
-test('a load balancer and a probe are told by the status, and Prometheus reads the metrics', async () => {
+test('serves health routes for load balancers and probes, and metrics for Prometheus', async () => {
   const ask = await served(serving);
   expect((await ask('/metrics?x=1')).text).toMatch(/^e2d_quorum{state="held",.*} 1$/m);
   expect(await ask('/readyz')).toMatchObject({ status: 200 });
@@ -52,7 +52,7 @@ test('a load balancer and a probe are told by the status, and Prometheus reads t
   expect((await ask('/')).text).toMatch(/^GET one of \/metrics, /);
 });
 
-test('a warning changes the answer of no health route', async () => {
+test('a warning does not change the status of any health route', async () => {
   const statusesWith = async (warnings: readonly string[]) => {
     const ask = await served({ ...serving, leader: 'm1', warnings });
     const paths = ['/livez', '/startupz', '/readyz', '/leader', '/member'];
@@ -62,7 +62,7 @@ test('a warning changes the answer of no health route', async () => {
   expect(await statusesWith(['any warning'])).toEqual([200, 200, 200, 200, 200]);
 });
 
-test('questions that nobody waits for the answers of cost little', async () => {
+test('a flood of requests whose responses are never read causes few status reads', async () => {
   let asked = 0;
   const status = () => {
     asked += 1;
@@ -83,18 +83,18 @@ test('questions that nobody waits for the answers of cost little', async () => {
   expect(asked).toBeLessThan(20);
 });
 
-test('without quorum a node is not ready, and still alive', async () => {
+test('without quorum a node is live but not ready', async () => {
   const ask = await served({ ...serving, quorum: { ...serving.quorum, state: 'lost' } });
   expect([(await ask('/readyz')).status, (await ask('/livez')).status]).toEqual([503, 200]);
 });
 
-test('with a dead etcd it is no member, and has not started', async () => {
+test('with a dead etcd, /member and /startupz fail but /livez passes', async () => {
   const ask = await served({ ...serving, etcd: { ...serving.etcd, state: 'restarting' } });
   const all = ['/member', '/startupz', '/livez'].map(async (path) => (await ask(path)).status);
   expect(await Promise.all(all)).toEqual([503, 503, 200]);
 });
 
-test('operators list, fetch and order backups over TLS, as of the service of CKE', async () => {
+test('operators list, download and request backups over TLS through the CKE-compatible API', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-http-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const authority = new CertificateAuthority();
@@ -150,7 +150,7 @@ test('operators list, fetch and order backups over TLS, as of the service of CKE
   expect(orders).toEqual(['ann']);
 });
 
-test('over TLS it asks for no certificate, and shows a renewed one', async () => {
+test('over TLS it requires no client certificate, and serves a renewed certificate', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-http-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const authority = new CertificateAuthority();
@@ -191,7 +191,7 @@ test('over TLS it asks for no certificate, and shows a renewed one', async () =>
   });
 });
 
-test('a port that is taken is named', async () => {
+test('reports a port that is in use', async () => {
   const other = createServer().listen(0, '127.0.0.1');
   await new Promise((done) => other.once('listening', done));
   onTestFinished(() => void other.close());
@@ -203,7 +203,7 @@ test('a port that is taken is named', async () => {
   await expect(second).rejects.toMatchObject({ code: 'E2D_HTTP_ADDR' });
 });
 
-test('a node does not wait for a port that is taken, and serves there once it is free', async () => {
+test('a node starts although its port is in use, and listens once the port is free', async () => {
   const other = createServer().listen(0, '127.0.0.1');
   await new Promise((done) => other.once('listening', done));
   const { port } = other.address() as { port: number };
@@ -230,7 +230,7 @@ test('a node does not wait for a port that is taken, and serves there once it is
   await expect(isServed()).rejects.toThrow();
 });
 
-test('a real node answers from its start on', async () => {
+test('a real node serves its health routes, and recreates a deleted control socket', async () => {
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
   const node = cluster.node(0);
@@ -242,7 +242,7 @@ test('a real node answers from its start on', async () => {
     what: 'the node is ready, leads and votes',
     withinMs: 20_000,
   });
-  // Its e2d may write there at that very moment.
+  // e2d may be writing to the directory at the same time, hence the retries.
   rmSync(join(node.dataDir, 'e2d'), { recursive: true, maxRetries: 10 });
   await waitUntil(async () => (await node.report()).node.pid === node.e2dPid, {
     what: 'it answers at its socket again, though somebody has cleared the state dir',
@@ -250,7 +250,7 @@ test('a real node answers from its start on', async () => {
   });
 });
 
-test('S24: a leader that stood still does not say that it leads once another one does', async () => {
+test('S24: a leader that was frozen does not claim leadership after another node takes over', async () => {
   const cluster = new TestCluster({ size: 3 });
   onTestFinished(() => cluster.destroy());
   for (const node of cluster.nodes) node.start('--http-addr', `${node.host}:7982`);

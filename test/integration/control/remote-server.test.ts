@@ -54,7 +54,7 @@ function person(name: string, organizations: readonly string[], more: LeafOption
   return authority.issue(name, [], { usages: ['client'], organizations, ...more });
 }
 
-/** As whoever renews does: each as a whole. */
+/** Replaces each file atomically, as a certificate renewal does. */
 async function writeServer({ certificate, key }: KeyPair): Promise<void> {
   for (const [path, text] of [
     [files.certFile, certificate],
@@ -87,7 +87,7 @@ function open(port: number, more: ConnectionOptions): TLSSocket {
   return connect({ host, port, ca: authority.certificate, ...more });
 }
 
-/** What comes back to a line until the server hangs up; or what goes wrong before. */
+/** Sends a line and returns the response, or the error message if no response arrived. */
 function ask(port: number, line: string, more: ConnectionOptions): Promise<string> {
   return new Promise((resolve) => {
     const socket = open(port, more);
@@ -104,8 +104,8 @@ function ask(port: number, line: string, more: ConnectionOptions): Promise<strin
 const askFor = (port: number, method: string, more: ConnectionOptions) =>
   ask(port, `${JSON.stringify({ method })}\n`, more);
 
-describe('remote control', () => {
-  test('shows a viewer what there is, and takes no order of one', async () => {
+describe('the remote admin API', () => {
+  test('lets a viewer read, and refuses all other methods', async () => {
     const port = await start();
     expect(await askFor(port, 'status', shown(viewer))).toBe('{"result":"well"}\n');
     expect(await askFor(port, 'inspect', shown(viewer))).toBe('{"result":"all of it"}\n');
@@ -126,7 +126,7 @@ describe('remote control', () => {
     ]);
   });
 
-  test('takes orders of an operator, and tells who it was', async () => {
+  test('accepts requests from an operator, and reports the caller', async () => {
     const port = await start();
     expect(await askFor(port, 'status', shown(operator))).toBe('{"result":"well"}\n');
     expect(await askFor(port, 'restore', shown(operator))).toBe('{"result":"done"}\n');
@@ -146,7 +146,7 @@ describe('remote control', () => {
     ['another organization', ['e2d']],
     ['one that only looks alike', ['e2d:operators ', 'E2D:OPERATORS', 'e2d:operator']],
     ['a role in the name', ['CN=e2d:operators', 'x\nO=e2d:operators']],
-  ])('gives no role to %s', async (_, organizations) => {
+  ])('gives no role to a certificate with %s', async (_, organizations) => {
     const port = await start();
     const nobody = person('O=e2d:operators\nnobody', organizations);
     const { error } = JSON.parse(await askFor(port, 'status', shown(nobody)));
@@ -161,7 +161,7 @@ describe('remote control', () => {
     ['one of another authority', shown(foreign()), /is not accepted \(/],
     ['one that has run out', shown(expired()), /is not accepted \(CERT_HAS_EXPIRED\)/],
     ['one for servers', shown(serverOnly()), /is not accepted \(/],
-  ])('serves nobody who shows %s', async (_, more: ConnectionOptions, sentence) => {
+  ])('refuses a bad client certificate: %s', async (_, more: ConnectionOptions, sentence) => {
     const port = await start();
     const answer = await askFor(port, 'status', more);
     expect(JSON.parse(answer).error.message).toMatch(sentence);
@@ -169,7 +169,7 @@ describe('remote control', () => {
     expect(turnedAway.join()).toMatch(sentence);
   });
 
-  test('speaks TLS 1.2 and later, and nothing before it', async () => {
+  test('accepts TLS 1.2 and later only', async () => {
     const port = await start();
     const only = (version: 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3') =>
       askFor(port, 'status', {
@@ -184,7 +184,7 @@ describe('remote control', () => {
     expect(turnedAway).toHaveLength(1);
   });
 
-  test('tells in one line of a client that speaks something else', async () => {
+  test('reports a client that does not speak TLS in one line', async () => {
     const port = await start();
     const socket = createConnection({ host, port }).on('error', () => undefined);
     socket.end('GET / HTTP/1.1\r\n\r\n');
@@ -193,7 +193,7 @@ describe('remote control', () => {
     expect(turnedAway[0]).toMatch(/^No TLS with 127\.0\.0\.1: .*http request.*\.$/);
   });
 
-  test('has every connection show its certificate anew', async () => {
+  test('does not accept a resumed TLS session in place of a certificate', async () => {
     const port = await start();
     for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
       const sessions: Buffer[] = [];
@@ -208,7 +208,7 @@ describe('remote control', () => {
     expect(asked).toHaveLength(2);
   });
 
-  test('takes up a certificate that was replaced, and keeps the former one for a bad one', async () => {
+  test('reloads a renewed certificate, and keeps the old one if the new one is invalid', async () => {
     const port = await start({ lookEveryMs: 20 });
     const serialOf = () =>
       new Promise<string>((resolve) => {
@@ -228,7 +228,7 @@ describe('remote control', () => {
       { what: 'another certificate is shown', withinMs: 10_000 },
     );
     await writeFile(files.certFile, 'no certificate');
-    // Between the two files of a pair it may have told that they do not fit together yet.
+    // Between the two file writes, the server may also have reported a mismatched pair.
     const told = () =>
       troubles.some((one) => /keeps its former certificate: .*server\.crt .*no cert/.test(one));
     await waitUntil(told, { what: 'the trouble is told', withinMs: 10_000 });
@@ -237,7 +237,7 @@ describe('remote control', () => {
     await writeServer(authority.issue('server', [host]));
   });
 
-  test('hangs up on too much, and on too little', async () => {
+  test('disconnects on an oversized request and on an idle or slow client', async () => {
     const port = await start({ limits: { idleMs: 200, wholeMs: 400 } });
     expect(await ask(port, 'x'.repeat(100_000), shown(operator))).not.toContain('result');
     expect(await ask(port, '{"method":', shown(operator))).toBe('');
@@ -254,7 +254,7 @@ describe('remote control', () => {
     await ended(silent.resume());
   });
 
-  test('lets those in whom it knows, however many strangers hold on to it', async () => {
+  test('serves authenticated clients while many unauthenticated connections are open', async () => {
     const port = await start();
     const strangers = Array.from({ length: 80 }, () => {
       const socket = createConnection({ host, port });
@@ -267,7 +267,8 @@ describe('remote control', () => {
       idle.map((one) => Promise.race(['secureConnect', 'close'].map((type) => once(one, type)))),
     );
     expect(await askFor(port, 'restore', shown(operator))).toContain('done');
-    // One who is known holds no more than his own share, and none of the strangers'.
+    // An authenticated client is limited to its own quota, and cannot use the quota for
+    // unauthenticated connections.
     await waitUntil(() => idle.filter((socket) => !socket.destroyed).length <= 16, {
       what: 'the oldest have given way',
       withinMs: 2_000,
@@ -275,7 +276,7 @@ describe('remote control', () => {
     for (const socket of [...strangers, ...idle]) socket.destroy();
   });
 
-  test('says so where it cannot be served, or has no files to be served with', async () => {
+  test('reports an address in use or unusable TLS files', async () => {
     const port = await start();
     const more = {
       host,

@@ -15,7 +15,7 @@ import {
 } from '../../../src/discovery/aws.ts';
 import { followDiscovery } from '../../../src/discovery/follow-discovery.ts';
 
-/** A request in AWS's query protocol, and the fields of its form. */
+/** Answers a request in AWS's query protocol, given its form fields. */
 type Answer = (form: URLSearchParams) => { readonly status?: number; readonly body: string };
 
 const metadata: Readonly<Record<string, string>> = {
@@ -27,14 +27,17 @@ const metadata: Readonly<Record<string, string>> = {
 
 const bounds = () => AbortSignal.timeout(10_000);
 
-/** Serves answers as the reference of EC2 and of Auto Scaling shows them, and instance metadata. */
+/**
+ * Mocks EC2 and Auto Scaling as their API references describe them, and the instance metadata
+ * service.
+ */
 async function serveAws(
   answers: Readonly<Record<string, Answer>>,
   { hasMetadata = () => true }: { readonly hasMetadata?: () => boolean } = {},
 ) {
   const asked: string[] = [];
   const server = createServer(async (request, response) => {
-    // The library asks for "//latest", which the real service takes, too.
+    // The SDK requests "//latest", which the real service also accepts.
     const known = metadata[request.url?.replace(/^\/+latest\//, '') ?? ''];
     if (known !== undefined && !hasMetadata()) {
       response.writeHead(403).end();
@@ -83,7 +86,7 @@ function instances(addresses: readonly string[], nextToken = ''): string {
     <nextToken>${nextToken}</nextToken></DescribeInstancesResponse>`;
 }
 
-test('instances with all tags are found, page after page', async () => {
+test('finds instances that have all tags, across pages', async () => {
   const forms: URLSearchParams[] = [];
   await serveAws({
     DescribeInstances: (form) => {
@@ -104,7 +107,7 @@ test('instances with all tags are found, page after page', async () => {
   ]);
 });
 
-test('they are found once credentials come into their file', async () => {
+test('finds instances once the credentials file exists', async () => {
   await serveAws({ DescribeInstances: () => ({ body: instances(['10.0.0.1']) }) });
   const folder = mkdtempSync(join(tmpdir(), 'e2d-credentials-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -119,7 +122,7 @@ test('they are found once credentials come into their file', async () => {
 
 const autoScaling = 'xmlns="http://autoscaling.amazonaws.com/doc/2011-01-01/"';
 
-test('S1: so are all of the own auto-scaling group but the terminated, in two steps', async () => {
+test('S1: finds all instances of its own Auto Scaling group except terminated ones', async () => {
   const asked = await serveAws({
     DescribeAutoScalingInstances: (form) => ({
       body: `<DescribeAutoScalingInstancesResponse ${autoScaling}><DescribeAutoScalingInstancesResult>
@@ -149,7 +152,7 @@ test('S1: so are all of the own auto-scaling group but the terminated, in two st
   expect(asked).toHaveLength(3);
 });
 
-test('an instance in no group, and one that may not ask, are told so', async () => {
+test('reports an instance that is in no group or lacks permission', async () => {
   await serveAws({
     DescribeAutoScalingInstances: () => ({
       body: `<DescribeAutoScalingInstancesResponse ${autoScaling}><DescribeAutoScalingInstancesResult>
@@ -166,12 +169,12 @@ test('an instance in no group, and one that may not ask, are told so', async () 
   await expect(byAutoScalingGroup()(bounds())).rejects.toThrow('i-1 is in no auto-scaling group');
   const refusal = await byTags('role=etcd')(bounds()).catch((error: unknown) => error);
   expect(refusal).toMatchObject({ code: 'E2D_DISCOVERY', remedy: expect.stringMatching(/^Let /) });
-  // S20: a service may write anything into its sentences.
+  // S20: error messages from a service can contain anything, so e2d does not repeat them.
   expect(inspect(refusal)).toContain('403 UnauthorizedOperation');
   expect(inspect(refusal)).not.toContain('perform this operation');
 });
 
-/** Asks for the others as a node does, but without long pauses, and returns what the log says. */
+/** Runs peer discovery as a node does, but with short delays, and collects the log messages. */
 function follow(name: 'ec2-tags' | 'aws-autoscaling-group') {
   const told: string[] = [];
   const tell = (sentence: string) => void told.push(sentence);
@@ -192,7 +195,7 @@ function follow(name: 'ec2-tags' | 'aws-autoscaling-group') {
   return { told, watch };
 }
 
-/** An error of EC2, and of Auto Scaling, as their references show it. */
+/** Error responses of EC2 and Auto Scaling, in their documented formats. */
 const refused = (status: number, code: string, message: string) => ({
   status,
   body: `<Response><Errors><Error><Code>${code}</Code><Message>${message}</Message></Error></Errors>
@@ -212,7 +215,7 @@ describe('a group with a warm pool', () => {
     `<Instances><member><InstanceId>${id}</InstanceId></member></Instances>`;
   const name = '<AutoScalingGroupName>etcd</AutoScalingGroupName>';
 
-  /** Returns the name and values of the filter with which EC2 is asked. */
+  /** Returns the name and values of the filter that is sent to EC2. */
   async function filterAfter(DescribeWarmPool: Answer): Promise<string[]> {
     const filter: string[] = [];
     const pool = '<WarmPoolConfiguration><PoolState>Stopped</PoolState></WarmPoolConfiguration>';
@@ -252,7 +255,7 @@ describe('a group with a warm pool', () => {
   });
 });
 
-describe('is told in a sentence, and asked again until it is over:', () => {
+describe('discovery logs a clear error and retries after', () => {
   const isOver = async ({ told, watch }: ReturnType<typeof follow>, sentence: RegExp) => {
     await expect.poll(() => told.length).toBeGreaterThan(0);
     expect(told[0]).toMatch(sentence);
@@ -274,7 +277,7 @@ describe('is told in a sentence, and asked again until it is over:', () => {
     ['a missing tag', { body: instances([]) }, /^ec2-tags finds nobody\.$/],
   ])('%s', async (_, answer, sentence) => {
     let asked = 0;
-    // The library itself asks three times where it is told to slow down.
+    // The SDK itself makes three attempts when it is throttled.
     const DescribeInstances = () => {
       asked += 1;
       return asked <= 3 ? answer : { body: instances(['10.0.0.1']) };
@@ -286,13 +289,13 @@ describe('is told in a sentence, and asked again until it is over:', () => {
   test.each([
     ['Throttling', 400, 'Rate exceeded'],
     ['ExpiredToken', 403, 'The security token included in the request is expired'],
-  ])('%s of Auto Scaling', async (code, status, message) => {
+  ])('the Auto Scaling error %s', async (code, status, message) => {
     await serveAws({ DescribeAutoScalingInstances: () => refusedByGroups(status, code, message) });
     const { watch } = follow('aws-autoscaling-group');
     await expect.poll(() => watch.warnings().join()).toContain(`${status} ${code}`);
   });
 
-  test('metadata that is switched off', async () => {
+  test('a disabled metadata service', async () => {
     let isOn = false;
     const answers = { DescribeInstances: () => ({ body: instances(['10.0.0.1']) }) };
     await serveAws(answers, { hasMetadata: () => isOn });
@@ -312,7 +315,7 @@ test('an instance without an IPv4 address is found by its IPv6 address', async (
   expect(await byTags('role=etcd')(bounds())).toEqual(['10.0.0.1', '2001:db8::2']);
 });
 
-test('an instance is gone for good once AWS says so of it, and of all others', async () => {
+test('instances count as terminated only when AWS confirms it for each of them', async () => {
   const states: Record<string, string> = { 'i-1': 'terminated', 'i-2': 'stopped' };
   await serveAws({
     DescribeInstances: (form) => {
@@ -338,7 +341,7 @@ test('an instance is gone for good once AWS says so of it, and of all others', a
   expect(await areTerminated(['i-1', 'i-2'], bounds())).toBe(true);
 });
 
-test('an answer without end is not read to its end', async () => {
+test('an endless response is aborted', async () => {
   let sent = 0;
   const server = createServer((_, response) => {
     const more = () => {

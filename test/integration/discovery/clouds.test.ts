@@ -18,7 +18,7 @@ interface Answer {
 /** Rate limits are kept by address, so no two mocks may share one. */
 let mocks = 0;
 
-/** Serves a cloud's API as its reference shows it, and returns the address. */
+/** Starts a mock of a cloud API and returns its URL. */
 async function serve(answer: (url: URL, request: IncomingMessage) => Answer): Promise<string> {
   const server = createServer((request, response) => {
     const url = new URL(request.url ?? '', `http://${request.headers.host}`);
@@ -34,7 +34,7 @@ async function serve(answer: (url: URL, request: IncomingMessage) => Answer): Pr
   return `http://${host}:${(server.address() as AddressInfo).port}`;
 }
 
-test('servers of Hetzner are found by labels, page after page, by their private addresses, also those that are off', async () => {
+test('finds Hetzner servers by label across pages, including stopped ones, and prefers private addresses', async () => {
   const server = (ip: string | null, status = 'running') => ({
     id: 42,
     name: 'etcd',
@@ -62,7 +62,7 @@ test('servers of Hetzner are found by labels, page after page, by their private 
   });
 });
 
-test('instances of Google Cloud are found in all zones; one that is silent is no empty one', async () => {
+test('finds Google Cloud instances in all zones, and fails if a zone is unreachable', async () => {
   const instance = (networkIP: string) => ({ networkInterfaces: [{ name: 'nic0', networkIP }] });
   const empty = { warning: { code: 'NO_RESULTS_ON_PAGE', message: 'There are no results.' } };
   let silent = {};
@@ -90,7 +90,7 @@ test('instances of Google Cloud are found in all zones; one that is silent is no
   await expect(find(bounds())).rejects.toThrow('cannot tell of the instances in zones/d');
 });
 
-test('machines of Azure are found by the tags of their network interfaces', async () => {
+test('finds Azure machines by the tags of their network interfaces', async () => {
   const network = (privateIPAddress: string, tags?: Record<string, string>) => ({
     ...(tags && { tags }),
     properties: { ipConfigurations: [{ name: 'ipconfig1', properties: { privateIPAddress } }] },
@@ -115,7 +115,7 @@ test('machines of Azure are found by the tags of their network interfaces', asyn
   expect(await find(bounds())).toEqual(['10.2.0.4', '10.2.0.6']);
 });
 
-test('an answer that is none, and one that says to come later, are failures', async () => {
+test('a malformed response and a 429 are errors', async () => {
   const answers: Answer[] = [{ body: { servers: 'none' } }, { status: 429, body: {} }];
   const url = await serve(() => answers.shift() ?? { body: {} });
   const find = byServerLabels('role=etcd', 't0ken', url);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 
-test('metadata that hangs holds back neither a node with data nor the stop of a new one', async () => {
+test('a hanging metadata service blocks neither a node with data nor the shutdown of a new node', async () => {
   const hanging = createServer().listen(0, '127.0.0.1');
   await once(hanging, 'listening');
   onTestFinished(() => void hanging.close());
@@ -21,7 +21,7 @@ test('metadata that hangs holds back neither a node with data nor the stop of a 
   const discovery = ['--peer-discovery', 'ec2-tags:role=etcd'];
   node.start(...discovery);
   await node.isInState(/standing\.voting/, 15_000);
-  // What is left of a first start is no data.
+  // The leftovers of a first start do not count as data.
   mkdirSync(join(other.dataDir, 'member'), { recursive: true });
   other.start(...discovery);
   const answer = () => other.report().catch(({ message }: Error) => message);

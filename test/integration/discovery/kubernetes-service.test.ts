@@ -25,7 +25,7 @@ beforeEach(async () => {
   server = await KubernetesServer.start(authority);
 });
 
-/** Keeps the service until the test ends, or the caller calls what is returned. */
+/** Maintains the Service until the test ends or the caller calls `end`. */
 function keep(...endpoints: readonly ClientEndpoint[]) {
   return keepFor({ lineage: 'l1', ancestors: [] }, ...endpoints);
 }
@@ -52,7 +52,7 @@ function keepFor(
 const n1 = { name: 'n1', clientUrl: 'https://10.0.0.1:2379', isReady: true };
 const n2 = { name: 'N2', clientUrl: 'https://10.0.0.2:2379', isReady: false };
 
-test('a headless service and its slice are made, and follow the members', async () => {
+test('creates a headless Service and its EndpointSlices, and updates them when members change', async () => {
   const first = keep(n1, n2);
   await waitUntil(() => server.objects.has(`${slices}/etcd-ipv4-2379`), soon);
   expect(server.objects.get(`${core}/services/etcd`)).toMatchObject({
@@ -80,7 +80,7 @@ test('a headless service and its slice are made, and follow the members', async 
   expect(server.changes).toHaveLength(3);
 });
 
-test('Endpoints are kept where somebody has made them', async () => {
+test('updates an Endpoints object if one already exists', async () => {
   server.put(`${core}/endpoints/etcd`, { kind: 'Endpoints', metadata: { name: 'etcd' } });
   keep(n1, n2);
   await waitUntil(() => server.changes.includes(`PUT ${core}/endpoints/etcd`), soon);
@@ -96,7 +96,7 @@ test('Endpoints are kept where somebody has made them', async () => {
   });
 });
 
-test('a service that chooses pods is left alone, and a missing right is named', async () => {
+test('leaves a Service with a pod selector unchanged, and names a missing permission', async () => {
   const selector = { app: 'etcd' };
   server.put(`${core}/services/etcd`, { metadata: { name: 'etcd' }, spec: { selector } });
   await expect(keep(n1).kept).rejects.toThrow('by a selector of pods');
@@ -107,7 +107,7 @@ test('a service that chooses pods is left alone, and a missing right is named', 
   expect(server.changes).toEqual([]);
 });
 
-test('a namespace that does not exist is named', async () => {
+test('reports a namespace that does not exist', async () => {
   server.namespaces.clear();
   await expect(keep(n1).kept).rejects.toMatchObject({
     code: 'E2D_KUBERNETES_SERVICE',
@@ -115,11 +115,11 @@ test('a namespace that does not exist is named', async () => {
   });
 });
 
-test('what leads to another cluster is left alone, unless ours took its place', async () => {
+test('leaves the slice of another lineage unchanged, unless that lineage is an ancestor', async () => {
   const place = `${slices}/etcd-ipv4-2379`;
   const leadsTo = (ip: string) => () =>
     JSON.stringify(server.objects.get(place) ?? null).includes(`"${ip}"`);
-  // Of an earlier e2d, which did not say whose it is.
+  // An older e2d created this slice without recording its lineage.
   const labels = {
     'kubernetes.io/service-name': 'etcd',
     'endpointslice.kubernetes.io/managed-by': 'e2d',

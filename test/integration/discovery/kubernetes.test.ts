@@ -19,7 +19,7 @@ beforeEach(() => {
   onTestFinished(() => rmSync(folder, { recursive: true }));
 });
 
-/** Serves lists by their path and query, as the API's reference shows them. */
+/** Mocks the Kubernetes API. `lists` maps a path and query to the items that it returns. */
 async function serve(lists: Readonly<Record<string, readonly unknown[]>>): Promise<number> {
   const { certificate: cert, key } = authority.issue('kube-apiserver', ['127.0.0.1']);
   const server = createServer({ cert, key }, ({ url = '', headers }, response) => {
@@ -47,7 +47,7 @@ function pod(podIP: string | undefined, phase = 'Running', metadata = {}) {
   return { metadata: { name: 'etcd', ...metadata }, status: { phase, ...(podIP && { podIP }) } };
 }
 
-test('pods are found by their labels, in a pod, before they are ready and while they end', async () => {
+test('finds pods by label from inside a pod, including unready and terminating ones', async () => {
   const port = await serve({
     '/api/v1/namespaces/db/pods?labelSelector=app=etcd,tier=db': [
       pod('10.3.0.2'),
@@ -72,7 +72,7 @@ test('pods are found by their labels, in a pod, before they are ready and while 
   });
 });
 
-test('endpoints of a service are found through a kubeconfig', async () => {
+test('finds the endpoints of a Service through a kubeconfig', async () => {
   const slice = {
     addressType: 'IPv4',
     endpoints: [
@@ -134,7 +134,7 @@ users: [{ name: u, user: { token: ${token}, tokenFile: token } }]
   expect(await byPodLabels('app=etcd', { env: { KUBECONFIG } })(bounds())).toEqual(['10.3.0.2']);
 });
 
-test('nodes that share a folder find one another there, until one has not written for a week', async () => {
+test('nodes find each other through a shared directory, and an entry expires after a week', async () => {
   const share = join(folder, 'share');
   await expect(byFolder(share, '10.0.0.1:7980')(bounds())).rejects.toThrow('there is no folder');
   mkdirSync(share);

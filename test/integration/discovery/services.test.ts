@@ -10,7 +10,7 @@ import { TestCluster } from '../../support/cluster.ts';
 
 const bounds = () => AbortSignal.timeout(10_000);
 
-/** As the API's reference shows a droplet, without what does not matter here. */
+/** A droplet in the API's documented format, without the fields that do not matter here. */
 function droplet(address: string, status = 'active', tags = ['etcd', 'prod']) {
   const v4 = [
     { ip_address: '203.0.113.7', netmask: '255.255.240.0', type: 'public' },
@@ -19,7 +19,7 @@ function droplet(address: string, status = 'active', tags = ['etcd', 'prod']) {
   return { id: 1, name: address, status, tags, networks: { v4, v6: [] } };
 }
 
-test('droplets are found by all their tags, page after page, with a token', async () => {
+test('finds droplets that have all tags, across pages, using a token', async () => {
   const server = createServer((request, response) => {
     const own = `http://${request.headers.host}`;
     const isSecond = request.url === '/v2/second';
@@ -43,11 +43,11 @@ test('droplets are found by all their tags, page after page, with a token', asyn
   await expect(find('wrong')).rejects.toMatchObject({ code: 'E2D_DISCOVERY' });
 });
 
-test('without a tag, droplets are found by those of this one that begin with e2d', async () => {
+test('without a tag, finds droplets by this droplet’s own tags that start with e2d', async () => {
   let own: readonly string[] = ['web', 'e2d-orders'];
   const server = createServer((request, response) => {
     const url = new URL(request.url ?? '', 'http://droplet');
-    // The metadata service shows a droplet without tags as one without the field.
+    // The metadata service omits the field for a droplet without tags.
     const metadata = { droplet_id: 2756294, region: 'nyc3', ...(own.length > 0 && { tags: own }) };
     const listed = url.searchParams.get('tag_name') === 'e2d-orders' ? [droplet('10.0.0.1')] : [];
     const isOwn = url.pathname === '/metadata/v1.json';
@@ -63,12 +63,12 @@ test('without a tag, droplets are found by those of this one that begin with e2d
   await expect(find(bounds())).rejects.toThrow('no tag that begins with e2d');
 });
 
-test('a name leads to its addresses', async () => {
+test('resolves a DNS name to its addresses', async () => {
   expect(await byName('localhost:7981')(bounds())).toContain('127.0.0.1:7981');
   await expect(byName('nobody.invalid')(bounds())).rejects.toThrow('nobody.invalid');
 });
 
-test('three nodes that are told of nobody find one another, once the source knows them', async () => {
+test('three nodes without bootstrap addresses find each other once discovery lists them', async () => {
   const cluster = new TestCluster({ size: 3, isDiscovered: true });
   onTestFinished(() => cluster.destroy());
   const list = join(cluster.folder, 'addresses');

@@ -12,7 +12,7 @@ const projectFolder = resolve(import.meta.dirname, '../../..');
 const main = join(projectFolder, 'dist/src/cli/main.js');
 const machine = join(projectFolder, 'test/support/printed-machine.sh');
 
-/** Runs lines on a machine of its own, and returns all that they said, once each has succeeded. */
+/** Runs shell lines on an isolated machine, expects each to succeed, and returns their output. */
 async function run(lines: readonly string[], cwd = projectFolder): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-printed-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -42,17 +42,17 @@ function pageOf(path: string): string {
   return readFileSync(join(projectFolder, path), 'utf8');
 }
 
-/** Fills in the store, as the page asks for: a folder for each cluster. */
+/** Fills in the backup store URL as the page instructs, with one directory per cluster. */
 function withStore(block: string): string {
   return block.replace('s3://BUCKET/', 'file:///var/lib/snapshots/');
 }
 
-/** Has the lines name the snapshot that `$taken` names. */
+/** Replaces the example snapshot IDs with `$taken`. */
 function ofTaken(block: string): string {
   return block.replaceAll(/\d{4}-\d\d-\d\dT[\d:]+Z/g, '"$taken"');
 }
 
-/** Starts another machine of the cluster of the deployment page. */
+/** Starts another node of the cluster from the deployment page. */
 function start(host: number): string {
   return (
     `there ${host} run -n 3 --data-dir /var/lib/${host} --bootstrap-addrs 10.0.0.4 ` +
@@ -60,7 +60,7 @@ function start(host: number): string {
   );
 }
 
-/** Three machines, this one set up as the deployment page says. */
+/** Starts three machines. The local one is set up as the deployment page describes. */
 const threeMachines = [
   'mkdir -p /var/lib/snapshots/e2d',
   start(5),
@@ -69,19 +69,19 @@ const threeMachines = [
   'e2d status --wait',
 ];
 
-/** Has those three machines lose their disks. */
+/** Simulates the loss of the disks of all three machines. */
 const loseAll = [
   'systemctl stop e2d',
   'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r /var/lib/{5,6,e2d/etcd}',
 ];
 const start3 = [start(5), start(6), 'systemctl start e2d'];
 
-/** Waits until this machine asks for a person by that rule. */
+/** Waits until the local node requires an operator because of `rule`. */
 function asksBy(rule: string): string {
   return `until e2d status | tr '\\n' ' ' | grep 'awaitingOperator.*(rule ${rule})'; do sleep 1; done`;
 }
 
-/** The options of a node with TLS, for the commands that need more of them than its socket. */
+/** The config file of a node with TLS, for commands that need more than the control socket. */
 const options = `data-dir: /var/lib/etcd
 control-addr: 10.0.0.4
 snapshot-backup-url: file:///var/lib/snapshots
@@ -94,7 +94,7 @@ client-cert: /var/lib/client.crt
 client-key: /var/lib/client.key
 `;
 
-/** Three machines as CKE leaves them: three authorities, and etcd in a container. */
+/** Three machines as CKE sets them up: three CAs, and etcd in a container. */
 const ckeMachines = `cd /var/lib
 for of in server peer client; do
   e2d pki init --name $of --ca-cert ca-$of.crt --ca-key ca-$of.key
@@ -141,263 +141,268 @@ docker5() { container 5 "$@"; }
 docker6() { container 6 "$@"; }
 sleep 1000 & echo $! > "$folder/cke.pid"`;
 
-describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their own', () => {
-  test('the lines of the README run three nodes, one of which loses its disk', async () => {
-    const block = printed('README.md: Three nodes on one machine');
-    expect(block).toContain('e2d etcd install && ');
-    // There is no network to install it from.
-    const said = await run([block.replace('e2d etcd install && ', '')]);
-    expect(said).toContain('All 3 members agree');
-  });
+describe.skipIf(obstacleToCuts() !== null)(
+  'the commands in the docs, run on an isolated machine',
+  () => {
+    test('the README starts three nodes and replaces a lost disk', async () => {
+      const block = printed('README.md: Three nodes on one machine');
+      expect(block).toContain('e2d etcd install && ');
+      // The machine has no network to download etcd from.
+      const said = await run([block.replace('e2d etcd install && ', '')]);
+      expect(said).toContain('All 3 members agree');
+    });
 
-  test('the pages on certificates, asking, snapshots and logs do as they say for one node', async () => {
-    const start = printed('docs/tls.md: TLS');
-    expect(printed('docs/pki.md: A new cluster, 2')).toBe(start);
-    const [, fromAfar = ''] = printed('docs/control.md: From other machines').split('\n');
-    const recorded = join(projectFolder, 'test/replay/recordings/bootstrap');
-    const said = await run([
-      'cd /var/lib && mkdir snapshots node_exporter',
-      printed('docs/pki.md: A new cluster'),
-      'e2d pki issue --profile client --name vera --role viewer',
-      printed('docs/pki.md: Renewal'),
-      printed('docs/pki-rotation.md: How to'),
-      'cp db1/* .',
-      `cat > /etc/e2d.yaml <<'YAML'\n${options}YAML`,
-      `${start.trimEnd()} 2> "$folder/node.log" &`,
-      'e2d status --wait',
-      fromAfar.replace('10.0.0.5', '10.0.0.4'),
-      // It would go on until somebody ends it.
-      printed('docs/inspect.md: Inspecting a live node').replace('e2d inspect --watch\n', ''),
-      printed('docs/metrics.md: Metrics'),
-      printed('docs/backup-stores.md: Check a store'),
-      // The last line is for a machine on which nothing runs.
-      printed('docs/snapshots.md: Snapshots').replace(/^e2d snapshot restore .*$/m, ''),
-      'mkdir found; cp "$(ls -d snapshots/*Z-* | tail -n 1)/etcd.backup.gz" found; cd found',
-      `PATH="$E2D_ETCD_BIN_DIR:$PATH"\n${printed('docs/snapshots.md: Without e2d')}cd ..`,
-      printed('docs/runbooks.md: A snapshot encrypted with a lost key').replace('/safe/', ''),
-      ...['a', 'b', 'c'].map((to, at) => `gunzip -c ${recorded}/n${at + 1}.jsonl.gz > ${to}.jsonl`),
-      'gzip b.jsonl',
-      printed('docs/replay.md: Replaying event logs'),
-      'export E2D_CA_KEY=ca.key',
-      printed('docs/pki-rotation.md: How to, 2'),
-      printed('docs/pki-rotation.md: How to, 3'),
-    ]);
-    expect(said).toContain('e2d_up');
-  });
-
-  test('the runbooks take a cluster back, and rebuild it from the only member left', async () => {
-    const said = await run(
-      [
-        ...threeMachines,
-        printed('docs/runbooks.md: The path to etcdctl'),
-        printed('docs/runbooks.md: Hand over leadership before work on a machine'),
-        printed('docs/runbooks.md: A proof failed'),
-        'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
-        'cd /var/lib',
-        ofTaken(printed('docs/runbooks.md: Bad data written by a client')),
-        ofTaken(printed('docs/runbooks.md: Bad data written by a client, 3')),
-        printed('docs/runbooks.md: The database is full'),
-        printed('docs/runbooks.md: The database is full, 2'),
-        'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
-        // While gossip still shows one of them, "e2d recover" rightly proposes nothing.
-        `until [ "$(e2d status --json | grep -o '"liveness": *"failed"' | wc -l)" = 2 ]; do sleep 1; done`,
-        printed('docs/runbooks.md: Majority lost for good'),
-        start(5),
-        start(6),
+    test('the pages on certificates, the admin API, snapshots and logs work for one node', async () => {
+      const start = printed('docs/tls.md: TLS');
+      expect(printed('docs/pki.md: A new cluster, 2')).toBe(start);
+      const [, fromAfar = ''] = printed('docs/control.md: From other machines').split('\n');
+      const recorded = join(projectFolder, 'test/replay/recordings/bootstrap');
+      const said = await run([
+        'cd /var/lib && mkdir snapshots node_exporter',
+        printed('docs/pki.md: A new cluster'),
+        'e2d pki issue --profile client --name vera --role viewer',
+        printed('docs/pki.md: Renewal'),
+        printed('docs/pki-rotation.md: How to'),
+        'cp db1/* .',
+        `cat > /etc/e2d.yaml <<'YAML'\n${options}YAML`,
+        `${start.trimEnd()} 2> "$folder/node.log" &`,
         'e2d status --wait',
-      ],
-      join(projectFolder, 'docs/deploy'),
-    );
-    expect(said).toMatch(/^kept +data of /m);
-  });
-
-  test('the runbooks restore a cluster whose disks are all lost', async () => {
-    await run(
-      [
-        'export E2D_RESTORE_POLICY=manual',
-        ...threeMachines,
-        'e2d snapshot save',
-        // A machine that has not recorded its member yet would count as a new one.
-        'until [ "$(grep -l memberId /var/lib/e2d/mark-* | wc -l)" = 3 ]; do sleep 0.1; done',
-        ...loseAll,
-        ...start3,
-        asksBy('S4'),
-        printed('docs/runbooks.md: With your word'),
-        // The machines remember a snapshot of the new lineage, by its higher revisions.
-        'until grep Z-001 /var/lib/e2d/mark-*; do sleep 0.1; done',
-        ...loseAll,
-        'rm -r /var/lib/snapshots/e2d/*-001*',
-        'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
-        ...start3,
-        asksBy('S1'),
-        ofTaken(printed('docs/runbooks.md: The store lacks the newest snapshot')),
-        'e2d status --wait',
-        ...loseAll,
-        // All that the machines remember is gone as well: they are new ones.
-        'rm -r /var/lib/e2d',
-        ...start3,
-        asksBy('S2'),
-        printed('docs/runbooks.md: A machine of before is missing'),
-        'e2d status --wait',
-      ],
-      join(projectFolder, 'docs/deploy'),
-    );
-  });
-
-  test('the runbooks bring a machine back whose e2d, port, data or disk is gone', async () => {
-    const back = 'e2d status --wait';
-    const disk = '/var/lib/e2d/etcd';
-    // The service runs as root here.
-    const ofRoot = (block: string) => block.replaceAll('e2d:e2d', 'root:root');
-    await run(
-      [
-        ...threeMachines,
-        printed('docs/cluster.md: A pause'),
-        printed('docs/cluster.md: A restart').replace('n2 ', ''),
-        printed('docs/room.md: By hand'),
-        'kill -9 "$(cat "$folder/e2d.pid")"',
-        printed('docs/runbooks.md: An e2d is missing'),
-        back,
-        printed('docs/runbooks.md: Nodes do not find one another').replace(
-          '10.0.0.1, 10.0.0.2, 10.0.0.3',
-          '10.0.0.4, 10.0.0.5, 10.0.0.6',
+        fromAfar.replace('10.0.0.5', '10.0.0.4'),
+        // `--watch` would run until it is interrupted.
+        printed('docs/inspect.md: Inspecting a live node').replace('e2d inspect --watch\n', ''),
+        printed('docs/metrics.md: Metrics'),
+        printed('docs/backup-stores.md: Check a store'),
+        // The last line is for a machine where e2d is stopped.
+        printed('docs/snapshots.md: Snapshots').replace(/^e2d snapshot restore .*$/m, ''),
+        'mkdir found; cp "$(ls -d snapshots/*Z-* | tail -n 1)/etcd.backup.gz" found; cd found',
+        `PATH="$E2D_ETCD_BIN_DIR:$PATH"\n${printed('docs/snapshots.md: Without e2d')}cd ..`,
+        printed('docs/runbooks.md: A snapshot encrypted with a lost key').replace('/safe/', ''),
+        ...['a', 'b', 'c'].map(
+          (to, at) => `gunzip -c ${recorded}/n${at + 1}.jsonl.gz > ${to}.jsonl`,
         ),
-        back,
-        'systemctl stop e2d',
-        printed('docs/runbooks.md: One node dies'),
-        printed('docs/runbooks.md: Before you move data'),
-        printed('docs/runbooks.md: A disk is put back from an older copy'),
-        // The distribution's own etcd is up first.
-        'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
-        'systemctl start e2d',
-        'until e2d status | grep S22; do sleep 1; done',
-        printed("docs/runbooks.md: Another program has etcd's port"),
-        back,
-        `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
-        `echo "/var/lib/disk ${disk} none bind 0 0" >> /etc/fstab`,
-        'systemctl start e2d',
-        `{ e2d status || true; } 2>&1 | grep 'To let it run: mount ${disk};'`,
-        printed('docs/runbooks.md: A disk is not mounted'),
-        back,
-        `systemctl stop e2d; umount ${disk}; rm -r /var/lib/disk/*; systemctl start e2d`,
-        ofRoot(printed('docs/runbooks.md: A disk is lost')),
-        back,
-      ],
-      join(projectFolder, 'docs/deploy'),
-    );
-  });
+        'gzip b.jsonl',
+        printed('docs/replay.md: Replaying event logs'),
+        'export E2D_CA_KEY=ca.key',
+        printed('docs/pki-rotation.md: How to, 2'),
+        printed('docs/pki-rotation.md: How to, 3'),
+      ]);
+      expect(said).toContain('e2d_up');
+    });
 
-  test('the runbooks restore one of two clusters whose snapshots are in one store', async () => {
-    await run(
-      [
-        ...threeMachines,
-        'e2d snapshot save',
-        ...loseAll,
-        'rm -r /var/lib/e2d',
-        'mkdir /var/lib/before; mv /var/lib/snapshots/e2d/* /var/lib/before',
-        ...start3,
-        'e2d status --wait; e2d snapshot save',
-        ...loseAll,
-        'rm -r /var/lib/e2d; cp -r /var/lib/before/*Z-* /var/lib/snapshots/e2d',
-        ...start3,
-        asksBy('S6'),
-        'taken=$(ls /var/lib/before | grep Z- | tail -n 1)',
-        ofTaken(printed('docs/runbooks.md: Ambiguous lineages')),
+    test('the runbooks roll back a cluster, and rebuild it from the only surviving member', async () => {
+      const said = await run(
+        [
+          ...threeMachines,
+          printed('docs/runbooks.md: The path to etcdctl'),
+          printed('docs/runbooks.md: Hand over leadership before work on a machine'),
+          printed('docs/runbooks.md: A proof failed'),
+          'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
+          'cd /var/lib',
+          ofTaken(printed('docs/runbooks.md: Bad data written by a client')),
+          ofTaken(printed('docs/runbooks.md: Bad data written by a client, 3')),
+          printed('docs/runbooks.md: The database is full'),
+          printed('docs/runbooks.md: The database is full, 2'),
+          'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
+          // While gossip still shows one of them as alive, "e2d recover" correctly proposes nothing.
+          `until [ "$(e2d status --json | grep -o '"liveness": *"failed"' | wc -l)" = 2 ]; do sleep 1; done`,
+          printed('docs/runbooks.md: Majority lost for good'),
+          start(5),
+          start(6),
+          'e2d status --wait',
+        ],
+        join(projectFolder, 'docs/deploy'),
+      );
+      expect(said).toMatch(/^kept +data of /m);
+    });
+
+    test('the runbooks restore a cluster that lost all disks', async () => {
+      await run(
+        [
+          'export E2D_RESTORE_POLICY=manual',
+          ...threeMachines,
+          'e2d snapshot save',
+          // A machine that has not recorded its member yet would count as a new one.
+          'until [ "$(grep -l memberId /var/lib/e2d/mark-* | wc -l)" = 3 ]; do sleep 0.1; done',
+          ...loseAll,
+          ...start3,
+          asksBy('S4'),
+          printed('docs/runbooks.md: With your word'),
+          // Wait until a machine has recorded a snapshot of the new lineage, which has higher
+          // revisions.
+          'until grep Z-001 /var/lib/e2d/mark-*; do sleep 0.1; done',
+          ...loseAll,
+          'rm -r /var/lib/snapshots/e2d/*-001*',
+          'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
+          ...start3,
+          asksBy('S1'),
+          ofTaken(printed('docs/runbooks.md: The store lacks the newest snapshot')),
+          'e2d status --wait',
+          ...loseAll,
+          // Delete the machines' own records too, so that they look like new machines.
+          'rm -r /var/lib/e2d',
+          ...start3,
+          asksBy('S2'),
+          printed('docs/runbooks.md: A machine of before is missing'),
+          'e2d status --wait',
+        ],
+        join(projectFolder, 'docs/deploy'),
+      );
+    });
+
+    test('the runbooks recover a machine that lost its e2d, port, data or disk', async () => {
+      const back = 'e2d status --wait';
+      const disk = '/var/lib/e2d/etcd';
+      // The service runs as root here.
+      const ofRoot = (block: string) => block.replaceAll('e2d:e2d', 'root:root');
+      await run(
+        [
+          ...threeMachines,
+          printed('docs/cluster.md: A pause'),
+          printed('docs/cluster.md: A restart').replace('n2 ', ''),
+          printed('docs/room.md: By hand'),
+          'kill -9 "$(cat "$folder/e2d.pid")"',
+          printed('docs/runbooks.md: An e2d is missing'),
+          back,
+          printed('docs/runbooks.md: Nodes do not find one another').replace(
+            '10.0.0.1, 10.0.0.2, 10.0.0.3',
+            '10.0.0.4, 10.0.0.5, 10.0.0.6',
+          ),
+          back,
+          'systemctl stop e2d',
+          printed('docs/runbooks.md: One node dies'),
+          printed('docs/runbooks.md: Before you move data'),
+          printed('docs/runbooks.md: A disk is put back from an older copy'),
+          // The distribution's own etcd has taken the port first.
+          'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
+          'systemctl start e2d',
+          'until e2d status | grep S22; do sleep 1; done',
+          printed("docs/runbooks.md: Another program has etcd's port"),
+          back,
+          `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
+          `echo "/var/lib/disk ${disk} none bind 0 0" >> /etc/fstab`,
+          'systemctl start e2d',
+          `{ e2d status || true; } 2>&1 | grep 'To let it run: mount ${disk};'`,
+          printed('docs/runbooks.md: A disk is not mounted'),
+          back,
+          `systemctl stop e2d; umount ${disk}; rm -r /var/lib/disk/*; systemctl start e2d`,
+          ofRoot(printed('docs/runbooks.md: A disk is lost')),
+          back,
+        ],
+        join(projectFolder, 'docs/deploy'),
+      );
+    });
+
+    test('the runbooks restore one of two clusters that share a backup store', async () => {
+      await run(
+        [
+          ...threeMachines,
+          'e2d snapshot save',
+          ...loseAll,
+          'rm -r /var/lib/e2d',
+          'mkdir /var/lib/before; mv /var/lib/snapshots/e2d/* /var/lib/before',
+          ...start3,
+          'e2d status --wait; e2d snapshot save',
+          ...loseAll,
+          'rm -r /var/lib/e2d; cp -r /var/lib/before/*Z-* /var/lib/snapshots/e2d',
+          ...start3,
+          asksBy('S6'),
+          'taken=$(ls /var/lib/before | grep Z- | tail -n 1)',
+          ofTaken(printed('docs/runbooks.md: Ambiguous lineages')),
+          'e2d status --wait',
+        ],
+        join(projectFolder, 'docs/deploy'),
+      );
+    });
+
+    test('the runbooks reset a lost root password without TLS', async () => {
+      // The service runs as root here, and the password cannot be typed interactively.
+      const reset = printed('docs/runbooks.md: The root password is lost')
+        .replace('e2d:e2d', 'root:root')
+        .replace('passwd root', 'passwd root --interactive=false <<< new');
+      const said = await run(
+        [
+          ...threeMachines,
+          'PATH=$PATH:$E2D_ETCD_BIN_DIR',
+          // Another member is asked, to show that the new password is replicated.
+          'ask() { etcdctl --endpoints 10.0.0.5:2379 --command-timeout 30s "$@"; }',
+          'ask put key kept; ask user add root:lost; ask auth enable',
+          "until e2d status | grep 'lacks valid credentials'; do sleep 1; done",
+          reset,
+          'until ask --user root:new auth disable; do sleep 0.5; done',
+          'e2d status --wait; ask get key',
+        ],
+        join(projectFolder, 'docs/deploy'),
+      );
+      expect(said).toMatch(/^key\nkept$/m);
+    });
+
+    test('the runbooks fix files that belong to another user', async () => {
+      // That user can read neither root's home directory nor the project directory.
+      const serve =
+        'E2D_ETCD_BIN_DIR=/run/etcd setpriv --reuid=e2d --regid=e2d --clear-groups ' +
+        'node /run/e2d/dist/src/cli/main.js run 2>> "$folder/e2d.log" &';
+      await run([
+        'useradd --system --home-dir /var/lib/e2d --shell /usr/sbin/nologin e2d',
+        'mkdir /run/e2d /run/etcd; mount --bind . /run/e2d',
+        'mount --bind "$E2D_ETCD_BIN_DIR" /run/etcd',
+        'install -d -m 0700 -o e2d -g e2d /var/lib/e2d',
+        'echo "data-dir: /var/lib/e2d/etcd" > /etc/e2d.yaml; chmod 644 /etc/e2d.yaml',
+        serve,
+        'node=$!; e2d status --wait; kill "$node"; wait "$node"',
+        'chown root:root /var/lib/e2d/etcd/member/snap/db',
+        serve,
+        asksBy('S1'),
+        printed('docs/runbooks.md: Files belong to another user'),
         'e2d status --wait',
-      ],
-      join(projectFolder, 'docs/deploy'),
-    );
-  });
+      ]);
+    });
 
-  test('the runbooks reset a lost root password without TLS', async () => {
-    // The service runs as root here, and nobody types the password.
-    const reset = printed('docs/runbooks.md: The root password is lost')
-      .replace('e2d:e2d', 'root:root')
-      .replace('passwd root', 'passwd root --interactive=false <<< new');
-    const said = await run(
-      [
-        ...threeMachines,
-        'PATH=$PATH:$E2D_ETCD_BIN_DIR',
-        // Another member is asked, to show that the new password is replicated.
-        'ask() { etcdctl --endpoints 10.0.0.5:2379 --command-timeout 30s "$@"; }',
-        'ask put key kept; ask user add root:lost; ask auth enable',
-        "until e2d status | grep 'lacks valid credentials'; do sleep 1; done",
-        reset,
-        'until ask --user root:new auth disable; do sleep 0.5; done',
-        'e2d status --wait; ask get key',
-      ],
-      join(projectFolder, 'docs/deploy'),
-    );
-    expect(said).toMatch(/^key\nkept$/m);
-  });
-
-  test('the runbooks give files back to the user that e2d runs as', async () => {
-    // That user may see neither the home of root nor the project.
-    const serve =
-      'E2D_ETCD_BIN_DIR=/run/etcd setpriv --reuid=e2d --regid=e2d --clear-groups ' +
-      'node /run/e2d/dist/src/cli/main.js run 2>> "$folder/e2d.log" &';
-    await run([
-      'useradd --system --home-dir /var/lib/e2d --shell /usr/sbin/nologin e2d',
-      'mkdir /run/e2d /run/etcd; mount --bind . /run/e2d',
-      'mount --bind "$E2D_ETCD_BIN_DIR" /run/etcd',
-      'install -d -m 0700 -o e2d -g e2d /var/lib/e2d',
-      'echo "data-dir: /var/lib/e2d/etcd" > /etc/e2d.yaml; chmod 644 /etc/e2d.yaml',
-      serve,
-      'node=$!; e2d status --wait; kill "$node"; wait "$node"',
-      'chown root:root /var/lib/e2d/etcd/member/snap/db',
-      serve,
-      asksBy('S1'),
-      printed('docs/runbooks.md: Files belong to another user'),
-      'e2d status --wait',
-    ]);
-  });
-
-  test('the runbooks call a restore off, name a version of etcd, and bring back who has moved', async () => {
-    const ended = (host: number) =>
-      `kill $(ip netns pids m${host}); while ip netns pids m${host} | grep .; do sleep 0.1; done`;
-    const moved = (host: number) => `ip -n m${host} address flush dev eth0
+    test('the runbooks cancel a restore, set the etcd version, and recover from changed addresses', async () => {
+      const ended = (host: number) =>
+        `kill $(ip netns pids m${host}); while ip netns pids m${host} | grep .; do sleep 0.1; done`;
+      const moved = (host: number) => `ip -n m${host} address flush dev eth0
         ip -n m${host} address add 10.0.1.${host}/24 dev eth0
         ip -n m${host} route add 10.0.0.4 via 10.0.1.4`;
-    const byNew = (line: string) => line.replace('10.0.0.4', '10.0.1.4');
-    await run(
-      [
-        'mkdir /var/lib/store6',
-        ...threeMachines,
-        'e2d snapshot save',
-        // One of them does not find the snapshot, and so is not ready.
-        ended(6),
-        start(6).replace('snapshots/e2d', 'store6'),
-        'e2d status --wait',
-        'lineage=$(e2d status --json | sed -n \'s/^ *"lineage": "\\(.*\\)",*/\\1/p\' | head -n 1)',
-        'e2d_ordered() { node "$main" restore latest --yes --lineage "$lineage"; }',
-        'e2d_ordered > "$folder/order.log" 2>&1 &',
-        'until e2d status | grep restoringFromSnapshot; do sleep 1; done',
-        printed('docs/runbooks.md: Bad data written by a client, 2'),
-        'e2d status --wait',
-        'echo "etcd-version: 3.4" >> /etc/e2d.yaml',
-        'minor=$("$E2D_ETCD_BIN_DIR/etcd" --version | sed -n "s/^etcd Version: \\([0-9]*[.][0-9]*\\).*/\\1/p")',
-        printed('docs/runbooks.md: Another version of etcd').replace('3.6', `'"$minor"'`),
-        'e2d status --wait',
-        'systemctl stop e2d',
-        ...[5, 6].flatMap((host) => [ended(host), moved(host), byNew(start(host))]),
-        'ip address flush dev lan; ip address add 10.0.1.4/24 dev lan',
-        'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
-        'systemctl start e2d',
-        'until e2d status | grep "look for this member at its old address"; do sleep 1; done',
-        printed('docs/runbooks.md: All machines have other addresses')
-          .replaceAll('10.0.0.1', '10.0.0.4')
-          .replace('eth0', 'lan'),
-        'e2d status --wait',
-      ],
-      join(projectFolder, 'docs/deploy'),
-    );
-  });
+      const byNew = (line: string) => line.replace('10.0.0.4', '10.0.1.4');
+      await run(
+        [
+          'mkdir /var/lib/store6',
+          ...threeMachines,
+          'e2d snapshot save',
+          // One node cannot find the snapshot, so the restore cannot proceed.
+          ended(6),
+          start(6).replace('snapshots/e2d', 'store6'),
+          'e2d status --wait',
+          'lineage=$(e2d status --json | sed -n \'s/^ *"lineage": "\\(.*\\)",*/\\1/p\' | head -n 1)',
+          'e2d_ordered() { node "$main" restore latest --yes --lineage "$lineage"; }',
+          'e2d_ordered > "$folder/order.log" 2>&1 &',
+          'until e2d status | grep restoringFromSnapshot; do sleep 1; done',
+          printed('docs/runbooks.md: Bad data written by a client, 2'),
+          'e2d status --wait',
+          'echo "etcd-version: 3.4" >> /etc/e2d.yaml',
+          'minor=$("$E2D_ETCD_BIN_DIR/etcd" --version | sed -n "s/^etcd Version: \\([0-9]*[.][0-9]*\\).*/\\1/p")',
+          printed('docs/runbooks.md: Another version of etcd').replace('3.6', `'"$minor"'`),
+          'e2d status --wait',
+          'systemctl stop e2d',
+          ...[5, 6].flatMap((host) => [ended(host), moved(host), byNew(start(host))]),
+          'ip address flush dev lan; ip address add 10.0.1.4/24 dev lan',
+          'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
+          'systemctl start e2d',
+          'until e2d status | grep "look for this member at its old address"; do sleep 1; done',
+          printed('docs/runbooks.md: All machines have other addresses')
+            .replaceAll('10.0.0.1', '10.0.0.4')
+            .replace('eth0', 'lan'),
+          'e2d status --wait',
+        ],
+        join(projectFolder, 'docs/deploy'),
+      );
+    });
 
-  test('a shadow is started, asked and removed as its page says', async () => {
-    const said = await run(
-      [
-        // An etcd that somebody else looks after, with the addresses that e2d would give it.
-        `etcd_at() {
+    test('an observing e2d is started, queried and removed as documented', async () => {
+      const said = await run(
+        [
+          // Start etcds that e2d does not manage, on the addresses that e2d would use.
+          `etcd_at() {
            "$E2D_ETCD_BIN_DIR/etcd" --data-dir $1 --name a --initial-cluster a=http://10.0.0.4:$3 \\
              --listen-client-urls http://10.0.0.4:$2 --advertise-client-urls http://10.0.0.4:$2 \\
              --listen-peer-urls http://10.0.0.4:$3 \\
@@ -405,114 +410,114 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
          }
          etcd_at /var/lib/etcd 2379 2380 &
          etcd_at /var/lib/etcd-events 2479 2480 &`,
-        printed('docs/observe.md: Start it'),
-        printed('docs/observe.md: Several clusters on one machine'),
-        'observed="--config /etc/e2d-observe.yaml"',
-        `for of in "" -events; do
+          printed('docs/observe.md: Start it'),
+          printed('docs/observe.md: Several clusters on one machine'),
+          'observed="--config /etc/e2d-observe.yaml"',
+          `for of in "" -events; do
            until e2d status --json --config /etc/e2d-observe$of.yaml | grep standing.voting; do sleep 1; done
          done`,
-        'e2d status $observed || true',
-        printed('docs/observe.md: Every morning, and after two weeks'),
-        printed('docs/observe.md: Go on, or remove it'),
-        'systemctl stop e2d-observe-events; rm -r /var/lib/*-events',
-        'ls /var/lib',
-      ],
-      join(projectFolder, 'docs/deploy'),
-    );
-    expect(said).toContain('e2d only observes here');
-    expect(said).toMatch(/the two never differed/);
-    expect(said.trimEnd().split('\n').at(-1)).toBe('etcd');
-  });
-
-  test('the deployment page sets a node up that commands find, and a second cluster', async () => {
-    const others = (cluster: string, flags: string) =>
-      [5, 6].map(
-        (host) =>
-          `there ${host} run -n 3 --data-dir /var/lib/${cluster}-${host} ` +
-          `--bootstrap-addrs 10.0.0.4 --snapshot-backup-url file:///var/lib/snapshots/${cluster} ` +
-          `${flags} 2> /dev/null &`,
+          'e2d status $observed || true',
+          printed('docs/observe.md: Every morning, and after two weeks'),
+          printed('docs/observe.md: Go on, or remove it'),
+          'systemctl stop e2d-observe-events; rm -r /var/lib/*-events',
+          'ls /var/lib',
+        ],
+        join(projectFolder, 'docs/deploy'),
       );
-    const said = await run(
-      [
-        'mkdir -p /var/lib/snapshots/e2d /var/lib/snapshots/events',
-        ...others('e2d', ''),
-        withStore(printed('docs/deploy/README.md: systemd')),
-        printed('docs/deploy/README.md: systemd, 2'),
-        ...others(
-          'events',
-          '--client-addr :2479 --peer-addr :2480 --gossip-addr :7990 --gossip-label events',
-        ),
-        withStore(printed('docs/deploy/README.md: Several clusters on one machine')),
-        // As root, without a flag: it is the place that the service looks at.
-        'e2d etcd list',
-        'e2d status --json',
-        'e2d status --json --cluster-name events',
-        'e2d snapshot save --output /var/lib/one.db',
-        'systemctl restart e2d@events',
-        'e2d status --cluster-name events --wait',
-      ],
-      join(projectFolder, 'docs/deploy'),
-    );
-    expect(said).toContain('The cache is /var/cache/e2d.');
-    const ids = said.match(/"clusterId": ?"[0-9a-f]+"/g) ?? [];
-    expect(new Set(ids).size, said).toBe(2);
-  });
+      expect(said).toContain('e2d only observes here');
+      expect(said).toMatch(/the two never differed/);
+      expect(said.trimEnd().split('\n').at(-1)).toBe('etcd');
+    });
 
-  test('the page of BOSH has scripts that start, stop and drain as monit and BOSH expect', async () => {
-    const vcap = '/var/lib/vcap';
-    const options = /```yaml\n([\s\S]*?)```/.exec(pageOf('docs/from-bosh.md'))?.[1] ?? '';
-    const own = withStore(options)
-      .replace('e2d-1', 'e2d-0')
-      .replace('host: 10.0.0.5', 'host: 10.0.0.4')
-      .replaceAll('/var/vcap', vcap);
-    const ends = (script: string) => `bash ${vcap}/jobs/e2d/bin/${script}`;
-    const said = await run([
-      `mkdir -p ${vcap}/jobs/e2d/{bin,config} ${vcap}/packages/e2d/bin /var/lib/snapshots/e2d`,
-      `for script in ctl drain; do
+    test('the deployment page sets up a node that commands can find, and a second cluster', async () => {
+      const others = (cluster: string, flags: string) =>
+        [5, 6].map(
+          (host) =>
+            `there ${host} run -n 3 --data-dir /var/lib/${cluster}-${host} ` +
+            `--bootstrap-addrs 10.0.0.4 --snapshot-backup-url file:///var/lib/snapshots/${cluster} ` +
+            `${flags} 2> /dev/null &`,
+        );
+      const said = await run(
+        [
+          'mkdir -p /var/lib/snapshots/e2d /var/lib/snapshots/events',
+          ...others('e2d', ''),
+          withStore(printed('docs/deploy/README.md: systemd')),
+          printed('docs/deploy/README.md: systemd, 2'),
+          ...others(
+            'events',
+            '--client-addr :2479 --peer-addr :2480 --gossip-addr :7990 --gossip-label events',
+          ),
+          withStore(printed('docs/deploy/README.md: Several clusters on one machine')),
+          // Run as root without flags, this must show the cache that the service uses.
+          'e2d etcd list',
+          'e2d status --json',
+          'e2d status --json --cluster-name events',
+          'e2d snapshot save --output /var/lib/one.db',
+          'systemctl restart e2d@events',
+          'e2d status --cluster-name events --wait',
+        ],
+        join(projectFolder, 'docs/deploy'),
+      );
+      expect(said).toContain('The cache is /var/cache/e2d.');
+      const ids = said.match(/"clusterId": ?"[0-9a-f]+"/g) ?? [];
+      expect(new Set(ids).size, said).toBe(2);
+    });
+
+    test('the BOSH scripts start, stop and drain as monit and BOSH expect', async () => {
+      const vcap = '/var/lib/vcap';
+      const options = /```yaml\n([\s\S]*?)```/.exec(pageOf('docs/from-bosh.md'))?.[1] ?? '';
+      const own = withStore(options)
+        .replace('e2d-1', 'e2d-0')
+        .replace('host: 10.0.0.5', 'host: 10.0.0.4')
+        .replaceAll('/var/vcap', vcap);
+      const ends = (script: string) => `bash ${vcap}/jobs/e2d/bin/${script}`;
+      const said = await run([
+        `mkdir -p ${vcap}/jobs/e2d/{bin,config} ${vcap}/packages/e2d/bin /var/lib/snapshots/e2d`,
+        `for script in ctl drain; do
          sed 's|/var/vcap|${vcap}|g' docs/deploy/bosh/$script > ${vcap}/jobs/e2d/bin/$script
        done`,
-      `printf '#!/bin/sh\\nexec node %s "$@"\\n' "$main" > ${vcap}/packages/e2d/bin/e2d`,
-      `chmod +x ${vcap}/packages/e2d/bin/e2d`,
-      `cat > ${vcap}/jobs/e2d/config/e2d.yaml <<'YAML'\n${own}YAML`,
-      `cp ${vcap}/jobs/e2d/config/e2d.yaml /etc/e2d.yaml`,
-      start(5),
-      start(6),
-      `${ends('ctl start e2d')} & e2d status --wait`,
-      `${ends('ctl start watch')} &`,
-      printed('docs/from-bosh.md: More machines, or fewer'),
-      // A crash: the etcd that runs is taken over.
-      `etcd=$(pgrep -f "name=e2d-0|--name e2d-0" | head -n 1); kill -9 "$(cat ${vcap}/sys/run/e2d/e2d.pid)"`,
-      `${ends('ctl start e2d')} & e2d status --wait; kill -0 "$etcd"`,
-      // An update of the machine keeps its member, and the end of the machine does not.
-      `export BOSH_JOB_NEXT_STATE='{"persistent_disk":2048}'; [ "$(${ends('drain')})" = 0 ]`,
-      'e2d endpoints | grep 10.0.0.4:2379',
-      `export BOSH_JOB_NEXT_STATE='{"persistent_disk":0}'; [ "$(${ends('drain')})" = 0 ]`,
-      `kill -0 "$(cat ${vcap}/sys/run/e2d/watch.pid)"`,
-      `${ends('ctl stop watch')}; ${ends('ctl stop e2d')}; [ ! -e ${vcap}/sys/run/e2d/e2d.pid ]`,
-      'if kill -0 "$etcd"; then exit 1; fi',
-    ]);
-    expect(said).toContain('That is as many as it is to have.');
-  });
+        `printf '#!/bin/sh\\nexec node %s "$@"\\n' "$main" > ${vcap}/packages/e2d/bin/e2d`,
+        `chmod +x ${vcap}/packages/e2d/bin/e2d`,
+        `cat > ${vcap}/jobs/e2d/config/e2d.yaml <<'YAML'\n${own}YAML`,
+        `cp ${vcap}/jobs/e2d/config/e2d.yaml /etc/e2d.yaml`,
+        start(5),
+        start(6),
+        `${ends('ctl start e2d')} & e2d status --wait`,
+        `${ends('ctl start watch')} &`,
+        printed('docs/from-bosh.md: More machines, or fewer'),
+        // After e2d crashes, the new e2d reattaches to the running etcd.
+        `etcd=$(pgrep -f "name=e2d-0|--name e2d-0" | head -n 1); kill -9 "$(cat ${vcap}/sys/run/e2d/e2d.pid)"`,
+        `${ends('ctl start e2d')} & e2d status --wait; kill -0 "$etcd"`,
+        // Updating the machine keeps its member. Deleting the machine removes the member.
+        `export BOSH_JOB_NEXT_STATE='{"persistent_disk":2048}'; [ "$(${ends('drain')})" = 0 ]`,
+        'e2d endpoints | grep 10.0.0.4:2379',
+        `export BOSH_JOB_NEXT_STATE='{"persistent_disk":0}'; [ "$(${ends('drain')})" = 0 ]`,
+        `kill -0 "$(cat ${vcap}/sys/run/e2d/watch.pid)"`,
+        `${ends('ctl stop watch')}; ${ends('ctl stop e2d')}; [ ! -e ${vcap}/sys/run/e2d/e2d.pid ]`,
+        'if kill -0 "$etcd"; then exit 1; fi',
+      ]);
+      expect(said).toContain('That is as many as it is to have.');
+    });
 
-  test('the page of CKE moves its etcd to e2d, under its certificates and users, and back', async () => {
-    const said = await run([
-      'useradd --system --home-dir /var/lib/e2d --shell /usr/sbin/nologin e2d',
-      'cp docs/deploy/e2d.service /etc/systemd/system/',
-      'mkdir -p /etc/etcd /var/lib/snapshots/etcd /var/lib/docker/volumes/etcd-cke/_data',
-      ckeMachines,
-      'for host in 4 5 6; do etcd_of_cke $host; done',
-      'until etcdctl endpoint health --cluster; do sleep 0.2; done',
-      'etcdctl user add root --no-password; etcdctl user grant-role root root; etcdctl auth enable',
-      'etcdctl put kept 1',
-      printed('docs/from-cke.md: Its etcd'),
-      'cp ca-server.crt etcd-ca.crt; for host in 4 5 6; do cp etcd-* pki$host; done',
-      // Nobody but systemd starts the service when the data is adopted.
-      withStore(printed('docs/from-cke.md: Its etcd, 2')).replace(
-        'e2d status --wait',
-        'systemctl start e2d\ne2d status --wait',
-      ),
-      // The other two machines do the same, in places of their own.
-      `for host in 5 6; do
+    test('the CKE page moves etcd to e2d with its certificates and users, and back', async () => {
+      const said = await run([
+        'useradd --system --home-dir /var/lib/e2d --shell /usr/sbin/nologin e2d',
+        'cp docs/deploy/e2d.service /etc/systemd/system/',
+        'mkdir -p /etc/etcd /var/lib/snapshots/etcd /var/lib/docker/volumes/etcd-cke/_data',
+        ckeMachines,
+        'for host in 4 5 6; do etcd_of_cke $host; done',
+        'until etcdctl endpoint health --cluster; do sleep 0.2; done',
+        'etcdctl user add root --no-password; etcdctl user grant-role root root; etcdctl auth enable',
+        'etcdctl put kept 1',
+        printed('docs/from-cke.md: Its etcd'),
+        'cp ca-server.crt etcd-ca.crt; for host in 4 5 6; do cp etcd-* pki$host; done',
+        // Adoption starts the service only under real systemd, so start it explicitly.
+        withStore(printed('docs/from-cke.md: Its etcd, 2')).replace(
+          'e2d status --wait',
+          'systemctl start e2d\ne2d status --wait',
+        ),
+        // The other two machines do the same, in their own directories.
+        `for host in 5 6; do
          docker$host stop etcd
          cp pki$host/ca-client.crt pki$host/ca.crt; cat etcd-ca.crt >> pki$host/ca.crt
          sed "/^\\(name\\|host\\):/s/[.]4$/.$host/; s|/var/lib/etcd-cke|/var/lib/cke$host|
@@ -521,19 +526,20 @@ describe.skipIf(obstacleToCuts() !== null)('as printed, on a machine of their ow
          until e2d status | grep "10.0.0.$host  *alive"; do sleep 1; done
          e2d status --wait
        done`,
-      'e2d snapshot save',
-      printed('docs/from-cke.md: Its commands'),
-      printed('docs/control-store.md: Orders that lie in the store'),
-      // As the CronJob has it: by a name, and without any file.
-      `echo '10.0.0.5 cke-etcd' >> /etc/hosts; touch none.yaml
+        'e2d snapshot save',
+        printed('docs/from-cke.md: Its commands'),
+        printed('docs/control-store.md: Orders that lie in the store'),
+        // Run it as the CronJob does: with a host name and without a config file.
+        `echo '10.0.0.5 cke-etcd' >> /etc/hosts; touch none.yaml
        e2d etcd local-backup --config none.yaml --client-addr cke-etcd:2379 --dir jobs --max-backups 1 \\
          $(sed -n 's/^\\([a-z-]*-\\(cert\\|key\\)\\): /--\\1=/p' /etc/e2d.yaml)`,
-      printed('docs/from-cke.md: The way back'),
-      'until etcdctl endpoint health --cluster; do sleep 0.2; done',
-      'etcdctl get kept',
-    ]);
-    expect(said).toMatch(/^kept\n1\n$/m);
-    expect(said).toMatch(/^\["snapshot-\d{8}_\d{6}\.db\.gz"/m);
-    expect(said.match(/^created backup etcd-\d{8}-\d{6}\.backup$/gm)).toHaveLength(2);
-  });
-});
+        printed('docs/from-cke.md: The way back'),
+        'until etcdctl endpoint health --cluster; do sleep 0.2; done',
+        'etcdctl get kept',
+      ]);
+      expect(said).toMatch(/^kept\n1\n$/m);
+      expect(said).toMatch(/^\["snapshot-\d{8}_\d{6}\.db\.gz"/m);
+      expect(said.match(/^created backup etcd-\d{8}-\d{6}\.backup$/gm)).toHaveLength(2);
+    });
+  },
+);

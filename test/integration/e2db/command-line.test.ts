@@ -46,7 +46,7 @@ function call(...args: readonly string[]) {
   return callE2d('db', ...args, '--host', hostname, '--client-addr', host);
 }
 
-test('tables are listed with what they have', async () => {
+test('lists tables with their row counts, columns and indexes', async () => {
   const { out } = await call('tables');
   const lines = out.split('\n').map((line) => line.replaceAll(/ {2,}/g, ' | '));
   expect(lines).toEqual([
@@ -60,7 +60,7 @@ test('tables are listed with what they have', async () => {
   expect((await call('tables', 'nobody')).out).toContain('keeps no tables');
 });
 
-test('rows are shown and exported, and encrypted values only as such', async () => {
+test('shows and exports rows without revealing encrypted values', async () => {
   const { out, err } = await call('rows', 'shop', 'people', '--where', 'team=core');
   expect(out).toContain('Ada');
   expect(out).toContain('(encrypted with k1)');
@@ -92,7 +92,7 @@ test('rows are shown and exported, and encrypted values only as such', async () 
   expect(sorted.map(({ name }: { name: string }) => name)).toEqual(['Bob', 'Ada']);
 });
 
-test('a query is explained', async () => {
+test('explains a query', async () => {
   const where = ['--where', 'team=core', '--where', 'born>=1800-01-01'];
   const { out } = await call('explain', 'shop', 'people', ...where);
   expect(out).toBe('It reads people by the index team+born.\n');
@@ -105,13 +105,13 @@ test.each([
   [['rows', 'shop', 'people', '--where', 'id=x'], 'must be a whole number'],
   [['rows', 'shop', 'people', '--where', 'id'], 'COLUMN=VALUE'],
   [['rows', 'shop', 'people', '--order-by', 'pin'], 'it is encrypted'],
-])('%j is refused in a sentence', async (args, sentence) => {
+])('refuses %j with a clear message', async (args, sentence) => {
   const { exit, err } = await call(...args);
   expect(err).toContain(sentence);
   expect(exit).toBe(2);
 });
 
-test('the cluster of the first e2d can be read', async () => {
+test('reads the cluster record of the first e2d', async () => {
   expect(await readGoCluster(url())).toBeUndefined();
   const etcd = new Etcd3({ hosts: url() });
   await etcd

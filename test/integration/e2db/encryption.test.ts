@@ -39,7 +39,7 @@ async function openPatients(space: string, encryption: EncryptionKeys) {
 const first = { use: 'k1', keys: { k1 } };
 
 describe('encrypted columns', () => {
-  test('are never in etcd in the clear, on any way there', async () => {
+  test('never reach etcd in plain text, with any write method', async () => {
     const space = namespace();
     const db = await openPatients(space, first);
     const given = { ...ada };
@@ -60,7 +60,7 @@ describe('encrypted columns', () => {
     }
   });
 
-  test('are found by equal values, and by nothing else', async () => {
+  test('support only equality queries', async () => {
     const db = await openPatients(namespace(), first);
     await db.patients.insert(ada);
     await db.patients.insert({ ...ada, id: 'b', email: 'b@example.org' });
@@ -82,7 +82,7 @@ describe('encrypted columns', () => {
     expect(() => table({ id: text().primary().encrypted() })).toThrow('neither encrypted');
   });
 
-  test('cannot be moved to another row or column, or changed', async () => {
+  test('detect a value that was modified or moved from another row or column', async () => {
     const space = namespace();
     const db = await openPatients(space, first);
     await db.patients.insert(ada);
@@ -106,7 +106,7 @@ describe('encrypted columns', () => {
     }
   });
 
-  test('go over to another key, while programs with both go on', async () => {
+  test('can be rotated to a new key by a program that has both keys', async () => {
     const space = namespace();
     const old = await openPatients(space, first);
     await old.patients.insert(ada);
@@ -123,7 +123,7 @@ describe('encrypted columns', () => {
     await expect(openPatients(space, first)).rejects.toThrow('key k2 was not given');
   });
 
-  test('go over to another key in tables of other programs too, however large', async () => {
+  test('are also rotated in large tables that the program does not declare', async () => {
     const space = namespace();
     const tables = { letters: table({ id: integer().primary(), body: text().encrypted() }) };
     const openLetters = async (encryption: EncryptionKeys) => {
@@ -140,7 +140,7 @@ describe('encrypted columns', () => {
     expect(await later.letters.find().all()).toEqual(letters);
   });
 
-  test('need a key, and a whole one', async () => {
+  test('require a 32-byte key', async () => {
     const none = open({ etcd: url(), namespace: namespace(), tables: { patients } });
     await expect(none).rejects.toThrow('patients.email is encrypted, and no keys were given.');
     const short = { use: 'k', keys: { k: new Uint8Array(16) } };

@@ -27,8 +27,8 @@ async function openPeople(
 const isRow = (request: Request) =>
   request.success.some((one) => 'put' in one && one.put.includes('/row/'));
 
-describe('an answer that is lost', () => {
-  test('is found out: what was written counts, and is not written twice', async () => {
+describe('a lost response', () => {
+  test('does not cause an applied write to be repeated', async () => {
     const space = namespace();
     let losses = 0;
     const db = await openPeople(space, async (request, next) => {
@@ -47,7 +47,7 @@ describe('an answer that is lost', () => {
     expect(await other.people.find().count()).toBe(4);
   });
 
-  test('of a request that never came is tried again', async () => {
+  test('causes a retry if the request never arrived', async () => {
     let losses = 0;
     const db = await openPeople(namespace(), (request, next) => {
       if (!isRow(request) || losses > 0) return next();
@@ -58,7 +58,7 @@ describe('an answer that is lost', () => {
     expect(await db.people.find().count()).toBe(1);
   });
 
-  test('of a request that comes late finds the door shut', async () => {
+  test('does not let the delayed original request apply after the retry', async () => {
     const late: (() => Promise<unknown>)[] = [];
     const db = await openPeople(namespace(), (request, next) => {
       if (!isRow(request) || late.length > 0) return next();
@@ -72,7 +72,7 @@ describe('an answer that is lost', () => {
     expect(await db.people.find().count()).toBe(0);
   });
 
-  test('is told as unknown only when etcd answers nothing any more', async () => {
+  test('is reported as outcome-unknown when etcd stays unreachable', async () => {
     let isGone = false;
     const tamper: Tamper = (request, next) => {
       isGone ||= isRow(request);
@@ -109,7 +109,7 @@ test('a write that never arrives is not retried forever', async () => {
   await expect(db.people.insert(ada)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
-test('a program may die between any two requests, and before or after each', async () => {
+test('a crash before or after any request leaves the table consistent', async () => {
   const work = async (space: string, tamper: Tamper) => {
     const db = await openPeople(space, tamper);
     await db.people.insert(ada);
@@ -161,13 +161,13 @@ describe('a transaction that has read a range', () => {
         await lease.end();
       },
     ],
-  ])('begins anew when a row %s', async (how, change) => {
+  ])('is retried when a row %s', async (how, change) => {
     const db = await openPeople(namespace());
     await db.people.insertMany([ada, { ...ada, name: 'Bob' }]);
     const seen: number[] = [];
     await db.tx(async (t) => {
       const team = t.people.find(count);
-      // Only what is read can be in the way: a count does not mind what becomes of the rows.
+      // Only data that was read can conflict. A count does not depend on the contents of the rows.
       seen.push(how === 'changed' ? (await team.all()).length : await team.count());
       if (seen.length === 1) await change(db);
       await t.people.insert({ name: 'sum', team: 'sums', age: seen.at(-1) ?? 0 });
@@ -177,7 +177,7 @@ describe('a transaction that has read a range', () => {
     expect(sum?.age).toBe(await db.people.find(count).count());
   });
 
-  test('begins anew when the lease of a row has ended', async () => {
+  test('is retried when the lease of a row has expired', async () => {
     const db = await openPeople(namespace());
     const lease = await db.lease({ ttlSeconds: 60 });
     await db.people.insert(ada, { lease });
@@ -191,7 +191,7 @@ describe('a transaction that has read a range', () => {
     expect(seen).toEqual([1, 0]);
   });
 
-  test('may have read a hundred rows that have a lease', async () => {
+  test('can read a hundred rows that have a lease', async () => {
     const db = await openPeople(namespace());
     const lease = await db.lease({ ttlSeconds: 60 });
     const given = Array.from({ length: 100 }, (_, at) => ({ ...ada, name: `${at}` }));
@@ -203,7 +203,7 @@ describe('a transaction that has read a range', () => {
     expect(sum.age).toBe(100);
   });
 
-  test('sees one moment, however many reads it has under way', async () => {
+  test('sees one consistent revision across concurrent reads', async () => {
     const space = namespace();
     const writer = await openPeople(space);
     await writer.people.insert(ada);
@@ -220,7 +220,7 @@ describe('a transaction that has read a range', () => {
     expect(counts).toEqual([1, 0]);
   });
 
-  test('finds a row or makes it, and never two', async () => {
+  test('never creates a duplicate in concurrent find-or-insert calls', async () => {
     const space = namespace();
     const programs = await Promise.all(Array.from({ length: 4 }, () => openPeople(space)));
     const rows = await Promise.all(
@@ -231,7 +231,7 @@ describe('a transaction that has read a range', () => {
     expect(new Set(rows.map(({ id }) => id)).size).toBe(1);
   });
 
-  test('fails where a key was taken, also when it deletes what it has inserted', async () => {
+  test('fails on a duplicate key even if it then deletes the inserted row', async () => {
     const db = await openPeople(namespace());
     await db.people.insert(ada);
     const insertAndDelete = (id: number) =>
@@ -245,13 +245,13 @@ describe('a transaction that has read a range', () => {
     expect(await db.people.find().all()).toEqual([{ id: 1, ...ada }]);
   });
 
-  test('refuses what comes after it', async () => {
+  test('refuses calls after it has finished', async () => {
     const db = await openPeople(namespace());
     const late = await db.tx(async (t) => ({ insert: () => t.people.insert(ada) }));
     await expect(late.insert()).rejects.toThrow('was it not awaited?');
   });
 
-  test('is not disturbed by rows elsewhere, and gives up in the end', async () => {
+  test('ignores writes outside the range, and fails after repeated conflicts', async () => {
     const db = await openPeople(namespace(), undefined, 5_000);
     await db.people.insert(ada);
     let attempts = 0;
@@ -268,7 +268,7 @@ describe('a transaction that has read a range', () => {
     expect(attempts).toBeGreaterThan(3);
   });
 
-  test('may have read thousands of rows, one by one too', async () => {
+  test('detects a conflict after reading hundreds of rows', async () => {
     const db = await openPeople(namespace());
     const given = Array.from({ length: 400 }, (_, at) => ({ ...ada, name: `${at}` }));
     await db.people.insertMany(given);
@@ -284,7 +284,7 @@ describe('a transaction that has read a range', () => {
 });
 
 describe('a lock', () => {
-  test('is held by one at a time, and its loss keeps its work from being written', async () => {
+  test('has one holder at a time, and blocks the holder’s writes once it is lost', async () => {
     const space = namespace();
     const [one, other] = [await openPeople(space), await openPeople(space)];
     let inside = 0;
@@ -307,7 +307,7 @@ describe('a lock', () => {
     expect(await one.people.find().count()).toBe(1);
   });
 
-  test('is waited for in silence and without end, whatever etcd has forgotten', async () => {
+  test('can be awaited indefinitely without polling, even after compaction', async () => {
     const space = namespace();
     let requests = 0;
     const holder = await openPeople(space);
@@ -342,7 +342,7 @@ describe('a lock', () => {
     expect(await db.people.find().count()).toBe(1);
   });
 
-  /** Has etcd forget its history. */
+  /** Compacts the history of etcd. */
   async function forget(): Promise<void> {
     const client = new Etcd3({ hosts: url() });
     const { header } = await client.kv.put({ key: Buffer.from('now'), value: Buffer.from('') });
@@ -358,7 +358,7 @@ describe('a lock', () => {
   }
 });
 
-test('rows with a time to live end by themselves, with their entries', async () => {
+test('rows with a TTL expire together with their index entries', async () => {
   const space = namespace();
   const db = await openPeople(space);
   // The row must outlive the next two calls on a busy machine.
@@ -371,7 +371,7 @@ test('rows with a time to live end by themselves, with their entries', async () 
   await expectWhole(url(), space, tables);
 });
 
-test('a row gets a new lease if its time to live runs out during a failover', async () => {
+test('a row gets a new lease if its TTL expires during a failover', async () => {
   const client = new Etcd3({ hosts: url() });
   onTestFinished(() => client.close());
   let isFirst = true;
@@ -393,7 +393,7 @@ test('a row gets a new lease if its time to live runs out during a failover', as
   expect(await db.people.insert(ada, { ttlSeconds: 1 })).toMatchObject(ada);
 });
 
-test('rows with a time to live stay when others after them cannot be written', async () => {
+test('rows with a TTL remain when later rows of the same batch fail', async () => {
   const db = await openPeople(namespace());
   const given = Array.from({ length: 100 }, (_, at) => ({ ...ada, name: `${at % 99}` }));
   const insert = db.people.insertMany(given, { ttlSeconds: 60 });

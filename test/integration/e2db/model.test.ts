@@ -29,7 +29,7 @@ const columns = {
 const items = table(columns, { indexes: [['group', 'size']] });
 type Item = RowOf<typeof columns>;
 
-/** The same table in memory, as simple as it can be. */
+/** A minimal in-memory model of the same table. */
 class Model {
   readonly rows = new Map<string, Item>();
 
@@ -95,7 +95,7 @@ async function openItems(space: string) {
 
 const codeOf = ({ code }: { readonly code: string }) => code;
 
-/** Does one thing to the table, and returns what came out as JSON. */
+/** Applies one step to the table and returns the result as JSON. */
 async function doStep(db: Tables, one: Step): Promise<string> {
   const result = async () => {
     if ('row' in one) {
@@ -138,7 +138,7 @@ const sortedJson = (text: string) =>
       : value,
   );
 
-test('a table does what a table in memory does, and its indexes agree with it', async () => {
+test('a table behaves like the in-memory model, and its indexes stay consistent', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
       const space = namespace();
@@ -154,14 +154,14 @@ test('a table does what a table in memory does, and its indexes agree with it', 
   );
 });
 
-/** A transaction that was carried out: what it did and saw, and the revision at which it did. */
+/** A committed transaction: its revision, its steps and their results. */
 interface Done {
   readonly revision: number;
   readonly steps: readonly Step[];
   readonly seen: readonly string[];
 }
 
-/** A program that does one transaction after the other, and notes them down. */
+/** Runs transactions in sequence, as one program would, and records them. */
 async function work(space: string, transactions: readonly (readonly Step[])[]): Promise<Done[]> {
   let revision = 0;
   const store = tampered(url(), async (request, next) => {
@@ -177,7 +177,7 @@ async function work(space: string, transactions: readonly (readonly Step[])[]): 
     await db.tx(async (t) => {
       seen = [];
       for (const one of steps) seen.push(sortedJson(await doStep(t, one)));
-      // A transaction that only reads has no revision of its own.
+      // Force a write, because a read-only transaction has no revision of its own.
       await t.log.upsert({ id: `${Math.random()}` });
     });
     history.push({ revision, steps, seen });
@@ -186,13 +186,13 @@ async function work(space: string, transactions: readonly (readonly Step[])[]): 
   return history;
 }
 
-describe('transactions of several programs at a time', () => {
+describe('concurrent transactions of several programs', () => {
   const isQuiet = (one: Step) =>
     !('row' in one) || (one.do === 'upsert' && one.row.badge === undefined);
   const transaction = fc.array(step.filter(isQuiet), { minLength: 2, maxLength: 6 });
   const program = fc.array(transaction, { minLength: 6, maxLength: 6 });
 
-  test('are as if one had come after the other', async () => {
+  test('are serializable', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(program, { minLength: 4, maxLength: 4 }), async (programs) => {
         const space = namespace();
@@ -210,7 +210,7 @@ describe('transactions of several programs at a time', () => {
     );
   });
 
-  test('have one of them take a value that must be unique', async () => {
+  test('let only one insert a unique value', async () => {
     const space = namespace();
     const programs = await Promise.all(Array.from({ length: 5 }, () => openItems(space)));
     onTestFinished(() => {
@@ -225,7 +225,7 @@ describe('transactions of several programs at a time', () => {
     await expectWhole(url(), space, { items });
   });
 
-  test('lose no count', async () => {
+  test('lose no increment', async () => {
     const space = namespace();
     const programs = await Promise.all(Array.from({ length: 4 }, () => openItems(space)));
     onTestFinished(() => {

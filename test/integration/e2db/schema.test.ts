@@ -30,8 +30,8 @@ const second = table(
 );
 const names = Array.from({ length: 230 }, (_, at) => ({ name: `f${at} l${at % 7}` }));
 
-describe('a table in a new version', () => {
-  test('has its rows brought to it once, and older programs are kept out', async () => {
+describe('a table with a new schema version', () => {
+  test('migrates its rows once, and locks out older programs', async () => {
     const space = namespace();
     const old = await openWith(space, { people });
     await old.people.insertMany(names);
@@ -54,7 +54,7 @@ describe('a table in a new version', () => {
     await expect.poll(() => watched).toEqual(['schema']);
   });
 
-  test('loses no write that is made meanwhile', async () => {
+  test('loses no write made during the migration', async () => {
     const space = namespace();
     const old = await openWith(space, { people });
     await old.people.insertMany(names);
@@ -74,7 +74,7 @@ describe('a table in a new version', () => {
     expect(await db.people.find({ last: 'x' }).count()).toBe(written);
   });
 
-  test('stays as it was when a row does not fit, or two would be one', async () => {
+  test('stays unchanged if a row is invalid or violates a unique index', async () => {
     const space = namespace();
     const old = await openWith(space, { people });
     await old.people.insertMany([...names, { name: 'f1 again' }]);
@@ -86,7 +86,7 @@ describe('a table in a new version', () => {
     await expectWhole(url(), space, { people });
   });
 
-  test('is as whole when the program dies at any moment of the way', async () => {
+  test('stays consistent if the program crashes at any point of the migration', async () => {
     const died = new E2dbError('etcd', 'the program has died');
     for (let last = 3; last < 30; last += 1) {
       const space = namespace();
@@ -117,7 +117,7 @@ describe('a table in a new version', () => {
     throw new Error('the migration never came to its end');
   });
 
-  test('takes all rows along, however large, and counts on after their keys', async () => {
+  test('migrates large rows, and continues serial IDs after the highest key', async () => {
     const space = namespace();
     const named = table({ id: integer().primary(), name: text() });
     const old = await openWith(space, { files: named });
@@ -129,7 +129,7 @@ describe('a table in a new version', () => {
     expect((await db.files.insert({ name: 'x' })).id).toBe(239);
   });
 
-  test('is not taken for an empty one by reads that were under way', async () => {
+  test('does not look empty to reads that were in flight', async () => {
     const space = namespace();
     const held: (() => void)[] = [];
     let isHeld = false;
@@ -144,7 +144,7 @@ describe('a table in a new version', () => {
     const late = old.people.get(1).catch(({ code }) => code);
     isHeld = false;
     await openWith(space, { people: second });
-    // This one has the program look at the schema, and the late one finds it known.
+    // This read makes the program reload the schema, so the delayed read finds it already loaded.
     await expect(old.people.get(1)).rejects.toMatchObject({ code: 'schema' });
     for (const goOn of held) goOn();
     expect(await late).toBe('schema');
@@ -158,7 +158,7 @@ describe('a table in a new version', () => {
   }
 });
 
-test('a change without a new version is refused, and tables of others are let be', async () => {
+test('a schema change without a new version is refused, and other tables are not affected', async () => {
   const space = namespace();
   const db = await openWith(space, { people });
   const changed = table({ id: serial(), name: text().index() });
@@ -200,11 +200,11 @@ test.each([
     'name is declared twice',
   ],
   ['an unknown index', () => table({ id: serial() }, { indexes: [['x' as 'id']] }), 'not there'],
-])('%s is refused where it is declared', (_, declare, sentence) => {
+])('an invalid declaration is refused: %s', (_, declare, sentence) => {
   expect(declare).toThrow(sentence);
 });
 
-test('names that could reach elsewhere are refused', async () => {
+test('reserved table names and unsafe namespaces are refused', async () => {
   const tables = { tx: people };
   await expect(openWith(namespace(), tables)).rejects.toThrow('a method of the database');
   for (const name of ['', 'a/b', '../x']) {

@@ -48,7 +48,7 @@ const admins = ['admin', 'superadmin', 'smoot'].map((name) => ({
   description: 'administrator',
 }));
 
-/** What the tests of the first e2db assert, in their order. */
+/** These tests repeat the assertions of the first e2db's tests, in the same order. */
 describe('a table of roles', () => {
   let db: Awaited<ReturnType<typeof openWith<{ roles: typeof roles }>>>;
   beforeEach(async () => {
@@ -58,19 +58,19 @@ describe('a table of roles', () => {
   const idsOf = (rows: readonly { readonly id: number }[]) => rows.map(({ id }) => id);
   const administrators = { description: 'administrator' };
 
-  test('finds one by its primary key, and by a unique value', async () => {
+  test('finds a row by primary key or by a unique value', async () => {
     expect(await db.roles.get(1)).toEqual({ id: 1, ...user });
     expect(await db.roles.get(10)).toBeUndefined();
     expect((await db.roles.find({ name: 'superadmin' }).first())?.id).toBe(3);
   });
 
-  test('finds many by an index, in the order of their keys, and all', async () => {
+  test('finds rows by an index in key order, and lists all rows', async () => {
     expect(idsOf(await db.roles.find(administrators).all())).toEqual([2, 3, 4]);
     expect(idsOf(await db.roles.find().all())).toEqual([1, 2, 3, 4]);
     expect(await db.roles.getMany([3, 9, 1])).toMatchObject([{ id: 3 }, undefined, { id: 1 }]);
   });
 
-  test('finds by any column, and says when that reads all rows', async () => {
+  test('filters by any column, and explains when that needs a full scan', async () => {
     await db.roles.update(2, { note: 'x' });
     expect(idsOf(await db.roles.find({ note: 'x' }).all())).toEqual([2]);
     expect(db.roles.find({ note: 'x' }).explain()).toBe(
@@ -80,7 +80,7 @@ describe('a table of roles', () => {
     expect(() => db.roles.find({ nose: 'x' } as object).explain()).toThrow('no column nose');
   });
 
-  test('counts rows, and not keys that begin alike', async () => {
+  test('counts exact matches, not keys with the same prefix', async () => {
     expect(await db.roles.find(administrators).count()).toBe(3);
     expect(await db.roles.find({ id: 1 }).count()).toBe(1);
     expect(await db.roles.find({ id: 10 }).count()).toBe(0);
@@ -89,7 +89,7 @@ describe('a table of roles', () => {
     expect(idsOf(await db.roles.find().all())).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
   });
 
-  test('refuses a row without what is required, or with what nobody declared', async () => {
+  test('refuses a row with a missing, unknown or mistyped column', async () => {
     const missing = db.roles.insert({ name: 'x' } as never);
     await expect(missing).rejects.toMatchObject({ code: 'invalid' });
     await expect(missing).rejects.toThrow('roles.description is missing.');
@@ -99,7 +99,7 @@ describe('a table of roles', () => {
     await expect(db.roles.insert(wrong)).rejects.toThrow('roles.name must be a text.');
   });
 
-  test('finds an updated row by its new value only, and keeps the rest of it', async () => {
+  test('finds an updated row only by its new value, and keeps its other columns', async () => {
     await db.roles.update(2, { description: 'retired' });
     expect(await db.roles.find({ description: 'retired' }).all()).toEqual([
       { id: 2, name: 'admin', description: 'retired' },
@@ -109,7 +109,7 @@ describe('a table of roles', () => {
     await expect(db.roles.update(2, { id: 7 })).rejects.toMatchObject({ code: 'refused' });
   });
 
-  test('sorts by numbers as numbers, both ways', async () => {
+  test('sorts in both directions, with skip and limit', async () => {
     const query = db.roles.find(administrators);
     expect(idsOf(await query.orderBy('id').all())).toEqual([2, 3, 4]);
     expect(idsOf(await query.orderBy('id', 'descending').all())).toEqual([4, 3, 2]);
@@ -133,14 +133,14 @@ describe('a table of roles', () => {
     expect(await ids({ id: and as never }).catch(({ code }) => code)).toBe('invalid');
   });
 
-  test('takes several inserts in one transaction', async () => {
+  test('supports several inserts in one transaction', async () => {
     await db.tx(async (t) => {
       for (const name of ['a', 'b', 'c', 'd']) await t.roles.insert({ ...user, name });
     });
     expect(await db.roles.find().count()).toBe(8);
   });
 
-  test('deletes by key, index and unique value, with all entries of indexes', async () => {
+  test('deletes by key, index and unique value, including the index entries', async () => {
     expect(await db.roles.delete(9)).toBe(false);
     expect(await db.roles.delete(1)).toBe(true);
     expect(await db.roles.find({ name: 'smoot' }).delete()).toBe(1);
@@ -151,14 +151,14 @@ describe('a table of roles', () => {
     await db.roles.insert({ ...user, name: 'smoot' });
   });
 
-  test('drops with all that it has, and begins anew', async () => {
+  test('cannot be read after it is dropped', async () => {
     await db.drop('roles');
     await expect(db.roles.get(1)).rejects.toMatchObject({ code: 'schema' });
   });
 });
 
-describe('what went wrong in the first e2db', () => {
-  test('an insert does not write over a row, whichever way its number came about', async () => {
+describe('bugs of the first e2db', () => {
+  test('an insert never overwrites a row, with an explicit or a generated ID', async () => {
     const db = await openWith({ roles });
     await db.roles.insert({ id: 3, ...user });
     await expect(db.roles.insert({ id: 3, ...user, name: 'x' })).rejects.toThrow(
@@ -169,7 +169,7 @@ describe('what went wrong in the first e2db', () => {
     expect(rows.map(({ id }) => id)).toEqual([4, 5, 6]);
   });
 
-  test('keys hold any text, and indexes follow their rows', async () => {
+  test('keys can contain any text, and indexes stay consistent', async () => {
     const db = await openWith({ files: table({ path: text().primary(), kind: text().index() }) });
     const paths = [
       '/tls.crt',
@@ -215,7 +215,7 @@ describe('what went wrong in the first e2db', () => {
   });
 });
 
-test('values of all kinds come back as they were, nested ones too', async () => {
+test('values of all types round-trip, including nested ones', async () => {
   const kinds = table({
     id: text().primary(),
     whole: integer(),
@@ -259,7 +259,7 @@ test('values of all kinds come back as they were, nested ones too', async () => 
   expect(await db.kinds.find({ when: above(new Date(0)) }).count()).toBe(7);
 });
 
-test('pages go on where the last one ended, whoever writes meanwhile', async () => {
+test('pagination continues after the previous page despite concurrent writes', async () => {
   const db = await openWith({ roles });
   await db.roles.insertMany(Array.from({ length: 10 }, (_, at) => ({ ...user, name: `${at}` })));
   for (const direction of ['ascending', 'descending'] as const) {
@@ -279,7 +279,7 @@ test('pages go on where the last one ended, whoever writes meanwhile', async () 
   }
 });
 
-test('namespaces do not see one another, and a long result comes in pages', async () => {
+test('namespaces are isolated, and a long result can be iterated', async () => {
   const shelf = { roles };
   const [one, other] = [await openWith(shelf), await openWith(shelf)];
   await one.roles.insertMany(Array.from({ length: 900 }, (_, at) => ({ ...user, name: `${at}` })));

@@ -11,8 +11,8 @@ const page = 'docs/e2db/tutorial.md';
 const blocks = [...readProjectFile(page).matchAll(/^```ts\n([\s\S]*?)^```/gm)];
 const program = blocks.map(([, code = '']) => code).join('\n');
 
-test('the tutorial runs, and prints what it says', () => {
-  // The packages of the project are found from here.
+test('the tutorial runs and prints what its comments say', () => {
+  // The project's dependencies can be resolved from this directory.
   const folder = join(projectFolder, 'dist', `tutorial-${process.pid}`);
   mkdirSync(folder, { recursive: true });
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -29,7 +29,7 @@ test('the tutorial runs, and prints what it says', () => {
   const printed = stdout.trimEnd().split('\n');
   const comments = [...program.matchAll(/console\.log\(.*; \/\/ (.*)$/gm)];
   const [, ...said] = comments.map(([, text = '']) => text);
-  // The live result goes on beside the program: its lines come in between.
+  // The live query runs concurrently, so its lines are interleaved with the others.
   const isLive = (line: string) => line.startsWith('live:');
   expect(printed.filter((line) => !isLive(line))).toEqual(said);
   expect(printed.find(isLive)).toBe('live: 0');

@@ -19,7 +19,7 @@ async function openPeople(space = namespace(), way: string | IOptions = url()) {
 }
 
 describe('a watch', () => {
-  test('tells what comes, changes and goes, as the query sees it', async () => {
+  test('reports rows that enter, change in and leave the query', async () => {
     const db = await openPeople();
     await db.people.insert(ada);
     const seen: string[] = [];
@@ -44,7 +44,7 @@ describe('a watch', () => {
     expect(results).toEqual([0, 1, 1]);
   });
 
-  test('goes on after a revision, and begins anew when etcd has forgotten it', async () => {
+  test('resumes from a revision, and resets if that revision is unavailable', async () => {
     const db = await openPeople();
     await db.people.insert(ada);
     const [reset] = await firstValueFrom(db.people.find().watch().pipe(take(1), toArray()));
@@ -60,15 +60,15 @@ describe('a watch', () => {
     await client.kv.compact({ revision: last });
     const anew = await firstValueFrom(query.watch({ since }));
     expect(anew).toMatchObject({ type: 'reset', rows: [{ age: 2 }] });
-    // The change is still known, and not that the row was meant before it.
+    // The change is still in the history, but the row's previous value is compacted.
     const left = await firstValueFrom(db.people.find({ age: 1 }).watch({ since: last }));
     expect(left).toMatchObject({ type: 'reset', rows: [] });
-    // An etcd that was restored from a backup may never have come that far.
+    // An etcd restored from a backup may not have reached that revision.
     const never = await firstValueFrom(query.watch({ since: last + 1_000_000 }));
     expect(never).toMatchObject({ type: 'reset', rows: [{ age: 2 }] });
   });
 
-  test('gives all changes of a transaction to a program that has seen one of them', async () => {
+  test('repeats all changes of a transaction when resumed from one of them', async () => {
     const db = await openPeople();
     const query = db.people.find();
     const revisions: number[] = [];
@@ -85,7 +85,7 @@ describe('a watch', () => {
     expect(again).toMatchObject([{ row: { name: 'Ada' } }, { row: { name: 'Bob' } }]);
   });
 
-  test('begins anew after a revision at which the table had another version', async () => {
+  test('resets when resumed from a revision with another schema version', async () => {
     const space = namespace();
     const old = await openPeople(space);
     await old.people.insert(ada);
@@ -99,7 +99,7 @@ describe('a watch', () => {
     expect(first).toMatchObject({ type: 'reset', rows: [{ name: 'Bob' }] });
   });
 
-  test('outlives the death of etcd, and misses nothing', async () => {
+  test('survives an etcd crash and misses no change', async () => {
     const db = await openPeople();
     const seen: string[] = [];
     const watch = db.people.find().watch();
@@ -117,7 +117,7 @@ describe('a watch', () => {
     expect(seen).toEqual(['reset', 'added', 'changed']);
   });
 
-  test('gets itself a new token, and says when it may no longer read', async () => {
+  test('renews its auth token, and fails when read permission is revoked', async () => {
     const client = new Etcd3({ hosts: url() });
     const range = Range.prefix('/e2db/');
     const role = await client.role('app').create();
@@ -141,7 +141,7 @@ describe('a watch', () => {
     const sees = (count: number) =>
       waitUntil(() => seen.length === count, { what: `${count} are seen`, withinMs: 20_000 });
     await sees(1);
-    // It keeps the tokens in memory.
+    // etcd keeps auth tokens in memory, so a restart invalidates them.
     await restart();
     await (await openPeople(space, { hosts, auth })).people.insert(ada);
     await sees(2);

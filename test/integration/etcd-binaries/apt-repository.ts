@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import type { AptSuite } from '../../../src/etcd/binaries/apt-suites.ts';
 import { type FakeEtcd, writeFakeEtcd } from './fake-etcd.ts';
 
-/** What a suite offers; `clientVersion` where its etcd-client is of another version. */
+/** The packages of a suite. `clientVersion` is set if etcd-client has a different version. */
 export interface FakeSuite extends FakeEtcd {
   readonly suite: string;
   readonly packageVersion: string;
   readonly clientVersion?: string;
 }
 
-/** Real packages in a real repository, in a folder; returns its suites in the given order. */
+/** Builds a real apt repository in a directory, and returns its suites in the given order. */
 export async function writeRepository(
   folder: string,
   offers: readonly FakeSuite[],
@@ -31,7 +31,7 @@ export async function writeRepository(
   return offers.map(({ suite }) => suiteOf(folder, suite));
 }
 
-/** A suite of the repository, whether or not it is there. */
+/** Describes a suite of the repository, which need not exist. */
 export function suiteOf(folder: string, suite: string): AptSuite {
   const line = { uri: `file:${folder}`, suite, component: 'main', trust: { Trusted: 'yes' } };
   return { name: suite, sources: [line] };
@@ -43,7 +43,7 @@ interface PackageName {
   readonly arch: string;
 }
 
-/** Builds a package and returns its paragraph of the index. */
+/** Builds a package and returns its entry for the Packages index. */
 async function build(folder: string, offer: FakeSuite, packaged: PackageName): Promise<string> {
   const { name, version, arch } = packaged;
   const root = join(folder, 'build', offer.suite, name);

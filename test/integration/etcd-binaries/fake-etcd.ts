@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { firstExecutable } from '../../../src/etcd/binaries/probe-binaries.ts';
 
-/** A temporary folder that goes away with `await using`. */
+/** Creates a temporary directory that `await using` removes. */
 export async function temporaryFolder(): Promise<{ path: string } & AsyncDisposable> {
   const path = await mkdtemp(join(tmpdir(), 'e2d-binaries-'));
   const dispose = () => rm(path, { recursive: true, force: true });
@@ -15,13 +15,13 @@ export async function temporaryFolder(): Promise<{ path: string } & AsyncDisposa
 
 export interface FakeEtcd {
   readonly version: EtcdVersion;
-  /** Left out programs; none by default. */
+  /** The binaries to omit. The default is none. */
   readonly without?: readonly string[];
-  /** What `etcd` does instead of printing its version, in sh. */
+  /** A shell script that `etcd` runs instead of printing its version. */
   readonly behaviour?: string;
 }
 
-/** Writes programs that know nothing but their version. */
+/** Writes fake etcd binaries. By default, `etcd` only prints its version. */
 export async function writeFakeEtcd(dir: string, fake: FakeEtcd): Promise<string> {
   await mkdir(dir, { recursive: true });
   const etcd = fake.behaviour ?? `echo 'etcd Version: ${fake.version}'`;
@@ -46,7 +46,7 @@ export async function packFakeRelease(
   return { bytes, sha256: createHash('sha256').update(bytes).digest('hex') };
 }
 
-/** A PATH with only the named programs of this machine. */
+/** Returns a PATH that contains only the named binaries of this machine. */
 export async function pathWith(dir: string, programs: readonly string[]): Promise<string> {
   await mkdir(dir, { recursive: true });
   for (const name of programs) {

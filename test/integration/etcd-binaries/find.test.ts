@@ -9,7 +9,7 @@ import { type FakeEtcd, temporaryFolder, writeFakeEtcd } from './fake-etcd.ts';
 
 const signal = new AbortController().signal;
 
-/** A machine of three places; each is empty until a test fills it. */
+/** A machine with a bin dir, a cache and a PATH. Each is empty until a test fills it. */
 async function machine() {
   const temporary = await temporaryFolder();
   const at = (name: string) => join(temporary.path, name);
@@ -21,7 +21,7 @@ async function machine() {
     putInBinDir: (fake: FakeEtcd) => writeFakeEtcd(binDir, fake),
     putOnPath: (fake: FakeEtcd) => writeFakeEtcd(onPath, fake),
     async putInCache(version: EtcdVersion, fake: Partial<FakeEtcd> = {}) {
-      // Running it would fail: what is cached is trusted by its manifest.
+      // Running this binary would fail. That shows that e2d trusts the manifest of a cached etcd.
       const dir = join(cacheDir, version);
       await writeFakeEtcd(dir, { version, behaviour: 'exit 7', ...fake });
       const manifest = { version, source: 'official release' };
@@ -32,8 +32,8 @@ async function machine() {
   };
 }
 
-describe('the order of finding', () => {
-  test('is bin dir, then cache, then PATH', async () => {
+describe('the search for etcd', () => {
+  test('tries the bin dir, then the cache, then PATH', async () => {
     await using here = await machine();
     await here.putOnPath({ version: '3.5.3' });
     const first = await findEtcd(here.search);
@@ -46,14 +46,14 @@ describe('the order of finding', () => {
     expect(third.binaries).toMatchObject({ version: '3.5.1', origin: 'bin-dir' });
   });
 
-  test('heeds a bin dir and a version of the environment', async () => {
+  test('uses the bin dir and version from the environment', async () => {
     await using here = await machine();
     await here.putInBinDir({ version: '3.5.1' });
     const env = { E2D_ETCD_BIN_DIR: here.binDir, E2D_ETCD_VERSION: '3.5' };
     expect((await findEtcd({ env, signal })).binaries?.version).toBe('3.5.1');
   });
 
-  test('comes to nothing where there is none', async () => {
+  test('finds nothing if no etcd is installed', async () => {
     await using here = await machine();
     const finding = await findEtcd(here.search);
     expect(finding).toEqual({ binaries: null, passedOver: ['there is no etcd on PATH'] });
@@ -67,7 +67,7 @@ describe('a bin dir', () => {
     ['is too old', { version: '3.3.27' }, {}, 'is etcd 3.3.27, which is too old'],
     ['is broken', { version: '3.6.1', behaviour: 'exit 3' }, {}, 'does not run'],
     ['is of another version', { version: '3.5.9' }, { version: '3.6' }, 'asked for is 3.6'],
-  ] as const)('that %s is an error and not passed over', async (_, fake, asked, reason) => {
+  ] as const)('that %s is an error, with no fallback', async (_, fake, asked, reason) => {
     await using here = await machine();
     if (fake !== null) await here.putInBinDir(fake);
     await here.putOnPath({ version: '3.6.9' });
@@ -80,7 +80,7 @@ describe('a bin dir', () => {
 });
 
 describe('the cache', () => {
-  test('gives the newest supported version', async () => {
+  test('provides the newest supported version', async () => {
     await using here = await machine();
     for (const version of ['3.4.34', '3.5.30', '3.6.2', '3.6.10', '3.7.0'] as const) {
       await here.putInCache(version);
@@ -88,7 +88,7 @@ describe('the cache', () => {
     expect((await findEtcd(here.search)).binaries?.version).toBe('3.6.10');
   });
 
-  test('gives the pinned version, or the newest patch of a pinned minor', async () => {
+  test('provides the pinned version, or the newest patch of a pinned minor version', async () => {
     await using here = await machine();
     for (const version of ['3.5.9', '3.5.30', '3.6.2'] as const) await here.putInCache(version);
     const find = async (version: string) =>
@@ -98,7 +98,7 @@ describe('the cache', () => {
     expect(await find('3.6.3')).toBeUndefined();
   });
 
-  test('is not fooled by unfinished installations', async () => {
+  test('ignores incomplete installations', async () => {
     await using here = await machine();
     await writeFakeEtcd(join(here.cacheDir, '3.6.5'), { version: '3.6.5' });
     await writeFakeEtcd(join(here.cacheDir, '.installing-x'), { version: '3.6.6' });
@@ -110,7 +110,7 @@ describe('the cache', () => {
 });
 
 describe('on PATH', () => {
-  test('another version than the pinned one is passed over', async () => {
+  test('a version other than the pinned one is skipped', async () => {
     await using here = await machine();
     await here.putOnPath({ version: '3.5.9' });
     const { binaries, passedOver } = await findEtcd({ ...here.search, version: '3.6' });
@@ -122,7 +122,7 @@ describe('on PATH', () => {
     [{ version: '3.3.25' }, /which is too old$/],
     [{ version: '3.5.9', without: ['etcdctl'] }, /etcdctl is not$/],
     [{ version: '3.5.9', behaviour: 'echo hello' }, /printed no version of etcd$/],
-  ] as const)('%o is passed over with the reason', async (fake, reason) => {
+  ] as const)('%o is skipped with a reason', async (fake, reason) => {
     await using here = await machine();
     await here.putOnPath(fake);
     const { binaries, passedOver } = await findEtcd(here.search);
@@ -147,12 +147,12 @@ describe('warnings', () => {
   });
 });
 
-test('a version of the environment that is none is a usage error', async () => {
+test('an invalid E2D_ETCD_VERSION is a usage error', async () => {
   const env = { E2D_ETCD_VERSION: 'latest' };
   await expect(findEtcd({ env, signal })).rejects.toMatchObject({ code: 'E2D_ETCD_VERSION' });
 });
 
-test('what is found is not installed anew', async () => {
+test('an etcd that is found is not installed again', async () => {
   await using here = await machine();
   await here.putInCache('3.6.2');
   const onProgress = () => expect.unreachable('nothing is to be installed');
@@ -160,7 +160,7 @@ test('what is found is not installed anew', async () => {
   expect(located.version).toBe('3.6.2');
 });
 
-test('the listing shows every place in order, marks the choice, and tells problems', async () => {
+test('the listing shows all locations in order, marks the selected one, and reports problems', async () => {
   await using here = await machine();
   await here.putInCache('3.5.30');
   await here.putInCache('3.6.2');

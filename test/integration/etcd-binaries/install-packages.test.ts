@@ -18,7 +18,7 @@ const old: FakeSuite = { suite: 'old', version: '3.4.23', packageVersion: '3.4.2
 const newer: FakeSuite = { suite: 'newer', version: '3.5.16', packageVersion: '3.5.16-4' };
 const newest: FakeSuite = { suite: 'newest', version: '3.5.30', packageVersion: '3.5.30-2' };
 
-/** A repository of packages on disk, and installing from it into an empty cache. */
+/** Sets up a package repository on disk and an empty cache to install into. */
 async function workbench(...offers: FakeSuite[]) {
   const temporary = await temporaryFolder();
   const repository = join(temporary.path, 'repository');
@@ -42,7 +42,7 @@ async function workbench(...offers: FakeSuite[]) {
   };
 }
 
-describe.skipIf(aptGet === null)('packages of the distribution', () => {
+describe.skipIf(aptGet === null)('distribution packages', () => {
   test('come from the first suite with a supported etcd', async () => {
     await using bench = await workbench(old, newer, newest);
     const installed = await bench.install();
@@ -55,7 +55,7 @@ describe.skipIf(aptGet === null)('packages of the distribution', () => {
     expect(await bench.cached()).toEqual(['3.5.16']);
   });
 
-  test('that do not run here are discarded, with the reason, for the next suite', async () => {
+  test('are skipped with a reason if they do not run on this machine', async () => {
     const behaviour = 'echo "version GLIBC_9.9 not found" >&2; exit 1';
     await using bench = await workbench({ ...newer, behaviour }, newest);
     expect((await bench.install()).version).toBe('3.5.30');
@@ -65,14 +65,14 @@ describe.skipIf(aptGet === null)('packages of the distribution', () => {
     expect(await bench.cached()).toEqual(['3.5.30']);
   });
 
-  test('past their end of life are taken, with a warning, where there are no others', async () => {
+  test('are used past their end of life, with a warning, if there are no others', async () => {
     await using bench = await workbench({ ...old, without: ['etcdutl'] });
     const installed = await bench.install([...bench.suites, bench.missing]);
     expect(installed).toMatchObject({ version: '3.4.23', etcdutl: null });
     expect(installed.warnings).toEqual([expect.stringMatching(/past its end of life/)]);
   });
 
-  test('are of the pinned version or none', async () => {
+  test('must match the pinned version', async () => {
     await using bench = await workbench(old, newer, newest);
     expect((await bench.install(bench.suites, '3.5.30')).version).toBe('3.5.30');
     expect((await bench.install(bench.suites, '3.4')).version).toBe('3.4.23');
@@ -82,13 +82,13 @@ describe.skipIf(aptGet === null)('packages of the distribution', () => {
     );
   });
 
-  test('are server and client of one version', async () => {
+  test('must have the same version for server and client', async () => {
     await using bench = await workbench({ ...newer, clientVersion: '3.5.15-1' }, newest);
     expect((await bench.install()).version).toBe('3.5.30');
     expect(bench.refusals).toEqual(['newer: it offers no etcd-server with its etcd-client']);
   });
 
-  test('come from the next suite when the mirror has not the first', async () => {
+  test('come from the next suite if the mirror lacks the first', async () => {
     await using bench = await workbench(newest);
     expect((await bench.install([bench.missing, ...bench.suites])).version).toBe('3.5.30');
     expect(bench.refusals).toHaveLength(1);
@@ -96,21 +96,24 @@ describe.skipIf(aptGet === null)('packages of the distribution', () => {
   });
 });
 
-describe.skipIf(aptGet === null)('on this machine, where the releases cannot be had', () => {
-  test('a supported etcd comes from the configured mirror', async () => {
-    await using temporary = await temporaryFolder();
-    await using server = await serve(answers.status(503));
-    const env = { ...process.env, E2D_ETCD_RELEASES_URL: server.url };
-    const events: EtcdInstallProgress[] = [];
-    const signal = AbortSignal.timeout(170_000);
-    const cacheDir = temporary.path;
-    const onProgress = (event: EtcdInstallProgress) => void events.push(event);
-    const installed = await installEtcd({ cacheDir, env, signal, onProgress });
-    expect(supportOf(installed.version)).toBe('supported');
-    expect(installed.source).toMatch(/^packages etcd-server and etcd-client /);
-    expect(await askVersion(installed.etcd, signal)).toBe(installed.version);
-    expect(await readdir(cacheDir)).toEqual([installed.version]);
-    expect(events[0]).toMatchObject({ kind: 'refused', source: 'official releases' });
-    expect(events.at(-1)).toMatchObject({ kind: 'installed', version: installed.version });
-  });
-});
+describe.skipIf(aptGet === null)(
+  'on this machine, when the official releases are unavailable',
+  () => {
+    test('a supported etcd comes from the configured mirror', async () => {
+      await using temporary = await temporaryFolder();
+      await using server = await serve(answers.status(503));
+      const env = { ...process.env, E2D_ETCD_RELEASES_URL: server.url };
+      const events: EtcdInstallProgress[] = [];
+      const signal = AbortSignal.timeout(170_000);
+      const cacheDir = temporary.path;
+      const onProgress = (event: EtcdInstallProgress) => void events.push(event);
+      const installed = await installEtcd({ cacheDir, env, signal, onProgress });
+      expect(supportOf(installed.version)).toBe('supported');
+      expect(installed.source).toMatch(/^packages etcd-server and etcd-client /);
+      expect(await askVersion(installed.etcd, signal)).toBe(installed.version);
+      expect(await readdir(cacheDir)).toEqual([installed.version]);
+      expect(events[0]).toMatchObject({ kind: 'refused', source: 'official releases' });
+      expect(events.at(-1)).toMatchObject({ kind: 'installed', version: installed.version });
+    });
+  },
+);

@@ -13,7 +13,7 @@ import { answers, serve } from './release-server.ts';
 const folder = 'etcd-v3.6.1-linux-amd64';
 const never = new AbortController().signal;
 
-/** A fake release, a cache for it, and what installing it from a server comes to. */
+/** Sets up a fake release and an empty cache, with helpers that install it from a server. */
 async function workbench(fake: Partial<FakeEtcd> = {}) {
   const temporary = await temporaryFolder();
   const cacheDir = join(temporary.path, 'cache');
@@ -29,7 +29,7 @@ async function workbench(fake: Partial<FakeEtcd> = {}) {
     ...archive,
     cacheDir,
     events,
-    /** Installs the archive as if its checksum were the one built in. */
+    /** Installs the archive as if its checksum were the built-in one. */
     installTrusted(base: string, { signal = never, sha256 = archive.sha256 } = {}) {
       const url = new URL(`v3.6.1/${folder}.tar.gz`, base);
       const release = { version: '3.6.1', url, folder, sha256, authorization: null } as const;
@@ -54,7 +54,7 @@ async function failureOf(promise: Promise<unknown>): Promise<Error> {
 }
 
 describe('a release with the right checksum', () => {
-  test('is in the cache afterwards, ready to run, and is found there', async () => {
+  test('is installed in the cache, ready to run, and is found there', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.whole(bench.bytes));
     const installed = await bench.installTrusted(server.url);
@@ -77,7 +77,7 @@ describe('a release with the right checksum', () => {
     expect(server.requests.map(({ url }) => url)).toEqual([`/v3.6.1/${folder}.tar.gz`]);
   });
 
-  test('reports how much came of how much', async () => {
+  test('reports download progress', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.whole(bench.bytes));
     await bench.installTrusted(server.url);
@@ -89,7 +89,7 @@ describe('a release with the right checksum', () => {
     });
   });
 
-  test('is installed once by many processes at the same time', async () => {
+  test('is installed only once by concurrent calls', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.whole(bench.bytes));
     const all = await Promise.all(
@@ -99,7 +99,7 @@ describe('a release with the right checksum', () => {
     expect(await bench.cached()).toEqual(['3.6.1']);
   });
 
-  test('takes the place of an unfinished installation', async () => {
+  test('replaces an incomplete installation', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.whole(bench.bytes));
     await mkdir(join(bench.cacheDir, '3.6.1'), { recursive: true });
@@ -118,7 +118,7 @@ describe('a release with the right checksum', () => {
     expect(await bench.cached()).toEqual([]);
   });
 
-  test('is refused when its etcd is of another version', async () => {
+  test('is refused when its etcd has another version', async () => {
     await using bench = await workbench({ behaviour: "echo 'etcd Version: 3.6.2'" });
     await using server = await serve(answers.whole(bench.bytes));
     const error = await failureOf(bench.installTrusted(server.url));
@@ -127,7 +127,7 @@ describe('a release with the right checksum', () => {
   });
 });
 
-test('a wrong checksum is an error that says so, and leaves nothing behind', async () => {
+test('a wrong checksum is reported and leaves no files behind', async () => {
   await using bench = await workbench();
   await using server = await serve(answers.whole(bench.bytes));
   const error = await failureOf(bench.install(server.url));
@@ -138,15 +138,15 @@ test('a wrong checksum is an error that says so, and leaves nothing behind', asy
   expect(server.requests).toHaveLength(1);
 });
 
-describe('a transfer that breaks off', () => {
-  test('is tried again', async () => {
+describe('an interrupted download', () => {
+  test('is retried', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.half(bench.bytes), answers.whole(bench.bytes));
     expect((await bench.installTrusted(server.url)).version).toBe('3.6.1');
     expect(server.requests).toHaveLength(2);
   });
 
-  test('every time is given up, and leaves nothing behind', async () => {
+  test('fails after three attempts and leaves no files behind', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.half(bench.bytes));
     const error = await failureOf(bench.installTrusted(server.url));
@@ -155,7 +155,7 @@ describe('a transfer that breaks off', () => {
     expect(server.requests).toHaveLength(3);
   });
 
-  test('because nothing comes any more is noticed', async () => {
+  test('is retried if it stalls', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.stuck(bench.bytes), answers.whole(bench.bytes));
     const sha256 = await download({
@@ -171,7 +171,7 @@ describe('a transfer that breaks off', () => {
     expect(server.requests).toHaveLength(2);
   });
 
-  test('an archive that is cut short but arrives whole has a wrong checksum', async () => {
+  test('is a checksum error if the server delivers a truncated archive', async () => {
     await using bench = await workbench();
     const cut = bench.bytes.subarray(0, bench.bytes.length / 2);
     await using server = await serve(answers.whole(cut));
@@ -181,8 +181,8 @@ describe('a transfer that breaks off', () => {
   });
 });
 
-describe('releases that cannot be had', () => {
-  test('from a closed port, with no package manager, are one error with every reason', async () => {
+describe('when the releases are unavailable', () => {
+  test('a closed port and no package manager give one error that lists every reason', async () => {
     await using bench = await workbench();
     const server = await serve(answers.silence);
     await server[Symbol.asyncDispose]();
@@ -196,7 +196,7 @@ describe('releases that cannot be had', () => {
     expect(await bench.cached()).toEqual([]);
   });
 
-  test('from a server that does not answer are given up after seconds', async () => {
+  test('an unresponsive server times out within seconds', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.silence);
     const startMs = performance.now();
@@ -205,7 +205,7 @@ describe('releases that cannot be had', () => {
     expect(performance.now() - startMs).toBeLessThan(15_000);
   });
 
-  test.each([404, 500])('because of an answer %i are not asked for again', async (code) => {
+  test.each([404, 500])('HTTP status %i is not retried', async (code) => {
     await using bench = await workbench();
     await using server = await serve(answers.status(code));
     const error = await failureOf(bench.installTrusted(server.url));
@@ -213,7 +213,7 @@ describe('releases that cannot be had', () => {
     expect(server.requests).toHaveLength(1);
   });
 
-  test('credentials of a mirror are sent to it and shown to nobody', async () => {
+  test('the credentials of a mirror are sent to it but never printed', async () => {
     await using bench = await workbench();
     await using server = await serve(answers.status(403));
     const error = await failureOf(bench.install(server.url.replace('//', '//ada:secret@')));
@@ -223,7 +223,7 @@ describe('releases that cannot be had', () => {
   });
 });
 
-test('an installation that is interrupted stops at once and leaves nothing behind', async () => {
+test('an aborted installation stops immediately and leaves no files behind', async () => {
   await using bench = await workbench();
   await using server = await serve(answers.stuck(bench.bytes));
   const stop = new AbortController();
@@ -234,7 +234,7 @@ test('an installation that is interrupted stops at once and leaves nothing behin
   expect(await bench.cached()).toEqual([]);
 });
 
-test('a cache that cannot be written is named with its remedy', async () => {
+test('an unwritable cache is reported with its path', async () => {
   await using bench = await workbench();
   await writeFile(bench.cacheDir, 'a file');
   await using server = await serve(answers.whole(bench.bytes));

@@ -8,7 +8,8 @@ export interface ReleaseServer extends AsyncDisposable {
 }
 
 /**
- * An HTTP server on loopback that answers the nth request with the nth answer, the last for ever.
+ * Starts an HTTP server on loopback. The nth request gets the nth answer, and the last answer
+ * repeats.
  */
 export async function serve(
   ...answers: ((response: ServerResponse) => void)[]
@@ -39,13 +40,13 @@ export const answers = {
   whole: (bytes: Buffer) => (response: ServerResponse) =>
     void response.writeHead(200, { 'content-length': bytes.length }).end(bytes),
 
-  /** Promises everything, sends half, and hangs up. */
+  /** Announces the full length, sends half, and disconnects. */
   half: (bytes: Buffer) => (response: ServerResponse) => {
     response.writeHead(200, { 'content-length': bytes.length });
     response.write(bytes.subarray(0, bytes.length / 2), () => response.destroy());
   },
 
-  /** Sends half and then nothing more, without hanging up. */
+  /** Sends half and then stalls without disconnecting. */
   stuck: (bytes: Buffer) => (response: ServerResponse) => {
     response.writeHead(200, { 'content-length': bytes.length });
     response.write(bytes.subarray(0, bytes.length / 2));

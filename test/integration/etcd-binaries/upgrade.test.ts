@@ -9,7 +9,7 @@ import type { Log } from '../../../src/log/create-log.ts';
 import { ChosenEtcd } from '../../../src/member/chosen-etcd.ts';
 import { writeFakeEtcd } from './fake-etcd.ts';
 
-/** A node whose etcd 3.5.30 is in the cache, on a machine that can install nothing. */
+/** A node with etcd 3.5.30 in its cache, on a machine that cannot install anything. */
 async function nodeOffline({ path = '', version = null as string | null }) {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-upgrade-'));
   onTestFinished(() => rm(folder, { recursive: true }));
@@ -30,7 +30,7 @@ async function nodeOffline({ path = '', version = null as string | null }) {
   return { chosen, cacheDir };
 }
 
-test('S23: what lies in the place of etcd when it is needed is looked at anew', async () => {
+test('S23: the etcd binary is checked again each time it is needed', async () => {
   const path = await mkdtemp(join(tmpdir(), 'e2d-path-'));
   onTestFinished(() => rm(path, { recursive: true }));
   const { chosen, cacheDir } = await nodeOffline({ path });
@@ -50,7 +50,7 @@ test('S23: what lies in the place of etcd when it is needed is looked at anew', 
   });
 });
 
-test('S23: a node that cannot have the etcd it is to be upgraded to goes on with the last one', async () => {
+test('S23: a node that cannot get the upgrade version continues with its last etcd', async () => {
   const { chosen } = await nodeOffline({ version: '3.6' });
   expect(await chosen.find(AbortSignal.timeout(60_000))).toEqual({
     version: '3.5.30',
@@ -59,7 +59,7 @@ test('S23: a node that cannot have the etcd it is to be upgraded to goes on with
   expect(chosen.warnings()).toEqual([expect.stringContaining('etcd 3.6 cannot be had')]);
 });
 
-test('S23: a node whose etcd was adopted without its program can join once there is one', async () => {
+test('S23: a node whose etcd was adopted without a binary can join once one is installed', async () => {
   const path = await mkdtemp(join(tmpdir(), 'e2d-path-'));
   onTestFinished(() => rm(path, { recursive: true }));
   const { chosen, cacheDir } = await nodeOffline({ path });
@@ -75,7 +75,7 @@ test('S23: a node whose etcd was adopted without its program can join once there
   expect(chosen.warnings()).toEqual([]);
 });
 
-test('S23: what was ordered for a cluster goes before the version that a new member names', async () => {
+test('S23: the version requested for the cluster overrides a new member’s own setting', async () => {
   const path = await mkdtemp(join(tmpdir(), 'e2d-path-'));
   onTestFinished(() => rm(path, { recursive: true }));
   await writeFakeEtcd(path, { version: '3.4.23' });

@@ -13,7 +13,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 beforeAll(loadEtcd3);
 
-/** Passes on so many calls; from the next on nothing reaches etcd, as if its caller had died. */
+/** Forwards the first `calls` calls. After that nothing reaches etcd, as if the caller had died. */
 function dyingAfter(calls: number, endpoint: EtcdEndpoint): EtcdEndpoint {
   let left = calls;
   const passOn = <A extends unknown[], T>(call: (...args: A) => Promise<T>) => {
@@ -32,11 +32,14 @@ function dyingAfter(calls: number, endpoint: EtcdEndpoint): EtcdEndpoint {
   };
 }
 
-/** The calls of a change: two leases, lock, list, record, request, list, unlock, revocation. */
+/**
+ * A membership change makes these calls: two leases, lock, list, record, request, list, unlock,
+ * revoke.
+ */
 const crashPoints = [1, 2, 3, 4, 5, 6, 7];
 
 test.concurrent.each(killPoints(crashPoints))(
-  'a manager that dies after call %i leaves nothing that another cannot finish',
+  'if a node dies after call %i of a membership change, another node can complete it',
   async (calls) => {
     const cluster = await startEtcdCluster(1);
     const endpoints = createEndpointPool(longDeadline);

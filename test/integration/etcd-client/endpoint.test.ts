@@ -66,7 +66,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
   });
   afterAll(() => cluster.stop());
 
-  test('lists its members, alike from every endpoint', async () => {
+  test('returns the same member list from every endpoint', async () => {
     const lists = await Promise.all(cluster.clientUrls.map((url) => open(url).memberList()));
     expect(new Set(lists.map((list) => JSON.stringify(list))).size).toBe(1);
     expect(lists[0]?.members.map(({ name }) => name).sort()).toEqual(
@@ -77,13 +77,13 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     expect(local).toEqual(lists[0]);
   });
 
-  test('tells ids as etcd logs them', async () => {
+  test('formats IDs as etcd logs them', async () => {
     const { memberId, leaderId } = await open(cluster.member(0).clientUrl).status();
     expect(await cluster.member(0).log()).toContain(`"local-member-id":"${memberId}"`);
     expect(leaderId).not.toBeNull();
   });
 
-  test('serves both kinds of reads', async () => {
+  test('serves linearizable and serializable reads', async () => {
     const endpoint = open(cluster.member(0).clientUrl);
     await expect(endpoint.linearizableRead()).resolves.toBeUndefined();
     await expect(endpoint.serializableRead()).resolves.toBeUndefined();
@@ -91,7 +91,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
 
   test('tells while a copy of its database is on its way', async () => {
     const endpoint = open(cluster.member(0).clientUrl);
-    // Less would be sent as a whole before anybody reads it.
+    // A smaller database would be sent completely before the client reads it.
     for (let at = 0; at < 16; at += 1) await endpoint.put(`/large/${at}`, 'x'.repeat(1_000_000));
     expect(await endpoint.transfers()).toBe(0);
     const reader = new AbortController();
@@ -102,7 +102,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     await waitUntil(isOver, { what: 'the copy is given up', withinMs: 10_000 });
   });
 
-  test('is asked directly, whatever proxy the environment names', async () => {
+  test('is contacted directly, ignoring proxy environment variables', async () => {
     for (const name of ['grpc_proxy', 'http_proxy']) vi.stubEnv(name, 'http://127.0.0.1:1');
     onTestFinished(() => void vi.unstubAllEnvs());
     await expect(open(cluster.member(0).clientUrl).status()).resolves.toBeDefined();
@@ -129,7 +129,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     expect(await endpoint.get('/t/a')).toBeNull();
   });
 
-  test('deletes what is attached to a lease with the lease', async () => {
+  test('deletes attached keys when a lease is revoked', async () => {
     const endpoint = open(cluster.member(0).clientUrl);
     const leaseId = await endpoint.grantLease(60);
     const put = { kind: 'put', key: '/leased', value: '1', leaseId } as const;
@@ -140,7 +140,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     await expect(endpoint.revokeLease(leaseId)).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  test('tells a raised alarm in the status of every member', async () => {
+  test('reports a raised alarm in the status of other members too', async () => {
     const vendor = new Etcd3({ hosts: cluster.member(0).clientUrl });
     const { memberId } = await open(cluster.member(0).clientUrl).status();
     const memberID = BigInt(`0x${memberId}`).toString();
@@ -160,7 +160,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     expect((await open(cluster.member(0).clientUrl).status()).alarms).toEqual([]);
   });
 
-  test('refuses nonsense with the code for it', async () => {
+  test('refuses invalid membership changes with specific error codes', async () => {
     const endpoint = open(cluster.member(0).clientUrl);
     const { memberId } = await endpoint.status();
     await expect(endpoint.remove('abc')).rejects.toMatchObject({ code: 'not-found' });
@@ -171,7 +171,7 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
   });
 });
 
-test('leadership moves when the leader is asked', async () => {
+test('only the leader can transfer leadership', async () => {
   const cluster = await startEtcdCluster(3, stableLeader);
   try {
     const statuses = await Promise.all(cluster.clientUrls.map((url) => open(url).status()));
@@ -210,7 +210,7 @@ describe('a cluster that loses members', () => {
     expect(await msUntilAnswer(endpoint, longDeadline)).toBeLessThan(1_000);
   });
 
-  test('one who asks as others give up is answered', async () => {
+  test('calls made while another call is being aborted succeed', async () => {
     const member = cluster.member(1);
     const endpoint = open(member.clientUrl);
     for (let round = 0; round < randomRuns(10); round += 1) {
@@ -231,7 +231,7 @@ describe('a cluster that loses members', () => {
     }
   });
 
-  test('a paused member is a deadline, or ends at once when the caller gives up', async () => {
+  test('a call to a paused member times out, or ends when the caller aborts it', async () => {
     const member = cluster.member(1);
     const endpoint = open(member.clientUrl);
     await endpoint.status();
@@ -252,7 +252,7 @@ describe('a cluster that loses members', () => {
     await waitUntil(() => endpoint.status(), { what: 'it answers', withinMs: 5_000, everyMs: 20 });
   });
 
-  test('without quorum only what is local is answered, and the rest fails fast', async () => {
+  test('without quorum, local reads succeed and other calls fail fast', async () => {
     await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
     const endpoint = open(cluster.member(0).clientUrl);
     const noLeader = async () => {
@@ -274,7 +274,7 @@ describe('a cluster that loses members', () => {
   });
 });
 
-test('an endpoint whose packets were lost for long is reached soon after they pass again', async () => {
+test('an endpoint is reached soon after a long period of packet loss ends', async () => {
   const cluster = await startEtcdCluster(1);
   const member = cluster.member(0);
   await member.kill();
@@ -302,8 +302,8 @@ test('an endpoint whose packets were lost for long is reached soon after they pa
 });
 
 /**
- * Lets no new connection through at an address: a stopped process with a full backlog, for which
- * the kernel drops the packets that ask for one. `open` ends it.
+ * Blocks new connections to an address. It uses a stopped process with a full backlog, for which
+ * the kernel drops SYN packets. `open` removes the block.
  */
 async function blackhole({ hostname, port }: URL): Promise<{ open(): Promise<void> }> {
   const listen = `require('net').createServer().listen({host:'${hostname}',port:${port},backlog:1},
@@ -323,7 +323,7 @@ async function blackhole({ hostname, port }: URL): Promise<{ open(): Promise<voi
   };
 }
 
-test('closing ends the calls under way', async () => {
+test('closing an endpoint aborts its pending calls', async () => {
   const cluster = await startEtcdCluster(1);
   try {
     const endpoint = open(cluster.member(0).clientUrl);

@@ -56,7 +56,7 @@ afterAll(async () => {
 
 const value = 'x'.repeat(100_000);
 
-/** Writes until etcd refuses: `keys` different ones, again and again. */
+/** Overwrites `keys` different keys repeatedly until etcd runs out of space. */
 async function fill(keys: number, under = '/flood'): Promise<void> {
   const writeAll = async () => {
     for (let at = 0; at < 1_000; at += 1) await endpoint.put(`${under}/${at % keys}`, value);
@@ -64,14 +64,14 @@ async function fill(keys: number, under = '/flood'): Promise<void> {
   await expect(writeAll()).rejects.toMatchObject({ code: 'no-space' });
 }
 
-/** Fills what is free with keys that are not there yet, and has space made. */
+/** Fills the free space with new keys, then tries to free space. */
 async function fillAnew(round: number): Promise<SpaceOutcome> {
   await fill(1_000, `/flood/live${round}`);
   return freeSpace(deps);
 }
 
 describe('a full database', () => {
-  test('of old versions takes writes again, and forgets no more than it must', async () => {
+  test('accepts writes again after old revisions are compacted, and keeps current values', async () => {
     expect(await obstacleToCopy(endpoint)).toBeNull();
     await fill(3);
     expect(await obstacleToCopy(endpoint)).toContain('the database is full');
@@ -81,8 +81,8 @@ describe('a full database', () => {
     expect((await endpoint.room()).sizeBytes).toBeLessThan(quotaBytes / 2);
   });
 
-  test('of live data is said to be just that', async () => {
-    // Where a disk is slow, large values leave holes in the file, and these are given back first.
+  test('is reported as full if it holds only live data', async () => {
+    // On a slow disk, large values leave gaps in the file, and these are reclaimed first.
     let outcome = await fillAnew(1);
     for (let round = 2; outcome.kind === 'made' && round < 9; round += 1) {
       outcome = await fillAnew(round);
@@ -91,7 +91,7 @@ describe('a full database', () => {
     expect(outcome).toMatchObject({ kind: 'full', quotaBytes, prefixes: [{ prefix }] });
   });
 
-  test('S10: takes no lock, and changes members all the same', async () => {
+  test('S10: allows membership changes although the lock cannot be written', async () => {
     const blank = await cluster.addBlank();
     const add = { kind: 'addLearner', peerUrl: blank.peerUrl } as const;
     const added = await changeMembership(add, deps);
@@ -106,11 +106,11 @@ describe('a full database', () => {
     expect(await changeMembership(own, deps)).toMatchObject({ kind: 'done' });
   });
 
-  test('gives the record of its cluster to whoever would write it', async () => {
+  test('returns the existing cluster record to a caller that tries to write one', async () => {
     expect(await writeClusterRecord(endpoint, { ...record, lineage: 'l2' })).toEqual(record);
   });
 
-  test('S2: takes an order to go back, for one plan at a time', async () => {
+  test('S2: accepts a rollback request, for one plan at a time', async () => {
     const members = [{ nodeId: 'n1', name: 'a', peerUrl: 'http://a:2380' }];
     const snapshot = { id: 's1', sha256: '1'.repeat(64), revision: 9, replaces: 'l1' };
     const plan: BootstrapPlan = { id: 'p1', coordinator: 'n1', members, snapshot };
@@ -123,7 +123,7 @@ describe('a full database', () => {
     await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no order/);
   });
 
-  test('takes writes again once its keys are gone', async () => {
+  test('accepts writes again once its keys are deleted', async () => {
     await endpoint.transact({
       conditions: [],
       success: [{ kind: 'delete', key: '/flood/', end: '/flood0' }],

@@ -37,7 +37,7 @@ const policy = {
   learnerLagMaxEntries: 100,
 };
 
-/** A node of gossip that goes with an etcd member. */
+/** The gossip peer that corresponds to an etcd member. */
 function peerOf(member: EtcdProcess, liveness: Peer['liveness'] = 'alive'): Peer {
   return {
     nodeId: member.name,
@@ -71,7 +71,7 @@ afterEach(async () => {
   await cluster.stop();
 });
 
-/** What node 0 would have at hand, with the others as its peers. */
+/** The dependencies of node 0, with the other members as its peers. */
 function depsOf(overrides: Partial<MembershipDeps> = {}): MembershipDeps {
   return {
     endpoint: endpoints.at(cluster.member(0).clientUrl),
@@ -85,7 +85,7 @@ function depsOf(overrides: Partial<MembershipDeps> = {}): MembershipDeps {
   };
 }
 
-/** Its machine is back, with an empty disk. */
+/** A peer whose machine came back with an empty disk. */
 function emptiedPeerOf(member: EtcdProcess): Peer {
   return { ...peerOf(member), status: 'surveying', data: 'lost' };
 }
@@ -105,7 +105,10 @@ async function memberThatIs(role: string): Promise<EtcdProcess> {
   throw new Error(`no member is the ${role}`);
 }
 
-/** Members must have been connected for seconds before etcd's own gate lets the list be changed. */
+/**
+ * Waits until etcd accepts membership changes. It requires members to have been connected for
+ * several seconds.
+ */
 async function settled(): Promise<void> {
   const endpoint = endpoints.at(cluster.member(0).clientUrl);
   const probe = 'http://127.0.0.1:1';
@@ -128,14 +131,14 @@ async function expectUnlocked(endpoint: EtcdEndpoint): Promise<void> {
 const slowDiskTest = canSlowDisks() ? test : test.skip;
 
 slowDiskTest('a dead member is removed through one whose disk is slow', async () => {
-  // Whoever has such a disk must tell etcd: by default it changes its leader within a second.
+  // A slow disk needs longer etcd timeouts. With the defaults, the leader changes within a second.
   cluster = await startEtcdCluster(3, ['--unsafe-no-fsync=false', ...stableLeader]);
   await settled();
   const leader = await memberThatIs('leader');
   const [slow = leader, lost = leader] = cluster.members.filter((member) => member !== leader);
   const memberId = await memberIdOf(lost);
   await lost.kill();
-  // A write through it takes two syncs or more, and the removal four writes.
+  // A write through this member takes at least two syncs, and a removal takes four writes.
   await slow.slowDisk(1_100);
   const peers = () => [peerOf(leader), emptiedPeerOf(lost)];
   const deps = depsOf({ endpoint: endpoints.at(slow.clientUrl), peers });
@@ -150,7 +153,7 @@ slowDiskTest('a dead member is removed through one whose disk is slow', async ()
   );
 });
 
-describe('S23: what this version of etcd does wrong', () => {
+describe('S23: for known bugs of this etcd version, e2d', () => {
   const elsewhere = 'http://127.0.0.1:2';
   const isKnown = async (operation: Operation) => {
     const { version } = await endpoints.at(cluster.member(0).clientUrl).status();
@@ -164,7 +167,7 @@ describe('S23: what this version of etcd does wrong', () => {
 
   test('explains why no member is added while another one is down', async () => {
     await cluster.member(2).kill();
-    // It may have been the leader.
+    // The killed member may have been the leader.
     await healthy(cluster.member(0));
     const change = { kind: 'addLearner', peerUrl: elsewhere } as const;
     const outcome = await changeMembership(change, depsOf({ requiredSize: 5 }));
@@ -173,7 +176,7 @@ describe('S23: what this version of etcd does wrong', () => {
     expect(outcome).toMatchObject({ kind: 'failed', fault: { message } });
   });
 
-  test('keeps a learner at its address, where it would be listed as a voter', async () => {
+  test('refuses to change a learner’s address if that would list it as a voter', async () => {
     const endpoint = endpoints.at(cluster.member(0).clientUrl);
     const { memberId } = await endpoint.addLearner([elsewhere]);
     const peerUrl = 'http://127.0.0.1:3';
@@ -234,7 +237,7 @@ describe('growing from one member', () => {
     expect(members).toHaveLength(2);
   });
 
-  test('a learner that does not get there is removed, and does not count to the cap', async () => {
+  test('a stale learner is removed, and does not count toward the removal limit', async () => {
     const blank = await cluster.addBlank();
     const deps = depsOf();
     const added = await changeMembership({ kind: 'addLearner', peerUrl: blank.peerUrl }, deps);
@@ -252,7 +255,7 @@ describe('growing from one member', () => {
     expect(await deps.endpoint.get(removalKey(added.memberId))).toBeNull();
   });
 
-  test('two managers at once never make two learners', async () => {
+  test('two concurrent changes never add two learners', async () => {
     const blanks = [await cluster.addBlank(), await cluster.addBlank()];
     const outcomes = await Promise.all(
       blanks.map(({ peerUrl, name }) =>
@@ -269,7 +272,7 @@ describe('growing from one member', () => {
     expect(members.filter(({ learner }) => learner)).toHaveLength(1);
   });
 
-  test('the lock of a holder that died passes on when its lease ends', async () => {
+  test('the lock of a dead holder is released when its lease expires', async () => {
     const blank = await cluster.addBlank();
     const deps = depsOf();
     const takenAt = performance.now();
@@ -287,7 +290,7 @@ describe('growing from one member', () => {
     expect(performance.now() - takenAt).toBeGreaterThan(8_000);
   });
 
-  test('written back by a client, a lock is nobody’s, and a pause has no end', async () => {
+  test('when a client writes them back without a lease, a lock has no holder and a pause never expires', async () => {
     const blank = await cluster.addBlank();
     const deps = depsOf();
     await deps.endpoint.put(lockKey, '{"node":"gone","change":"x"}');
@@ -303,7 +306,7 @@ describe('growing from one member', () => {
     await expectUnlocked(deps.endpoint);
   });
 
-  test('a holder whose lock was lost meanwhile changes nothing', async () => {
+  test('a holder that has lost its lock changes nothing', async () => {
     const blank = await cluster.addBlank();
     const { endpoint } = depsOf();
     const overtaken: EtcdEndpoint = {
@@ -322,7 +325,7 @@ describe('growing from one member', () => {
     expect((await endpoint.memberList()).members).toHaveLength(1);
   });
 
-  test('aborted half-way it gives the lock back', async () => {
+  test('an aborted change releases the lock', async () => {
     const blank = await cluster.addBlank();
     const abort = new AbortController();
     const { endpoint } = depsOf();
@@ -343,7 +346,7 @@ describe('growing from one member', () => {
     expect((await endpoint.memberList()).members).toHaveLength(1);
   });
 
-  test('without a majority of gossip nothing is changed', async () => {
+  test('nothing changes without a majority in gossip', async () => {
     const blank = await cluster.addBlank();
     const add: MembershipChange = { kind: 'addLearner', peerUrl: blank.peerUrl };
     expect(await changeMembership(add, depsOf({ peers: () => [] }))).toMatchObject({
@@ -362,7 +365,7 @@ describe('growing from one member', () => {
     expect(await readClusterRecord(endpoint)).toEqual(first);
   });
 
-  test('S22: whatever else stands in place of the record is replaced by it', async () => {
+  test('S22: a missing, invalid or foreign cluster record is replaced', async () => {
     const { endpoint } = depsOf();
     const record = { lineage: 'l-1', requiredSize: 3 };
     const renew = (through = endpoint) =>
@@ -389,7 +392,7 @@ describe('growing from one member', () => {
 });
 
 describe('three members', () => {
-  test('a member that answers is not replaced, and no healthy voter is removed', async () => {
+  test('a responsive member is not replaced, and a healthy voter is not removed', async () => {
     cluster = await startEtcdCluster(3, stableLeader);
     const target = cluster.member(2);
     const memberId = await memberIdOf(target);
@@ -410,10 +413,11 @@ describe('three members', () => {
     expect((await depsOf().endpoint.memberList()).members).toHaveLength(3);
   });
 
-  test('managers that race through different endpoints make one change at a time', async () => {
+  test('concurrent changes through different endpoints are applied one at a time', async () => {
     cluster = await startEtcdCluster(3, stableLeader);
     await settled();
-    // Each member counts those seconds itself, and only then checks the URL for duplicates.
+    // Each member tracks the connection time separately, and checks for a duplicate URL only after
+    // that time.
     for (const { clientUrl, peerUrl } of cluster.members) {
       const adding = () => endpoints.at(clientUrl).addLearner([peerUrl]);
       await waitUntil(() => adding().catch(({ code }) => code === 'already-exists'), {
@@ -439,47 +443,50 @@ describe('three members', () => {
     }
   });
 
-  test.each(['follower', 'leader'])('a %s loses its disk: replaced and promoted', async (role) => {
-    cluster = await startEtcdCluster(3);
-    await settled();
-    const lost = await memberThatIs(role);
-    const survivor = cluster.members.find((member) => member !== lost) ?? lost;
-    const oldId = await memberIdOf(lost);
-    const { peerUrl } = lost;
-    const other = cluster.members.find((member) => ![lost, survivor].includes(member)) ?? lost;
-    const peers = () => [peerOf(other), emptiedPeerOf(lost)];
-    const deps = depsOf({ endpoint: endpoints.at(survivor.clientUrl), peers });
-    await lost.kill();
-    await lost.wipe();
-    const startedAt = performance.now();
-    const replaced = await waitUntil(
-      async () => {
-        const outcome = await replaceMember({ memberId: oldId, peerUrl }, deps);
-        return outcome.kind === 'done' && outcome;
-      },
-      { what: 'the member is replaced', withinMs: 15_000, everyMs: 20 },
-    );
-    const replacedMs = Math.round(performance.now() - startedAt);
-    expect(replaced.memberId).not.toBe(oldId);
-    expect(await deps.endpoint.get(removalKey(oldId))).not.toBeNull();
-    await expectUnlocked(deps.endpoint);
+  test.each(['follower', 'leader'])(
+    'a %s that loses its disk is replaced and promoted',
+    async (role) => {
+      cluster = await startEtcdCluster(3);
+      await settled();
+      const lost = await memberThatIs(role);
+      const survivor = cluster.members.find((member) => member !== lost) ?? lost;
+      const oldId = await memberIdOf(lost);
+      const { peerUrl } = lost;
+      const other = cluster.members.find((member) => ![lost, survivor].includes(member)) ?? lost;
+      const peers = () => [peerOf(other), emptiedPeerOf(lost)];
+      const deps = depsOf({ endpoint: endpoints.at(survivor.clientUrl), peers });
+      await lost.kill();
+      await lost.wipe();
+      const startedAt = performance.now();
+      const replaced = await waitUntil(
+        async () => {
+          const outcome = await replaceMember({ memberId: oldId, peerUrl }, deps);
+          return outcome.kind === 'done' && outcome;
+        },
+        { what: 'the member is replaced', withinMs: 15_000, everyMs: 20 },
+      );
+      const replacedMs = Math.round(performance.now() - startedAt);
+      expect(replaced.memberId).not.toBe(oldId);
+      expect(await deps.endpoint.get(removalKey(oldId))).not.toBeNull();
+      await expectUnlocked(deps.endpoint);
 
-    lost.start('existing', initialClusterOf(cluster.members));
-    const promote: MembershipChange = { kind: 'promote', memberId: replaced.memberId };
-    const promoted = await waitUntil(
-      async () => {
-        const outcome = await changeMembership(promote, deps);
-        return outcome.kind === 'done' && outcome;
-      },
-      { what: 'the replacement is promoted', withinMs: 20_000, everyMs: 20 },
-    );
-    const promotedMs = Math.round(performance.now() - startedAt);
-    console.log(`${role}: replaced after ${replacedMs} ms, promoted after ${promotedMs} ms`);
-    expect(promoted.members.filter(({ learner }) => !learner)).toHaveLength(3);
-    await healthy(lost);
-  });
+      lost.start('existing', initialClusterOf(cluster.members));
+      const promote: MembershipChange = { kind: 'promote', memberId: replaced.memberId };
+      const promoted = await waitUntil(
+        async () => {
+          const outcome = await changeMembership(promote, deps);
+          return outcome.kind === 'done' && outcome;
+        },
+        { what: 'the replacement is promoted', withinMs: 20_000, everyMs: 20 },
+      );
+      const promotedMs = Math.round(performance.now() - startedAt);
+      console.log(`${role}: replaced after ${replacedMs} ms, promoted after ${promotedMs} ms`);
+      expect(promoted.members.filter(({ learner }) => !learner)).toHaveLength(3);
+      await healthy(lost);
+    },
+  );
 
-  test('removals are counted by the cluster, and capped', async () => {
+  test('removals are counted cluster-wide and limited', async () => {
     cluster = await startEtcdCluster(3);
     const target = cluster.member(2);
     const memberId = await memberIdOf(target);
@@ -501,7 +508,7 @@ describe('three members', () => {
     expect((await endpoint.memberList()).members).toHaveLength(3);
   });
 
-  test('without a leader it fails within about a second, and changes nothing', async () => {
+  test('without a leader, a change fails fast and changes nothing', async () => {
     cluster = await startEtcdCluster(3);
     const memberId = await memberIdOf(cluster.member(2));
     await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);

@@ -31,7 +31,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const timing = { ...longDeadline, scheduler: asyncScheduler, now: () => performance.now() };
 
-/** The first probe that is as described. The timeout only stops a hang. */
+/** Returns the first probe that matches. The timeout only prevents a hang. */
 function firstThat<T>(probes$: Observable<T>, is: (probe: T) => boolean) {
   return firstValueFrom(probes$.pipe(filter(is), timeout({ first: 120_000 })));
 }
@@ -55,7 +55,7 @@ describe('probing three members', () => {
     await cluster.stop();
   });
 
-  test('our own etcd: healthy, killed, and healthy again soon after it serves', async () => {
+  test('the probe of the local etcd reports healthy, then down, then healthy soon after a restart', async () => {
     const member = cluster.member(0);
     const probes$ = probeOwn$(endpoints.at(member.clientUrl), { ...timing, intervalMs: 200 }).pipe(
       share(),
@@ -83,7 +83,7 @@ describe('probing three members', () => {
     }
   });
 
-  test('others: a member that is lost is a fault by its id, and is found when it is back', async () => {
+  test('a lost member is reported by ID, and is seen again when it returns', async () => {
     const asked$ = new Subject<void>();
     const everyMs$ = new BehaviorSubject(60_000);
     const endpoint = endpoints.at(cluster.member(0).clientUrl);
@@ -111,7 +111,7 @@ describe('probing three members', () => {
     }
   });
 
-  test('a paused member is a fault while the others answer', async () => {
+  test('a paused member is reported as timed out while the others respond', async () => {
     const paused = cluster.member(1);
     const { memberId } = await endpoints.at(paused.clientUrl).status();
     await paused.pause();
@@ -126,14 +126,14 @@ describe('probing three members', () => {
     }
   });
 
-  test('a survey answers as soon as one client URL has a quorum behind it', async () => {
+  test('a cluster probe succeeds as soon as one client URL has quorum', async () => {
     const targets$ = new BehaviorSubject(targets('http://127.0.0.1:1'));
     const endpoint = endpoints.at(cluster.member(0).clientUrl);
     const record = await waitUntil(
       () => writeClusterRecord(endpoint, { lineage: 'l-1', requiredSize: 3 }),
       { what: 'there is a leader again', withinMs: 10_000 },
     );
-    // There is only one survey, and this member was paused a moment ago.
+    // The probe runs only once, and the previous test paused this member.
     await waitUntil(() => endpoints.at(cluster.member(1).clientUrl).memberList(), {
       what: 'the resumed member answers',
       withinMs: 30_000,
@@ -150,7 +150,7 @@ describe('probing three members', () => {
     expect(await answered).toMatchObject({ members, clusterId, record });
   });
 
-  test('a survey of a minority is silent', async () => {
+  test('a cluster probe of a minority gets no answer', async () => {
     await Promise.all([cluster.member(1).kill(), cluster.member(2).kill()]);
     const answer = await firstValueFrom(
       surveyOnce$({ endpoints, seeker }, 500)(targets(...cluster.clientUrls)),

@@ -25,8 +25,8 @@ afterAll(async () => {
   await cluster.stop();
 });
 
-describe('raft’s own account of progress', () => {
-  test('comes from the leader, for every member, and from nobody else', async () => {
+describe('the Raft progress report', () => {
+  test('is available only from the leader, and covers every member', async () => {
     const answers = await Promise.allSettled(
       endpoints.map((one) => one.raftProgress(longDeadline)),
     );
@@ -41,7 +41,7 @@ describe('raft’s own account of progress', () => {
     }
   });
 
-  test('fails like every other call when nobody listens', async () => {
+  test('fails as unavailable when nothing is listening', async () => {
     const nobody = createEtcdEndpoint('http://127.0.0.1:9');
     await expect(nobody.raftProgress()).rejects.toMatchObject({ code: 'unavailable' });
     nobody.close();

@@ -46,7 +46,7 @@ beforeEach(async () => {
   for (const key of [...outside, ...volatile]) await endpoint.put(key, key);
 });
 
-/** The old record is of one member. */
+/** The old record has a size of one member. */
 const renewed = { ...record, formerSizes: [1], parent };
 
 const valueAt = async (key: string) => (await endpoint.get(key))?.value ?? null;
@@ -56,21 +56,21 @@ async function putOldRecord(value: unknown = { lineage: 'l1', requiredSize: 1 })
 }
 
 describe('the record of a restored cluster (S5)', () => {
-  test('replaces the old one, of whatever size, and names it as its parent', async () => {
+  test('replaces an old record of another size, and names it as its parent', async () => {
     await putOldRecord();
     const written = await writeRestoredRecord(endpoint, { record, restored });
     expect(written).toEqual(renewed);
     expect(await readClusterRecord(endpoint)).toEqual(written);
   });
 
-  test('clears all that e2d wrote, by its prefix of bytes, and nothing else', async () => {
+  test('deletes all keys with e2d’s prefix and no others', async () => {
     await putOldRecord();
     await writeRestoredRecord(endpoint, { record, restored });
     expect(await Promise.all(volatile.map(valueAt))).toEqual(volatile.map(() => null));
     expect(await Promise.all(outside.map(valueAt))).toEqual(outside);
   });
 
-  test('comes with the marker of what was restored', async () => {
+  test('is written together with the marker of the restored snapshot', async () => {
     await putOldRecord();
     await endpoint.put(snapshotMarkerKey, '1577836800');
     await writeRestoredRecord(endpoint, { record, restored });
@@ -87,14 +87,14 @@ describe('the record of a restored cluster (S5)', () => {
     ['there is none', null],
     ['there is something else', 'no record'],
     ['it is of another shape', { lineage: 7 }],
-  ])('is written when %s', async (_, old) => {
+  ])('is written if the old record is unusable: %s', async (_, old) => {
     if (old !== null) await putOldRecord(old);
     const written = await writeRestoredRecord(endpoint, { record, restored });
     expect(written.parent).toEqual({ ...parent, lineage: null });
     expect(await valueAt('/_e2d/x')).toBeNull();
   });
 
-  test('names what an operator gave up for it, with the lineage that was there since', async () => {
+  test('lists the successor lineage that the operator discarded', async () => {
     await putOldRecord();
     const given = { isOrdered: true, replaces: 'l1', successor: 'l7' } as const;
     const written = await writeRestoredRecord(endpoint, {
@@ -105,21 +105,21 @@ describe('the record of a restored cluster (S5)', () => {
     expect(await readClusterRecord(endpoint)).toEqual(written);
   });
 
-  test('keeps the settings that were reached, and says of an open order that it is forgotten', async () => {
+  test('keeps the applied settings, and marks a pending request as forgotten', async () => {
     const settings = { flags: { 'max-txn-ops': '9' }, restarts: { a1: 3 } };
     const wantedSettings = { flags: { 'max-txn-ops': '5' } };
     await putOldRecord({ lineage: 'l1', requiredSize: 1, wantedSize: 3, settings, wantedSettings });
     const order = { by: 'ann@db1', at: '2026-01-01T00:00:00Z', what: 'from 1 to 3 members' };
     await endpoint.put(ordersKey, JSON.stringify([{ ...order, outcome: 'under way' }]));
     const written = await writeRestoredRecord(endpoint, { record, restored });
-    // Its etcd may be another one by now: one that does not take them goes on without.
+    // The etcd version may have changed. An etcd that rejects these flags continues without them.
     expect(written).toMatchObject({ wantedSettings: { flags: settings.flags } });
     expect(written).not.toHaveProperty('settings');
     const { orders } = await readOrders(endpoint, { timeoutMs: 1_000 });
     expect(orders).toEqual([{ ...order, outcome: 'forgotten' }]);
   });
 
-  test('is written once, whoever else asks for it at the same time', async () => {
+  test('is written only once by concurrent callers', async () => {
     await putOldRecord();
     const ask = () => writeRestoredRecord(endpoint, { record, restored });
     const answers = await Promise.all([ask(), ask(), ask()]);
@@ -133,7 +133,7 @@ describe('the record of a restored cluster (S5)', () => {
   });
 });
 
-describe('the order for a cluster to go back (S2)', () => {
+describe('a rollback request (S2)', () => {
   const plan: BootstrapPlan = {
     id: 'p1',
     coordinator: 'id-a',
@@ -143,7 +143,7 @@ describe('the order for a cluster to go back (S2)', () => {
 
   beforeEach(() => putOldRecord());
 
-  test('is found by the others once the cluster holds it', async () => {
+  test('is visible to other nodes once it is stored in etcd', async () => {
     await writeOrder(endpoint, plan);
     await expect(checkOrder(endpoint, plan)).resolves.toBeUndefined();
   });
@@ -152,12 +152,12 @@ describe('the order for a cluster to go back (S2)', () => {
     ['another plan', { ...plan, id: 'p2' }],
     ['another snapshot', { ...plan, snapshot: { ...restored, id: 's2', replaces: 'l1' } }],
     ['another lineage', { ...plan, snapshot: { ...restored, replaces: 'l2' } }],
-  ])('of %s is none', async (_, other) => {
+  ])('does not match %s', async (_, other) => {
     await writeOrder(endpoint, plan);
     await expect(checkOrder(endpoint, other)).rejects.toThrow(/no order/);
   });
 
-  test('is not there because gossip says so', async () => {
+  test('must be stored in etcd, because gossip alone is not enough', async () => {
     await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no order/);
     await endpoint.put(restoreOrderKey, 'not even JSON');
     await expect(checkOrder(endpoint, plan)).rejects.toThrow(/no order/);

@@ -13,7 +13,10 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const cleanUps: (() => Promise<void>)[] = [];
 const signal = new AbortController().signal;
-/** For a server that does send: longer than this process stalls on a busy machine. */
+/**
+ * The silence timeout for a server that does send. It exceeds this process's stalls on a busy
+ * machine.
+ */
 const silenceMs = 4_000;
 
 afterEach(async () => {
@@ -38,8 +41,8 @@ const first = snapshotMessage({ blob: database.subarray(0, 60_000), remaining: 4
 const second = snapshotMessage({ blob: database.subarray(60_000), remaining: 0 });
 const trailer = snapshotMessage({ blob: hash, remaining: 0 });
 
-describe('the stream of a snapshot', () => {
-  test('tells the size first, gives every byte, and ends its connection', async () => {
+describe('a snapshot stream', () => {
+  test('reports the size first, delivers every byte, and closes its connection', async () => {
     const server = await serve((call) => {
       const end = beginAnswer(call);
       for (const message of [first, second, trailer]) call.write(message);
@@ -56,7 +59,7 @@ describe('the stream of a snapshot', () => {
     ['without the hash behind the database', [first, second], 'unexpected-answer'],
     ['in the middle of a message', [first, second.subarray(0, 999)], 'unexpected-answer'],
     ['with more than it announced', [first, second, trailer, trailer], 'unexpected-answer'],
-  ])('fails when it ends %s, though etcd calls it a success', async (_, messages, code) => {
+  ])('fails when it ends %s, although etcd reports success', async (_, messages, code) => {
     const server = await serve((call) => {
       const end = beginAnswer(call);
       for (const message of messages) call.write(message);
@@ -66,7 +69,7 @@ describe('the stream of a snapshot', () => {
     await expect(bytesOf(stream)).rejects.toMatchObject({ name: 'EtcdFault', code });
   });
 
-  test('fails as etcd says in its trailers, or in an answer of nothing else', async () => {
+  test('fails with the status in etcd’s trailers, or in a trailers-only response', async () => {
     const late = await serve((call) => {
       const end = beginAnswer(call);
       call.write(first);
@@ -83,7 +86,7 @@ describe('the stream of a snapshot', () => {
     await expect(refused).rejects.toMatchObject({ code: 'permission' });
   });
 
-  test('fails when the connection breaks, or there never is one', async () => {
+  test('fails when the connection breaks or cannot be established', async () => {
     const server = await serve((call) => {
       beginAnswer(call);
       call.write(first, () => call.session?.destroy());
@@ -94,7 +97,7 @@ describe('the stream of a snapshot', () => {
     await expect(nobody).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  test('may be given up at the moment in which its connection stands', async () => {
+  test('can be aborted just as its connection is established', async () => {
     const server = await serve(() => undefined);
     const session = dialHttp2(server.url, undefined);
     const connected = once(session, 'connect');
@@ -103,7 +106,7 @@ describe('the stream of a snapshot', () => {
     expect(session.destroyed).toBe(true);
   }, 60_000);
 
-  test('fails when etcd falls silent, before its first message and after', async () => {
+  test('times out when etcd stalls, before or after the first message', async () => {
     const unresponsive = await serve((call) => void beginAnswer(call));
     const opened = openSnapshot(unresponsive.url, { signal, silenceMs: 100 });
     await expect(opened).rejects.toMatchObject({ code: 'deadline' });
@@ -115,7 +118,7 @@ describe('the stream of a snapshot', () => {
     await expect(bytesOf(stream)).rejects.toMatchObject({ code: 'deadline' });
   });
 
-  test('ends with its signal, and with the loop that reads it', async () => {
+  test('closes when its signal aborts or the reader stops', async () => {
     const server = await serve((call) => {
       beginAnswer(call);
       for (let count = 0; count < 40; count += 1) call.write(first);
@@ -135,7 +138,7 @@ describe('the stream of a snapshot', () => {
     await waitUntil(closed, { what: 'no connection is left', withinMs: 5_000, everyMs: 5 });
   });
 
-  test('lets etcd send some megabytes ahead of a reader that is slow, and waits for it', async () => {
+  test('applies backpressure for a slow reader, buffering only a few megabytes', async () => {
     const blob = Buffer.alloc(64 * 1024, 7);
     const count = 1_024;
     let sentBytes = 0;
@@ -159,7 +162,7 @@ describe('the stream of a snapshot', () => {
       return before === sentBytes;
     };
     await waitUntil(stands, { what: 'etcd waits', withinMs: 10_000, everyMs: 5 });
-    // A slow reader must not count as a silent etcd.
+    // A slow reader must not be mistaken for a stalled etcd.
     await new Promise((resolve) => setTimeout(resolve, silenceMs));
     expect(sentBytes - readBytes).toBeLessThan(mostAhead);
     expect(sentBytes).toBeLessThan(count * blob.length);

@@ -16,7 +16,7 @@ let endpoint: EtcdEndpoint;
 let ca: Buffer;
 const { signal } = new AbortController();
 
-/** Over TLS: without it, `save-snapshot.test.ts` compares whole databases. */
+/** These tests use TLS. `save-snapshot.test.ts` compares whole databases without TLS. */
 beforeAll(async () => {
   cluster = await emptyEtcdCluster();
   const member = await cluster.addBlank('https');
@@ -38,7 +38,7 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-test('a database of one message comes whole over TLS, with the hash behind it', async () => {
+test('a small database arrives completely over TLS, followed by its hash', async () => {
   const { totalBytes, chunks } = await endpoint.snapshot({ signal });
   const parts: Uint8Array[] = [];
   for await (const chunk of chunks) parts.push(chunk);
@@ -46,7 +46,7 @@ test('a database of one message comes whole over TLS, with the hash behind it', 
   expect(totalBytes % 512).toBe(32);
 });
 
-test('who does not trust the authority gets neither snapshot nor hash', async () => {
+test('a client that does not trust the CA gets neither snapshot nor hash', async () => {
   const stranger = createEtcdEndpoint(cluster.member(0).clientUrl);
   const refused = { name: 'EtcdFault', code: 'unavailable' };
   await expect(stranger.snapshot({ signal })).rejects.toMatchObject(refused);
@@ -54,7 +54,7 @@ test('who does not trust the authority gets neither snapshot nor hash', async ()
   stranger.close();
 });
 
-test('the hash is of the revision that was asked for, and changes with the keys', async () => {
+test('the hash covers the requested revision, and changes with the keys', async () => {
   const before = Number(await endpoint.put('/hashed', 'one'));
   const first = await endpoint.hashKv(before);
   const after = Number(await endpoint.put('/hashed', 'two'));
@@ -64,7 +64,7 @@ test('the hash is of the revision that was asked for, and changes with the keys'
   await expect(endpoint.hashKv(after + 1)).rejects.toThrow('future revision');
 });
 
-test('closing the endpoint ends a snapshot and a hash that are under way', async () => {
+test('closing the endpoint aborts a pending snapshot and hash', async () => {
   const closing = createEtcdEndpoint(cluster.member(0).clientUrl, { tls: { ca } });
   const stream = await closing.snapshot({ signal });
   const hash = closing.hashKv(1);

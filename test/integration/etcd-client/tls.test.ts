@@ -15,7 +15,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 let cluster: EtcdCluster;
 let ca: Buffer;
 
-/** etcd signs its own certificate, which is then the authority to trust. */
+/** etcd's certificate is self-signed, so it is also the CA to trust. */
 beforeAll(async () => {
   cluster = await emptyEtcdCluster();
   const member = await cluster.addBlank('https');
@@ -45,7 +45,7 @@ async function answerOver(url: string, options: ConnectionOptions): Promise<stri
     .finally(() => endpoint.close());
 }
 
-test('an endpoint with TLS is reached by whoever trusts its authority, and by nobody else', async () => {
+test('a TLS endpoint is reachable only for a client that trusts its CA', async () => {
   const { clientUrl } = cluster.member(0);
   await waitUntil(async () => (await answerOver(clientUrl, { tls: { ca } })) === 'ok', {
     what: 'etcd answers over TLS',
@@ -55,7 +55,7 @@ test('an endpoint with TLS is reached by whoever trusts its authority, and by no
   expect(await answerOver(clientUrl.replace('https:', 'http:'), {})).toBe('unavailable');
 });
 
-test('an endpoint shows what is renewed at its next call, without being made anew', async () => {
+test('an existing endpoint uses renewed TLS files on its next call', async () => {
   const { clientUrl } = cluster.member(0);
   let shown: EndpointTls = { ca: Buffer.from('') };
   const endpoint = createEtcdEndpoint(clientUrl, { ...longDeadline, tls: () => shown });

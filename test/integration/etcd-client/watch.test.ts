@@ -21,14 +21,14 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-/** Reads answers until the last revision that the member had when it was called is there. */
+/** Reads watch responses up to the member's revision at the time of the call. */
 async function watchedFrom(from: number): Promise<readonly WatchAnswer[]> {
   const { revision: last } = await endpoint.status();
   const answers: WatchAnswer[] = [];
   const ending = new AbortController();
   const call = { from, signal: ending.signal };
   for await (const answer of await endpoint.watch(call)) {
-    // What it points to is valid until the next answer.
+    // The response's buffers are valid only until the next response.
     answers.push(structuredClone(answer));
     if (answer.events.at(-1)?.revision === last && !answer.isPartial) break;
   }
@@ -42,7 +42,7 @@ const shown = ({ revision, event }: WatchedEvent) => ({
   ...('value' in event ? { value: Buffer.from(event.value).toString() } : {}),
 });
 
-test('a watch tells all events in order, with what a restore needs', async () => {
+test('a watch delivers all events in order, with the fields that a restore needs', async () => {
   const lease = client.lease(600);
   const { revision: before } = await endpoint.status();
   const from = before + 1;
@@ -73,7 +73,7 @@ test('a watch tells all events in order, with what a restore needs', async () =>
   expect(await endpoint.grantedTime(leaseId)).toBeNull();
 });
 
-test('a long answer is decoded in parts while it arrives', async () => {
+test('a long response is decoded in parts while it arrives', async () => {
   const value = 'x'.repeat(1_400_000);
   for (const key of ['c1', 'c2', 'c3']) await client.put(key).value(value);
   const { revision } = await endpoint.status();
@@ -87,7 +87,7 @@ test('a long answer is decoded in parts while it arrives', async () => {
   ]);
 });
 
-test('and the watch goes on behind it', async () => {
+test('a watch continues after a long response', async () => {
   const { revision } = await endpoint.status();
   const call = { from: revision - 2, signal: AbortSignal.timeout(60_000) };
   const seen: number[] = [];
@@ -99,7 +99,7 @@ test('and the watch goes on behind it', async () => {
   expect(seen).toEqual([-2, -1, 0, 1]);
 });
 
-test('a watch fails where history was forgotten, and ends with its caller', async () => {
+test('a watch fails on a compacted revision, and ends when its caller aborts', async () => {
   const { revision } = await endpoint.status();
   await endpoint.compact(revision);
   await expect(watchedFrom(revision - 1)).rejects.toMatchObject({ code: 'compacted' });
@@ -111,7 +111,7 @@ test('a watch fails where history was forgotten, and ends with its caller', asyn
   await expect(ended).rejects.toMatchObject({ code: 'aborted' });
 });
 
-test('the mark of users differs after each change of them', async () => {
+test('the users mark changes when a role is added', async () => {
   const before = await endpoint.usersMark();
   expect(await endpoint.usersMark()).toBe(before);
   await endpoint.addRole('one');

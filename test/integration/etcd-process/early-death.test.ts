@@ -8,7 +8,7 @@ import { launchEtcd } from '../../../src/etcd/process/launch.ts';
 import { killPoints } from '../../support/samples.ts';
 import { launchOptions, Place, serving } from './real-etcd.ts';
 
-/** Moments of death, in ms after the launch: dense where etcd makes its files. */
+/** The kill times in ms after launch. They are dense while etcd creates its files. */
 const momentsMs = Array.from({ length: 24 }, (_, index) => 4 + index * 9);
 
 function filesOf(dataDir: string): string {
@@ -19,9 +19,9 @@ function filesOf(dataDir: string): string {
   }
 }
 
-test('killed at any moment of its first start, etcd leaves what is told apart and can go on', async () => {
+test('etcd killed at any point of its first start leaves a recognizable state and can start again', async () => {
   const seen = new Map<string, string>();
-  // At once is before its first write, however quick the machine is.
+  // A kill at 0 ms comes before the first write, even on a fast machine.
   for (const momentMs of [0, ...killPoints(momentsMs)]) {
     const place = new Place();
     try {
@@ -36,7 +36,7 @@ test('killed at any moment of its first start, etcd leaves what is told apart an
       expect(survey.data.kind, `${momentMs} ms: ${files} ${JSON.stringify(survey)}`).not.toBe(
         'unreadable',
       );
-      // One start of each state and set of files is enough.
+      // One restart for each combination of state and files is enough.
       if (seen.has(`${state} ${files}`)) continue;
       seen.set(`${state} ${files}`, `${momentMs} ms`);
       if (survey.abandonedStart) await moveAside(place.dataDir, 'never-started', new Date());

@@ -22,8 +22,8 @@ beforeEach(() => {
 });
 afterEach(() => place.clear());
 
-describe('how etcd ended is recognised', () => {
-  test('an orderly stop, then a restart from its data beside the state dir', async () => {
+describe('the exit reason of etcd is recognized:', () => {
+  test('a clean stop, followed by a restart from the same data', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
@@ -75,14 +75,14 @@ describe('how etcd ended is recognised', () => {
     expect(reason.sentence).toContain(`127.0.0.1:${clientPort}`);
   });
 
-  test('damaged data, of which etcd has the last word', async () => {
+  test('corrupt data, which only etcd itself detects', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
     expect(putAndGet(options.clientUrl, 'key', 'kept')).toBe('kept');
     process.kill(etcd.pid, 'SIGKILL');
     await etcd.exited;
-    // As the loss of power leaves the file that was to be the next one.
+    // A power loss can leave the next WAL file empty or filled with zeros.
     const next = join(place.dataDir, 'member/wal/0000000000000001-0000000000000100.wal');
     for (const bytes of [0, 64 * 1024 * 1024]) {
       writeFileSync(next, '');
@@ -101,7 +101,7 @@ describe('how etcd ended is recognised', () => {
     expect((await (await launchEtcd(options)).exited).reason.kind).toBe('corrupt-data');
   });
 
-  test('a reason in the log of an earlier launch does not count', async () => {
+  test('a reason logged by an earlier launch is ignored', async () => {
     const options = await launchOptions(place, { extraArgs: ['--no-such-flag=1'] });
     await (await launchEtcd(options)).exited;
     const good = await launchOptions(place);
@@ -114,8 +114,8 @@ describe('how etcd ended is recognised', () => {
   });
 });
 
-describe('what cannot be started', () => {
-  test.each(['missing', 'not executable'])('a program that is %s', async (fault) => {
+describe('launching etcd fails', () => {
+  test.each(['missing', 'not executable'])('if the binary is %s', async (fault) => {
     const exe = join(place.dir, 'etcd');
     if (fault === 'not executable') {
       writeFileSync(exe, '#!/bin/sh\n');
@@ -125,14 +125,14 @@ describe('what cannot be started', () => {
     await expect(launching).rejects.toMatchObject({ code: 'E2D_ETCD_START' });
   });
 
-  test('where the data dir is a file', async () => {
+  test('if the data directory is a file', async () => {
     writeFileSync(place.dataDir, '');
     const launching = launchEtcd(await launchOptions(place));
     await expect(launching).rejects.toMatchObject({ code: 'E2D_DATA_DIR' });
   });
 });
 
-test('the log of a running etcd is rotated, and etcd goes on writing to the current file', async () => {
+test('the log of a running etcd is rotated, and etcd keeps writing to the current file', async () => {
   const options = await launchOptions(place);
   const limits = { maxBytes: 256 * 1024, keep: 2 };
   mkdirSync(place.stateDir, { recursive: true });
@@ -150,7 +150,7 @@ test('the log of a running etcd is rotated, and etcd goes on writing to the curr
   expect(logs.sort()).toEqual(['etcd.log', 'etcd.log.1', 'etcd.log.2']);
   expect(readFileSync(`${log}.1`, 'utf8')).toContain('third\n');
   expect(readFileSync(`${log}.2`, 'utf8')).toContain('second\n');
-  // What etcd says at its end lands in the current file, without a hole before it.
+  // etcd's last lines go to the current file, with no sparse gap before them.
   const { reason } = await etcd.stop({ graceMs: 20_000 });
   expect(reason.kind).toBe('stopped');
   const text = readFileSync(log, 'utf8');

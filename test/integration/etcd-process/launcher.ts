@@ -1,4 +1,4 @@
-/** Launches an etcd as told by its argument, says its number, and stays until it is killed. */
+/** Launches etcd with the options in its argument, prints the process ID, and runs until killed. */
 import { type LaunchOptions, launchEtcd } from '../../../src/etcd/process/launch.ts';
 
 const options = JSON.parse(process.argv[2] ?? '') as LaunchOptions;

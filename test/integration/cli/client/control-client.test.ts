@@ -25,7 +25,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** A node that treats each connection so, and its socket. */
+/** Starts a fake node that handles each connection with `treat`. Returns its socket path. */
 function node(treat: (socket: Socket) => void): Promise<string> {
   const path = join(folder, 'e2d.sock');
   server = createServer((socket) => {
@@ -50,7 +50,7 @@ async function failure(asking: Promise<unknown>): Promise<E2dError> {
   return error;
 }
 
-test('sends one line and gives the result of the answer, however it is cut', async () => {
+test('sends one line and returns the result, even if the response arrives in chunks', async () => {
   const asked: string[] = [];
   const path = await node((socket) => {
     socket.on('data', (chunk) => {
@@ -62,7 +62,7 @@ test('sends one line and gives the result of the answer, however it is cut', asy
   expect(asked).toEqual(['{"method":"status"}\n']);
 });
 
-test('a refusal is told with its remedy', async () => {
+test('reports a refusal with its remedy', async () => {
   const error = { error: { message: 'it knows no method "x"', remedy: 'Upgrade it.' } };
   const path = await node((socket) => socket.end(`${JSON.stringify(error)}\n`));
   await expect(ask(path)).rejects.toMatchObject({
@@ -88,13 +88,13 @@ test('a node that answers slowly is not mistaken for a missing one', async () =>
   expect(await askHere(folder)).toMatchObject({ node: { pid: 1 } });
 });
 
-test('no socket', async () => {
+test('reports a missing socket', async () => {
   const error = await failure(ask(join(folder, 'e2d.sock')));
   expect(error.code).toBe('E2D_NOT_RUNNING');
   expect(error.message).toMatch(/^No e2d runs with this state dir: .*e2d\.sock\.$/);
 });
 
-test('something else where the socket should be', async () => {
+test('reports a socket path that is not a socket', async () => {
   const path = join(folder, 'e2d.sock');
   await writeFile(path, '');
   expect((await failure(ask(path))).message).toMatch(/is no longer running/);
@@ -102,27 +102,27 @@ test('something else where the socket should be', async () => {
   expect(beneath.message).toMatch(/cannot be used \(.*ENOTDIR/);
 });
 
-test('no answer in time', async () => {
+test('times out if the node does not respond', async () => {
   const path = await node(() => undefined);
   const error = await failure(ask(path, 50));
   expect(error.code).toBe('E2D_CONTROL_TIMEOUT');
   expect(error.message).toMatch(/did not answer at .* within 0\.05 s\.$/);
 });
 
-test('a connection closed before the answer', async () => {
+test('reports a connection that closes before the response', async () => {
   const path = await node((socket) => socket.end('{"result":'));
   expect((await failure(ask(path))).message).toMatch(/closed .* before it had answered/);
 });
 
 test.each(['SSH-2.0-x\n', '42\n', 'null\n', '{}\n', '[]\n'])(
-  '%j is not understood',
+  'rejects %j as a protocol mismatch',
   async (line) => {
     const path = await node((socket) => socket.end(line));
     expect((await failure(ask(path))).code).toBe('E2D_CONTROL_MISMATCH');
   },
 );
 
-test('an answer without an end is given up', async () => {
+test('aborts an endless response', async () => {
   const path = await node((socket) => {
     const more = () => void socket.write('x'.repeat(1024 * 1024), () => setImmediate(more));
     more();
@@ -130,11 +130,11 @@ test('an answer without an end is given up', async () => {
   expect((await failure(ask(path))).code).toBe('E2D_CONTROL_MISMATCH');
 });
 
-describe('before anything is said', () => {
+describe('the checks before a request is sent', () => {
   const somebody = 12_345;
   const isRoot = process.geteuid?.() === 0;
 
-  /** A socket that remembers what it was told. */
+  /** A socket that records the requests it receives. */
   async function listener() {
     const told: string[] = [];
     const path = await node((socket) => {
@@ -147,13 +147,13 @@ describe('before anything is said', () => {
     return { path, told };
   }
 
-  test('the token is shown to the socket that lies beside it', async () => {
+  test('the token is sent to the socket in the same directory', async () => {
     const { path, told } = await listener();
     expect(await ask(path)).toBe('heard');
     expect(told).toEqual(['{"token":"secret","method":"status"}\n']);
   });
 
-  test.each([0o777, 0o770, 0o702])('a folder of mode %o is not trusted', async (mode) => {
+  test.each([0o777, 0o770, 0o702])('a directory with mode %o is not trusted', async (mode) => {
     const { path, told } = await listener();
     await chmod(folder, mode);
     const error = await failure(ask(path));
@@ -162,7 +162,7 @@ describe('before anything is said', () => {
     expect(told).toEqual([]);
   });
 
-  test.runIf(isRoot)('a socket that another user has put there is not trusted', async () => {
+  test.runIf(isRoot)('a socket owned by another user is not trusted', async () => {
     const { path, told } = await listener();
     await chown(path, somebody, somebody);
     const error = await failure(ask(path));
@@ -171,7 +171,7 @@ describe('before anything is said', () => {
     expect(told).toEqual([]);
   });
 
-  test.runIf(isRoot)('root looks after an e2d of another user', async () => {
+  test.runIf(isRoot)('root can use the socket of an e2d that runs as another user', async () => {
     const { path, told } = await listener();
     for (const one of [path, folder, join(folder, 'control.token')]) {
       await chown(one, somebody, somebody);
