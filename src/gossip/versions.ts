@@ -44,8 +44,8 @@ interface Range {
 }
 
 /**
- * Returns the reason why these nodes cannot form one pool, as a sentence; undefined when they can.
- * Every node, dead ones too, must speak versions that all alive ones understand.
+ * Returns why these nodes cannot form one pool, or undefined if they can. Every node, including
+ * dead ones, must speak versions that all live nodes understand.
  */
 export function versionConflict(nodes: readonly VersionedNode[]): string | undefined {
   const protocol: Range = { min: 0, max: 255 };

@@ -11,7 +11,7 @@ export function peerEffects(resources: NodeResources) {
   } satisfies Partial<Effects>;
 }
 
-/** The effects that a node in shadow mode runs too. */
+/** The effects that an observing e2d runs too. */
 export function gossipEffects(resources: NodeSight) {
   return {
     useGossipKeys: async ({ ids }) => {

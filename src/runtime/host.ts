@@ -124,9 +124,9 @@ export interface DisputeMemory {
 
 export type OwnMember = NodeEffects['publishCertificates']['input']['member'];
 
-/** The certificates of this node, and the authorities that its etcd trusts. */
+/** This node's certificates, and the CAs that its etcd trusts. */
 export interface CertificateManager {
-  /** This node's certificates, and the CAs that its etcd trusts. */
+  /** Emits a reading of the certificates whenever it changes. */
   readings$(): Observable<CertificateReading>;
   /** See the effect `publishCertificates`. Never resolves; rejects when it is aborted. */
   publish(member: OwnMember, signal: AbortSignal): Promise<never>;

@@ -17,7 +17,7 @@ export interface EtcdRelease {
   readonly url: URL;
   /** The value of an Authorization header, from credentials in the base address; or null. */
   readonly authorization: string | null;
-  /** The folder inside the archive. */
+  /** The directory inside the archive. */
   readonly folder: string;
   readonly sha256: string;
 }
