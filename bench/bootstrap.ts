@@ -1,4 +1,4 @@
-/** 3 empty nodes started together, until each member answers a linearizable read. */
+/** Measures the time from starting 3 empty nodes until each answers a linearizable read. */
 import { TestCluster } from '../test/support/cluster.ts';
 import type { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { waitUntil } from '../test/support/wait-until.ts';

@@ -1,6 +1,6 @@
 /**
- * What it costs e2d to store the changes of a cluster that writes 10,000 keys a second: with a
- * store that takes them, and with one that is away.
+ * Measures the cost of continuous backup at 10,000 writes a second, with the backup store available
+ * and with it unavailable.
  */
 import { rename } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -73,7 +73,7 @@ async function measure(name: string): Promise<Row[]> {
   ];
 }
 
-/** Writes for one window, and returns the seconds that it took. */
+/** Writes for one window, and returns the elapsed seconds. */
 async function write(): Promise<number> {
   const begunMs = performance.now();
   for (let done = 0; done < windowSeconds * keysPerSecond; done += keysPerRequest) {

@@ -1,4 +1,4 @@
-/** What is measured on one side; resolves to the figure of one run. */
+/** Runs one side of a comparison once, and resolves to the measured value. */
 export type Measurement = () => Promise<number>;
 
 export interface Sides {
@@ -10,14 +10,14 @@ export interface Row {
   readonly measure: string;
   readonly unit: string;
   readonly e2d: readonly number[];
-  /** Null where the goal is an absolute one. */
+  /** Null if the goal is absolute. */
   readonly reference: readonly number[] | null;
   readonly goal: string;
-  /** Judges the medians. */
+  /** Checks the medians against the goal. */
   readonly met: (e2d: number, reference: number) => boolean;
 }
 
-/** `--runs N` of the command line, or the default. */
+/** Returns the value of `--runs N`, or the default. */
 export function runsOf(argv: readonly string[], fallback: number): number {
   const index = argv.indexOf('--runs');
   const runs = index < 0 ? fallback : Number(argv[index + 1]);
@@ -25,26 +25,26 @@ export function runsOf(argv: readonly string[], fallback: number): number {
   return runs;
 }
 
-/** `--megabytes N` of the command line, or the default. */
+/** Returns the value of `--megabytes N`, or the default. */
 export function megabytesOf<T>(argv: readonly string[], fallback: T): number | T {
   const index = argv.indexOf('--megabytes');
   return index < 0 ? fallback : Number(argv[index + 1]);
 }
 
 /**
- * Measures both sides in turn, and another one first each time, so that whatever else the machine
- * does, and whatever one side leaves to the next, falls on both alike.
+ * Measures both sides in turn, and swaps their order in each run. Background load and leftovers of
+ * the previous run then affect both sides equally.
  */
 export async function alternate(
   runs: number,
   measure: {
     readonly e2d: Measurement;
     readonly reference: Measurement;
-    /** Done before each side, and not measured. */
+    /** Runs before each side and is not measured. */
     readonly before?: () => Promise<void>;
   },
 ): Promise<Sides> {
-  // Clusters end their processes in exit handlers, which a signal alone would pass by.
+  // Clusters stop their processes in exit handlers, which an unhandled signal would skip.
   process.once('SIGINT', () => process.exit(130));
   const figures = { e2d: [] as number[], reference: [] as number[] };
   for (let run = 0; run < runs; run += 1) {

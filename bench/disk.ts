@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** What one side leaves to be written to the disk is not to hold up the other. */
+/** Flushes pending disk writes, so that one side does not slow down the other. */
 export async function settleDisk(): Promise<void> {
   await run('sync');
 }

@@ -1,6 +1,5 @@
 /**
- * What e2db does on one etcd that waits for its disk: the figures of docs/e2db/limits.md, as a
- * table in Markdown.
+ * Measures e2db on one etcd with fsync enabled. Prints the Markdown table for docs/e2db/limits.md.
  */
 import { readFileSync } from 'node:fs';
 import { open, serial, table, text } from '../src/e2db/index.ts';
@@ -23,7 +22,7 @@ async function msOf(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - startedAt;
 }
 
-/** Has so many clients do something again and again for a while; returns how often a second. */
+/** Runs `work` in a loop on several clients, and returns the calls per second. */
 async function rateOf(
   clients: number,
   work: (client: number) => Promise<unknown>,

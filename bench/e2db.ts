@@ -1,6 +1,6 @@
 /**
- * e2db beside hand-written calls of etcd3 that do the same work: the same keys are compared and
- * written, and the values are JSON. Both have the same etcd. The library is the built one.
+ * Compares the built e2db library with direct etcd3 calls on the same etcd. Both compare and write
+ * the same keys, and store JSON values.
  */
 import { Etcd3, type IOptions } from 'etcd3';
 import type { Database } from '../src/e2db/index.ts';
@@ -23,7 +23,7 @@ const hosts = cluster.member(0).clientUrl;
 const db = await open({ etcd: hosts, namespace: 'bench', tables: { people } });
 const options: IOptions = {
   hosts,
-  // As nobody wants to wait for ever.
+  // A real client would also set a deadline.
   defaultCallOptions: ({ isStream }) => (isStream ? {} : { deadline: Date.now() + 5_000 }),
 };
 const etcd = new Etcd3(options);
@@ -31,7 +31,7 @@ const etcd = new Etcd3(options);
 const keyOf = (at: number) => `k${String(at).padStart(6, '0')}`;
 const personOf = (id: string) => ({ id, name: `name of ${id}`, team: `team ${id.slice(-3)}` });
 
-/** Calls `work` so many times, by several clients at a time, and returns the milliseconds. */
+/** Calls `work` `count` times from concurrent clients, and returns the elapsed milliseconds. */
 async function timed(count: number, work: (at: number) => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
   let next = 0;
@@ -51,7 +51,7 @@ const fresh = () => {
   return personOf(`new${inserted}`);
 };
 
-/** What a careful person writes for one table with two indexes. */
+/** A careful insert without e2db, for one table with two indexes. */
 async function insertByHand(row: ReturnType<typeof personOf>): Promise<void> {
   const keys = [`hand/row/${row.id}`, `hand/name/${row.name}`];
   const { succeeded } = await keys
@@ -90,7 +90,7 @@ async function scan({ people: all }: Database<People>): Promise<number> {
   return count;
 }
 
-/** Returns the milliseconds in which so many watchers have seen so many changes. */
+/** Returns the milliseconds until every watcher has seen every change. */
 async function fanOut(
   watch: (onChange: () => void) => Promise<() => Promise<void> | void>,
   write: (at: number) => Promise<unknown>,

@@ -10,7 +10,7 @@ import { waitUntil } from '../test/support/wait-until.ts';
 
 const megabyte = 1024 * 1024;
 
-/** Runs one etcd whose database is about so large, while it is used. */
+/** Runs one etcd with a database of about this size until `use` finishes. */
 export async function withDatabase<T>(
   megabytes: number,
   use: (url: string) => Promise<T>,
@@ -28,7 +28,7 @@ export async function withDatabase<T>(
   }
 }
 
-/** With values that nothing can compress, several at once. */
+/** Writes incompressible values, several at a time. */
 export async function fill(url: string, megabytes: number): Promise<void> {
   const client = new Etcd3({ hosts: url });
   const answers = () => client.get('/fill').then(() => true);

@@ -1,6 +1,6 @@
 /**
- * `npm start` on a fresh clone of the latest commit until its etcd answers, beside the installation
- * of the packages alone. npm has all of them in its cache.
+ * Measures `npm start` on a fresh clone of the latest commit until etcd answers. The reference only
+ * installs the packages. All packages are in npm's cache.
  */
 import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -44,7 +44,7 @@ async function startUntilServed(clone: string): Promise<void> {
     cwd: clone,
     env: { ...npmEnvironment, STATE_DIRECTORY: join(clone, 'machine') },
     stdio: ['ignore', 'ignore', 'inherit'],
-    // In a group of their own, npm and what it starts can be ended together.
+    // A separate process group lets npm and its children be killed together.
     detached: true,
   });
   const end = () => {

@@ -1,4 +1,7 @@
-/** What a flood from outside the key does to a gossip pool: round trips, losses, the event loop. */
+/**
+ * Measures how a flood from a sender without the gossip key affects a gossip pool: round trips,
+ * packet loss and event loop delay.
+ */
 import { type Flood, FloodedPool, type PoolHealth } from '../test/support/flooded-pool.ts';
 import { median, runsOf } from './compare.ts';
 

@@ -1,4 +1,4 @@
-/** A cluster of one with 100 MB is to have three members, until there are 3 healthy voters. */
+/** Measures growing a single-node cluster with 100 MB to 3 healthy voters. */
 import { TestCluster } from '../test/support/cluster.ts';
 import { runE2d } from '../test/support/test-node.ts';
 import { alternate, type Measurement, megabytesOf, printTable, runsOf } from './compare.ts';
@@ -9,7 +9,7 @@ import { tuningOfE2d } from './tuning.ts';
 const tuning = await tuningOfE2d();
 const megabytes = megabytesOf(process.argv, 100);
 
-/** The other nodes run and stand by; from the order on. */
+/** The other nodes are already running as standbys. Timing starts at the resize request. */
 const e2d: Measurement = async () => {
   const cluster = new TestCluster({ size: 1, defaultTimeouts: true });
   try {

@@ -1,4 +1,4 @@
-/** What e2d itself needs in a 3-node cluster that nobody uses: memory and CPU over 60 s. */
+/** Measures e2d's own memory and CPU over 60 s in an idle 3-node cluster. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { TestCluster } from '../test/support/cluster.ts';
 import { printTable, runsOf } from './compare.ts';
@@ -7,7 +7,7 @@ import { cpuSeconds, residentMb } from './process-use.ts';
 const windowMs = 60_000;
 const settlingMs = 15_000;
 
-/** Each window gives three figures, one a node. */
+/** Each window yields three values, one per node. */
 const windows = runsOf(process.argv, 3);
 const cluster = new TestCluster({ size: 3, defaultTimeouts: true });
 const figures = { e2dMb: [] as number[], e2dCpu: [] as number[], etcdMb: [] as number[] };

@@ -73,7 +73,7 @@ async function fill(): Promise<void> {
   client.close();
 }
 
-/** etcd may time out on the deletion, but applies it all the same. The put comes after it. */
+/** etcd may time out on the deletion, but still applies it. The put comes after it. */
 async function deleteAll(): Promise<void> {
   const client = new Etcd3({ hosts: clientUrl });
   await client.delete().prefix(prefix).exec().catch(console.error);

@@ -1,4 +1,7 @@
-/** One of 3 loses its disk and is started again at once, until there are 3 healthy voters. */
+/**
+ * Measures the time until there are 3 healthy voters, after one of 3 nodes loses its disk and
+ * restarts immediately.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { TestCluster } from '../test/support/cluster.ts';
 import { healthyView } from '../test/support/healthy-view.ts';
@@ -8,13 +11,13 @@ import { PlainCluster, type PlainMember, replaceByScript } from './plain-cluster
 import { type Role, roleHolder } from './roles.ts';
 import { tuningOfE2d } from './tuning.ts';
 
-/** etcd takes no member change before all its members were connected for 5 s. */
+/** etcd rejects membership changes until all members have been connected for 5 s. */
 const settlingMs = 6_000;
 
 const flags = await tuningOfE2d();
 const runs = runsOf(process.argv, 7);
 
-/** From the restart on the empty disk; the death and the loss come right before. */
+/** Timing starts at the restart on the empty disk, right after the kill and the disk loss. */
 function e2dMeasurement(cluster: TestCluster, role: Role): Measurement {
   return async () => {
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
@@ -48,7 +51,7 @@ function referenceMeasurement(cluster: PlainCluster, role: Role): Measurement {
 }
 
 async function compare(role: Role): Promise<Row> {
-  // Every run is one removal, of which e2d by default allows only a few an hour.
+  // Every run removes a member, and by default e2d allows only a few removals an hour.
   const cluster = new TestCluster({
     size: 3,
     defaultTimeouts: true,

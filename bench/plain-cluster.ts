@@ -12,13 +12,13 @@ import { roleHolder } from './roles.ts';
 
 const run = promisify(execFile);
 
-/** What an etcd joins: `new` with the initial members, `existing` with what the cluster has. */
+/** How etcd joins: `new` with the initial members, or `existing` with the current members. */
 export interface Join {
   readonly state: 'new' | 'existing';
   readonly initialCluster: string;
 }
 
-/** One etcd process with an address and a data dir, started by hand. */
+/** One etcd process with an address and a data directory, started without e2d. */
 export class PlainMember {
   readonly host: string;
   readonly name: string;
@@ -44,7 +44,7 @@ export class PlainMember {
     return this.#etcd.pid;
   }
 
-  /** `binDir` has the etcd to run; by default it is that of everybody else. */
+  /** `binDir` selects another etcd binary than the default one. */
   start(join: Join, moreFlags: readonly string[] = [], binDir?: string): void {
     mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
     const log = openSync(`${this.#folder}.log`, 'a');
@@ -63,7 +63,7 @@ export class PlainMember {
     );
   }
 
-  /** Makes its data dir of a snapshot, as its operator would. */
+  /** Restores the data directory from a snapshot, as an operator would. */
   async restore(file: string, initialCluster: string): Promise<void> {
     await run(binary('etcdutl'), [
       ...['snapshot', 'restore', file, '--data-dir', this.#folder, '--name', this.name],
@@ -71,7 +71,7 @@ export class PlainMember {
     ]);
   }
 
-  /** Ends it in order, and waits for that. */
+  /** Stops etcd gracefully and waits until it has exited. */
   async stop(): Promise<void> {
     const pid = this.etcdPid;
     signal(pid, 'SIGTERM');
@@ -140,7 +140,7 @@ export class PlainCluster {
   }
 }
 
-/** Replaces a member whose disk was lost by the four commands that an operator would type. */
+/** Replaces a member whose disk was lost, with the four commands that an operator would run. */
 export async function replaceByScript(cluster: PlainCluster, lost: PlainMember): Promise<void> {
   const others = cluster.nodes.filter((node) => node !== lost);
   const endpoints = others.map((node) => `${node.host}:2379`).join(',');
@@ -151,7 +151,7 @@ export async function replaceByScript(cluster: PlainCluster, lost: PlainMember):
   await joinByScript(endpoints, lost, cluster.initialCluster);
 }
 
-/** Has the first member, which is alone, joined by the others, as an operator would type it. */
+/** Joins the other nodes to the first member, as an operator would. */
 export async function growByScript({ nodes }: PlainCluster): Promise<void> {
   const [first, ...others] = nodes;
   const members = [...(first ? [first] : [])];
@@ -162,7 +162,7 @@ export async function growByScript({ nodes }: PlainCluster): Promise<void> {
   }
 }
 
-/** Has a follower lead, as an operator would type it before work on the leader's machine. */
+/** Moves leadership to a follower, as an operator would before maintenance on the leader. */
 export async function handOverByScript({ nodes }: PlainCluster): Promise<void> {
   const leader = await roleHolder(nodes, 'leader');
   const { members } = await leader.gateway.members();
@@ -171,7 +171,7 @@ export async function handOverByScript({ nodes }: PlainCluster): Promise<void> {
   await etcdctl(`${leader.host}:2379`, 'move-leader', next.id);
 }
 
-/** Restarts one member after the other with this etcd, the leader last, as an operator would. */
+/** Does a rolling restart with the etcd in `binDir`, leader last, as an operator would. */
 export async function restartByScript(cluster: PlainCluster, binDir: string): Promise<void> {
   const leader = await roleHolder(cluster.nodes, 'leader');
   for (const node of [...cluster.nodes.filter((one) => one !== leader), leader]) {
@@ -199,7 +199,7 @@ export function initialClusterOf(nodes: readonly PlainMember[]): string {
   return nodes.map((node) => `${node.name}=${node.peerUrl}`).join(',');
 }
 
-/** Tries again at once until the command is carried out: no leader yet, learner not in sync yet. */
+/** Retries until the command succeeds. It fails while there is no leader or the learner lags. */
 async function etcdctl(endpoints: string, ...args: string[]): Promise<string> {
   return waitUntil(
     async () => {

@@ -1,7 +1,7 @@
 /**
- * Making stored changes again, against a client that writes the same in the same order: one after
- * the other, for each has to get the revision that it had. `--changes N` takes another number than
- * 50,000. `--api` replays through etcd's API instead of its WAL.
+ * Compares replaying the change log with a client that makes the same writes. The client writes
+ * sequentially, because each write must get its original revision. `--changes N` sets the number of
+ * changes (default 50,000). `--api` replays through etcd's API instead of its WAL.
  */
 import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

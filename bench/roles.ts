@@ -3,7 +3,7 @@ import { waitUntil } from '../test/support/wait-until.ts';
 
 export type Role = 'follower' | 'leader';
 
-/** The leader, or the first member that is none. */
+/** Returns the leader, or the first follower. */
 export async function roleHolder<Node extends { readonly gateway: EtcdGateway }>(
   nodes: readonly Node[],
   role: Role,

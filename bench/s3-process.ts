@@ -1,4 +1,4 @@
-/** An S3 server as a process of its own: prints its URL, and ends with its standard input. */
+/** Runs an S3 server in a separate process. Prints its URL, and exits when stdin closes. */
 import { startS3Server } from '../test/support/s3-server/s3-server.ts';
 
 const server = await startS3Server({

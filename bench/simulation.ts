@@ -2,9 +2,9 @@ import { drawScenario, type Scenario } from '../src/simulation/draw.ts';
 import { runScenario } from '../src/simulation/run-scenario.ts';
 import { median } from './compare.ts';
 
-/** How much faster than real time a simulated cluster lives, its own share of faults or none. */
+/** Measures how much faster than real time a simulated cluster runs, with and without faults. */
 
-/** With e2d's default time-outs, not the short ones that seeds draw. */
+/** Uses e2d's default timeouts instead of the short ones that the seed generates. */
 function quietCluster(seed: number, size: 1 | 3 | 5): Scenario {
   const { draft } = drawScenario(seed);
   const timeouts = { healthCheckTimeoutMs: 300_000, learnerTimeoutMs: 600_000 };
@@ -25,7 +25,7 @@ async function measure(name: string, scenarios: readonly Scenario[]): Promise<vo
 }
 
 const seeds = Array.from({ length: 20 }, (_, index) => index + 1);
-// The first runs are the compiler's.
+// Warm up the JIT compiler.
 for (const seed of seeds.slice(0, 10)) await runScenario(quietCluster(seed, 5));
 await measure(
   '5 nodes, no faults',

@@ -1,7 +1,7 @@
 /**
- * Saving a large database: to a file against `etcdctl snapshot save`, and to S3 on loopback against
- * that and `aws s3 cp`; and what it costs e2d in memory, unless `--time-only` is given.
- * `--megabytes N` fills another size than 1,000.
+ * Measures saving a large database. Saving to a file is compared with `etcdctl snapshot save`.
+ * Saving to S3 on loopback is compared with that plus `aws s3 cp`. Also measures e2d's memory use,
+ * unless `--time-only` is given. `--megabytes N` sets the size (default 1,000).
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,7 @@
 /**
- * One snapshot of a running etcd into a store, as a process of its own so that its memory is its
- * own: `snapshot-saver ETCD-URL STORE-URL [S3-ENDPOINT]`. Prints what it took as JSON.
+ * Saves one snapshot of a running etcd to a backup store, and prints the time and memory used as
+ * JSON. It runs as a separate process so that its memory can be measured.
+ * Usage: `snapshot-saver ETCD-URL STORE-URL [S3-ENDPOINT]`
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -17,12 +18,12 @@ const store = await openStore(storeUrl, {
 });
 const endpoint = createEtcdEndpoint(etcdUrl);
 const { signal } = new AbortController();
-// Both clients are loaded and connected, as in an e2d that has been running.
+// Load and connect both clients first, as in a running e2d.
 await endpoint.status();
 await store.objects.list('', { signal });
 
 const before = memoryMb('VmRSS');
-// The kernel takes the highest from here on.
+// Reset the kernel's peak memory counter.
 writeFileSync('/proc/self/clear_refs', '5');
 const beganMs = performance.now();
 const record = await saveSnapshot({

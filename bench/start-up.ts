@@ -1,6 +1,6 @@
 /**
- * How long `e2d version` and `e2d status` take, beside a Node that does nothing, and what a node
- * costs until its etcd is launched, and until that answers.
+ * Compares the run time of `e2d version` and `e2d status` with an empty Node program. Also measures
+ * a node's CPU time until etcd is launched, and until etcd answers.
  */
 import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
@@ -37,7 +37,7 @@ async function compare(command: string, ...args: string[]): Promise<Row> {
 
 const starts = { launched: [] as number[], answers: [] as number[], bare: [] as number[] };
 
-/** Notes the processor time of one first start, and that of a Node that does nothing beside it. */
+/** Records the CPU time of a node's first start, and that of an empty Node program. */
 async function measureStart(): Promise<void> {
   const started = new TestCluster({ size: 1, defaultTimeouts: true });
   const node = started.node(0);

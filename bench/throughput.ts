@@ -1,6 +1,6 @@
 /**
- * What 30 clients write a second, each the next key once the last one is acknowledged, to three
- * nodes and to three plain etcds. The cluster that is not measured stands still.
+ * Compares the write rate of 30 clients on three e2d nodes and on three plain etcd members. Each
+ * client waits for an acknowledgement before its next write. The other cluster is paused meanwhile.
  */
 import type { ClientHttp2Session } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -17,13 +17,13 @@ const warmUpMs = 2_000;
 const windowMs = 6_000;
 
 interface Side {
-  /** The client URLs: each writer keeps to one of them. */
+  /** The client URLs. Each writer uses only one of them. */
   readonly urls: readonly string[];
   readonly etcds: readonly number[];
   readonly managers: readonly number[];
 }
 
-/** Writes over bare HTTP/2, which takes the least of the processors that etcd needs. */
+/** Writes over raw HTTP/2, which leaves the most CPU for etcd. */
 class WriteLoad {
   readonly #sessions: readonly ClientHttp2Session[];
   readonly #writing: Promise<unknown>;
@@ -34,7 +34,7 @@ class WriteLoad {
     this.#sessions = urls.map((url) => dialHttp2(url, undefined));
     const each = Array.from({ length: writers }, (_, writer) => this.#write(writer));
     this.#writing = Promise.all(each);
-    // Told by `stop`.
+    // `stop` reports the error.
     this.#writing.catch(() => undefined);
   }
 
@@ -57,7 +57,7 @@ class WriteLoad {
 }
 
 function put(session: ClientHttp2Session, key: string, value: string): Promise<void> {
-  // A `PutRequest`: both of its fields are shorter than 128 bytes, and so is each length one byte.
+  // Encodes a `PutRequest`. Both fields are under 128 bytes, so each length fits in one byte.
   const message = Buffer.from(
     `\x0a${String.fromCharCode(key.length)}${key}\x12${String.fromCharCode(value.length)}${value}`,
   );

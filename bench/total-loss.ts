@@ -1,7 +1,7 @@
 /**
- * 3 nodes that lost every disk, from their start until 3 voters are healthy again with the data of
- * a snapshot: e2d by itself, against `gunzip`, `etcdutl snapshot restore` and a static start.
- * `--megabytes N` measures one size instead of 2 and 1,000.
+ * Measures recovery of 3 nodes that lost every disk, from their start until 3 voters are healthy
+ * with the data of a snapshot. Compares e2d's automatic restore with `gunzip`, `etcdutl snapshot
+ * restore` and a static start. `--megabytes N` measures one size instead of 2 and 1,000.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -32,7 +32,7 @@ async function compare(megabytes: number, runs: number): Promise<Row> {
     size: 3,
     defaultTimeouts: true,
     flags: [
-      // Snapshots alone, as by hand: stored changes are more work, which `replay.ts` measures.
+      // Use snapshots only, like the manual restore. `replay.ts` measures the change log.
       ...['--snapshot-backup-url', `file://${store}`, '--snapshot-interval', '1h'],
       ...['--etcd-extra-args', largeQuota],
     ],
@@ -43,7 +43,7 @@ async function compare(megabytes: number, runs: number): Promise<Row> {
       await run(process.execPath, saver);
     });
     const [id = ''] = await snapshotsIn(store);
-    // Not measured: as other machines than the one whose snapshot it is, they wait at first.
+    // The first restore is not measured. It waits, because another machine took the snapshot.
     await restoreByE2d(cluster, store, presumeLost);
     const figures = await alternate(runs, {
       e2d: () => restoreByE2d(cluster, store),
@@ -63,7 +63,7 @@ async function compare(megabytes: number, runs: number): Promise<Row> {
   }
 }
 
-/** Afterwards the cluster stores a snapshot of its own, and loses its disks for the next run. */
+/** Afterwards the cluster saves a new snapshot and loses its disks, ready for the next run. */
 async function restoreByE2d(
   cluster: TestCluster,
   store: string,
@@ -110,7 +110,9 @@ function healthy({ nodes }: Pick<PlainCluster, 'nodes'> | Pick<TestCluster, 'nod
   return waitUntil(() => healthyView(nodes), { what, withinMs: 300_000, everyMs: 20 });
 }
 
-/** Machines that are lost before they know their lineage ask a person what to restore. */
+/**
+ * If the machines are lost before they record their lineage, they ask an operator what to restore.
+ */
 function remembersLineage({ dataDir, host }: TestNode) {
   const place = { dataDir, env: { STATE_DIRECTORY: join(dataDir, '../machine') } };
   return waitUntil(

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { TestCluster } from '../test/support/cluster.ts';
 
-/** What could make one etcd faster than another without any manager's doing. */
+/** Matches the etcd flags that affect performance. */
 const tuning =
   /^--(heartbeat-interval|election-timeout|pre-vote|initial-election-tick-advance|snapshot-count|backend-[a-z-]+|unsafe-no-fsync|max-[a-z-]+)=/;
 
 /**
- * The tuning flags that e2d gives to etcd, read from a running one's command line, so that the
- * reference runs with the very same.
+ * Reads the tuning flags that e2d passes to etcd from a running etcd's command line, so that the
+ * reference cluster can use the same ones.
  */
 export async function tuningOfE2d(): Promise<readonly string[]> {
   const cluster = new TestCluster({ size: 1, defaultTimeouts: true });

@@ -1,6 +1,6 @@
 /**
- * Three members get another patch level of etcd, one after the other, beside a script that does it
- * by hand. e2d also looks at each member for ten seconds before the next one.
+ * Compares a rolling patch upgrade of three members with a script that does the same. e2d also
+ * watches each member for ten seconds before it continues with the next.
  */
 import { cacheDirOf } from '../src/etcd/binaries/cache.ts';
 import { locateEtcd } from '../src/etcd/binaries/locate.ts';
@@ -20,13 +20,13 @@ const folders = (await Promise.all(found)).map(({ dir }) => dir);
 
 function onProgress(): void {}
 
-// The nodes take the version that they are told, and not the one that the tests run.
+// The nodes must run the requested version instead of the one that the tests use.
 delete process.env['E2D_ETCD_BIN_DIR'];
 const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', versions[0]];
 const cluster = new TestCluster({ size: 3, defaultTimeouts: true, flags });
 const reference = new PlainCluster(3, await tuningOfE2d());
 
-/** Each walk goes to the other of the two versions. */
+/** Each upgrade switches to the other version. */
 const walks = { e2d: 0, reference: 0 };
 
 async function secondsOf(side: keyof typeof walks, walk: (to: number) => Promise<void>) {

@@ -1,6 +1,6 @@
 /**
- * The longest gap in acknowledged writes when a machine is lost, a follower's and the leader's, and
- * while every etcd restarts by an order, beside one hand-over by hand.
+ * Measures the longest gap in acknowledged writes when a follower or the leader is lost. Also
+ * compares a requested rolling restart with one manual leadership transfer.
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -20,8 +20,8 @@ const writeEveryMs = 10;
 const writeTimeoutMs = 500;
 
 /**
- * Begins a write every 10 ms, to each endpoint in turn, whether or not the one before was answered:
- * so that what is measured is the cluster's silence and not a client's time-out.
+ * Starts a write every 10 ms, round-robin over the endpoints, without waiting for the previous one.
+ * This measures how long the cluster is unavailable, rather than a client's timeout.
  */
 class OpenLoopWriter {
   readonly #gateways: readonly EtcdGateway[];
@@ -77,7 +77,7 @@ async function gapMs(survivors: readonly string[], fault: () => Promise<void>): 
   return writer.longestGapMs();
 }
 
-/** One cluster on each side; the lost node comes back after every run, with its data. */
+/** Uses one cluster per side. The lost node returns with its data after every run. */
 async function compare(role: Role): Promise<Row> {
   const cluster = new TestCluster({ size: 3, defaultTimeouts: true });
   const reference = new PlainCluster(3, flags);
@@ -122,8 +122,8 @@ async function compare(role: Role): Promise<Row> {
 }
 
 /**
- * Every etcd restarts, one after the other; the other side hands over once, and restarts none. Both
- * are watched for as long: the machine itself makes longer gaps, the longer one looks.
+ * e2d does a rolling restart, while the reference only transfers leadership once. Both are watched
+ * equally long, because a longer observation catches longer stalls of the machine itself.
  */
 async function compareRestarts(): Promise<Row> {
   const cluster = new TestCluster({ size: 3, defaultTimeouts: true });

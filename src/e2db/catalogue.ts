@@ -23,13 +23,13 @@ interface SchemaChange {
 }
 
 /**
- * The schema as this program last saw it. Nobody writes by tables that are no longer so: every
- * commit checks it. Nor does anybody read by them: their keys are gone, so that only what finds
- * nothing has to look at the schema too.
+ * The schema as this client last saw it. Every commit checks it, so no write uses an outdated
+ * table. The keys of an outdated table are deleted, so a read only has to check the schema when it
+ * finds nothing.
  */
 export class Catalogue {
   readonly engine: Engine;
-  /** `'none'` has encrypted values shown as such. */
+  /** With `'none'`, encrypted values are marked as encrypted instead of decrypted. */
   readonly secrets: Secrets | 'none' | undefined;
   readonly #declared: ReadonlyMap<string, Table>;
   readonly #patienceMs: number;
@@ -59,12 +59,14 @@ export class Catalogue {
     return `${this.engine.root}schema`;
   }
 
-  /** Holds as long as the schema is the one that this program knows. */
+  /** A check that passes while the stored schema is the one that this client knows. */
   get check(): Epoch {
     return { key: this.key, at: this.#revision };
   }
 
-  /** Returns where a table is; throws `schema` when it is no longer what this program declares. */
+  /**
+   * Returns a table's row store. Throws `schema` if the table no longer matches its declaration.
+   */
   rowsOf(name: string): RowStore {
     const rows = this.#rows.get(name);
     if (rows !== undefined) return rows;
@@ -76,7 +78,7 @@ export class Catalogue {
     throw new E2dbError('schema', `The table ${name} ${problem}.`);
   }
 
-  /** Reads the schema anew. */
+  /** Reloads the schema. */
   async look(): Promise<void> {
     const { found } = await this.engine.read([{ key: this.key }]);
     const [pair] = found[0]?.pairs ?? [];
@@ -115,29 +117,27 @@ export class Catalogue {
     if (outcome !== undefined && 'revision' in outcome) this.#take(written, outcome.revision);
   }
 
-  /** Throws when a table, in which nothing was found at a revision, was not there at all then. */
+  /** Call after an empty read. Throws if the table did not exist at that revision. */
   async confirm(rows: RowStore, revision: number): Promise<void> {
     const { found } = await this.engine.read([{ key: this.key, revision, only: 'keys' }]);
-    // Another read may have looked at the schema since this one began.
+    // Another read may have reloaded the schema since this one began.
     if (found[0]?.pairs[0]?.modRevision !== this.#revision) await this.look();
     this.expect(rows);
   }
 
-  /** Tells whether a table was in the same place at a revision. */
+  /** Checks whether the table had the same key prefix at a revision. */
   async wasThere({ name, folder }: RowStore, revision: number): Promise<boolean> {
-    // To etcd, 0 is now.
+    // etcd treats revision 0 as the latest revision.
     const { found } = await this.engine.read([{ key: this.key, revision: Math.max(1, revision) }]);
     return schemaFrom(found[0]?.pairs[0]).tables[name]?.folder === folder;
   }
 
-  /** Returns what a table has in the place of its name in keys; no table had it before. */
+  /** Returns a key prefix for a table that no table has used before. */
   newFolder(name: string): string {
     return `${name}.${this.#revision}`;
   }
 
-  /**
-   * Waits until no rows of a table are being copied. A copy whose program has died is called off.
-   */
+  /** Waits until the table is not being migrated. Cancels a migration whose client has died. */
   async untilStill(name: string): Promise<void> {
     const startedAt = performance.now();
     while (this.#schema.tables[name]?.moving !== undefined) {
@@ -151,13 +151,13 @@ export class Catalogue {
     }
   }
 
-  /** Throws when a table is no longer where it was. */
+  /** Throws if the table's key prefix has changed. */
   expect(rows: RowStore): void {
     if (this.rowsOf(rows.name) === rows) return;
     throw new Changed(`The table ${rows.name} was dropped, and made anew.`);
   }
 
-  /** The key that is there as long as the program that copies a table. */
+  /** Returns the key that exists while the client that migrates the table is alive. */
   moverKey(name: string): string {
     return `${this.engine.root}moving/${name}`;
   }
@@ -167,7 +167,7 @@ export class Catalogue {
     return found[0]?.pairs.length === 1;
   }
 
-  /** Forgets a copy that was begun. */
+  /** Cancels a migration and deletes its partial copy. */
   async callOff(name: string): Promise<void> {
     await this.change((schema) => {
       const { moving, ...table } = schema.tables[name] ?? { moving: undefined };
@@ -178,12 +178,12 @@ export class Catalogue {
     });
   }
 
-  /** Returns where a table is that has a certain description. */
+  /** Returns the row store for a table definition and key prefix. */
   placeOf(name: string, table: Table, folder: string): RowStore {
     return new RowStore(table, { root: this.engine.root, name, folder, secrets: this.secrets });
   }
 
-  /** Has the key for lookups ready; makes one where there is none. */
+  /** Loads the lookup key, and creates it if there is none. */
   async prepareLookups(): Promise<void> {
     const { secrets } = this;
     if (secrets === undefined || secrets === 'none') return;
@@ -196,7 +196,7 @@ export class Catalogue {
     if (lookupKey !== undefined) secrets.useLookupKey(secrets.open(lookupKey, place));
   }
 
-  /** Encrypts the key for lookups with the key in use. It stays the same itself. */
+  /** Re-encrypts the lookup key with the current encryption key. Its value does not change. */
   async sealLookupsAnew(): Promise<void> {
     const { secrets } = this;
     const place = [this.engine.root, 'lookups'];
@@ -223,7 +223,7 @@ export class Catalogue {
   }
 }
 
-/** Returns a catalogue of all tables that are in etcd, without the programs that declared them. */
+/** Returns a catalogue of all tables in etcd, built from the stored schema alone. */
 export async function catalogueOfAll(
   engine: Engine,
   options: { readonly secrets: Secrets | 'none' | undefined; readonly patienceMs: number },

@@ -20,32 +20,32 @@ import { isTransient } from './retry.ts';
 import type { RowStore } from './row-store.ts';
 
 /**
- * A change of the rows that a query means. `reset` comes first, and whenever etcd has forgotten
- * what happened while the connection was away: what was known before is to be thrown away.
+ * A change to the rows that match a query. `reset` comes first, and again whenever etcd has
+ * compacted changes that were missed during a disconnect. On `reset`, discard all earlier rows.
  */
 export type Change<Row> =
   | { readonly type: 'reset'; readonly rows: readonly Row[]; readonly revision: number }
   | {
-      /** Relative to the query: a row that no longer passes its filter is `removed`, as it was. */
+      /** Relative to the query. A row that no longer matches is `removed`, with its old values. */
       readonly type: 'added' | 'changed' | 'removed';
       readonly row: Row;
       readonly revision: number;
     };
 
-/** What is watched, and how to begin anew. */
+/** What is watched, and how to reload it. */
 export interface Watched {
   readonly engine: Engine;
   readonly rows: RowStore;
   readonly passes: (row: AnyRow) => boolean;
   readonly snapshot: () => Promise<Change<AnyRow> & { readonly type: 'reset' }>;
-  /** Tells whether the rows were in the same place at a revision. */
+  /** Checks whether the table had the same key prefix at a revision. */
   readonly wasThere: (revision: number) => Promise<boolean>;
 }
 
 type Changes = readonly Change<AnyRow>[];
 type ToChanges = (steps: readonly Step[]) => Changes;
 
-/** A row before and after a change, where there was one. */
+/** A row before and after a change. Undefined means that the row did not exist. */
 interface Step {
   readonly revision: number;
   readonly before: AnyRow | undefined;
@@ -53,8 +53,8 @@ interface Step {
 }
 
 /**
- * Gives the changes of one revision, or of several, together. Those of a transaction are one.
- * `since` is the first revision that is wanted: some of its changes may not have been seen.
+ * Emits changes in batches of one or more revisions. A transaction is never split. `since` is the
+ * first revision to emit, because the caller may have missed some of its changes.
  */
 export function changesOf(watched: Watched, since: number | undefined): Observable<Changes> {
   const { engine, rows, passes } = watched;
@@ -84,17 +84,17 @@ function changeOf({ revision, before, now }: Step, passes: Watched['passes']): C
   return wasMeant ? [{ type: 'removed', row: before, revision }] : [];
 }
 
-/** One watch of a table, for all who follow it from now on. */
+/** One watch on a table, shared by all current subscribers. */
 class Feed {
   readonly #steps: Observable<readonly Step[]>;
-  /** Where it begins when the first one follows it. */
+  /** The revision after which the watch starts, when the first subscriber arrives. */
   #since = 0;
 
   constructor({ engine, rows }: Watched) {
     this.#steps = defer(() => follow(engine, rows, this.#since + 1)).pipe(share());
   }
 
-  /** `since` is a revision that etcd has reached. */
+  /** `since` must be a revision that etcd has reached. */
   from(since: number): Observable<readonly Step[]> {
     this.#since = since;
     return this.#steps;
@@ -109,7 +109,7 @@ function feedOf(watched: Watched): Feed {
   return feed;
 }
 
-/** Gives the rows as they are, and then what changes after that moment. */
+/** Emits the current rows, and then every later change. */
 function fromNow(watched: Watched, toChanges: ToChanges): Observable<Changes> {
   return defer(() => watched.engine.recentRevision()).pipe(
     untilItWorks(),
@@ -120,7 +120,7 @@ function fromNow(watched: Watched, toChanges: ToChanges): Observable<Changes> {
         steps.filter(({ revision }) => revision > last);
       return new Observable<Changes>((subscriber) => {
         const pass = (steps: readonly Step[]) => subscriber.next(toChanges(steps));
-        // The feed comes first, so that nothing happens between it and the snapshot.
+        // Subscribe to the feed first, so that no change is lost between it and the snapshot.
         const feed = feedOf(watched)
           .from(recent)
           .subscribe({
@@ -145,7 +145,7 @@ function fromNow(watched: Watched, toChanges: ToChanges): Observable<Changes> {
   );
 }
 
-/** Watches a table, and goes on where it was when the connection comes back. */
+/** Watches a table, and resumes from the last revision after a reconnect. */
 function follow(engine: Engine, rows: RowStore, first: number): Observable<readonly Step[]> {
   const range = { key: rows.rows, to: rows.rows + afterAll + afterAll };
   let next = first;

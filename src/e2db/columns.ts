@@ -16,7 +16,7 @@ import {
 interface Traits {
   readonly optional?: true;
   readonly primary?: true;
-  /** Numbers are given out by etcd. */
+  /** etcd assigns the numbers. */
   readonly counted?: true;
   readonly unique?: true;
   readonly indexed?: true;
@@ -24,19 +24,19 @@ interface Traits {
   readonly fallback?: () => unknown;
 }
 
-/** What types tell of a column besides its values. */
+/** Properties of a column that are tracked in its type. */
 type Mark = 'primary' | 'indexed' | 'encrypted' | 'unordered';
 
 /**
- * A column of a table. `Value` is what a row holds, `Given` what an insert takes. Each method
- * returns a new column.
+ * A column of a table. `Value` is the type in a row, and `Given` is the type that an insert
+ * accepts. Each method returns a new column.
  */
 export class Column<Value = unknown, Given = unknown, Marks extends Mark = Mark> {
-  /** For types alone: it is never set. */
+  /** Only used for type inference. It is never set. */
   declare readonly types: readonly [Value, Given, Marks];
-  /** How values are checked and stored. */
+  /** How values are validated and stored. */
   readonly kind: Kind;
-  /** What the methods of the column have said of it. */
+  /** The options that the column's methods have set. */
   readonly traits: Traits;
 
   constructor(kind: Kind, traits: Traits = {}) {
@@ -44,66 +44,66 @@ export class Column<Value = unknown, Given = unknown, Marks extends Mark = Mark>
     this.traits = traits;
   }
 
-  /** Rows may do without a value. */
+  /** Allows rows without a value. */
   optional(): Column<Value | undefined, Given | undefined, Marks> {
     return new Column(this.kind, { ...this.traits, optional: true });
   }
 
-  /** What an insert without a value stores: a value, or a function that is called for each row. */
+  /** Sets the value for inserts that omit the column. A function is called once for each row. */
   default(value: Value | (() => Value)): Column<Value, Given | undefined, Marks> {
     const fallback = typeof value === 'function' ? (value as () => Value) : () => value;
     return new Column(this.kind, { ...this.traits, fallback });
   }
 
-  /** The primary key: each table has one. */
+  /** Makes the column the primary key. Each table has exactly one. */
   primary(): Column<Value, Given, Marks | 'primary'> {
     return new Column(this.kind, { ...this.traits, primary: true });
   }
 
-  /** No two rows have the same value. Rows are found by it. */
+  /** Adds a unique index: no two rows can have the same value. */
   unique(): Column<Value, Given, Marks | 'indexed'> {
     return new Column(this.kind, { ...this.traits, unique: true });
   }
 
-  /** Rows are found by their value without reading the others. */
+  /** Adds an index, so that rows are found by this column without a table scan. */
   index(): Column<Value, Given, Marks | 'indexed'> {
     return new Column(this.kind, { ...this.traits, indexed: true });
   }
 
-  /** etcd gets to see ciphertext only. With an index, rows are found by equal values. */
+  /** Encrypts the value, so etcd only sees ciphertext. An index then supports only equality. */
   encrypted(): Column<Value, Given, Marks | 'encrypted'> {
     return new Column(this.kind, { ...this.traits, encrypted: true });
   }
 }
 
 type Plain<Value, Marks extends Mark = never> = Column<Value, Value, Marks>;
-/** JSON has no `undefined`: that is what optional columns are for. */
+/** JSON has no `undefined`. Use an optional column for that. */
 type Present = NonNullable<unknown> | null;
 
-/** A text. Texts sort by the numbers of their characters in Unicode. */
+/** A string. Strings sort by Unicode code point. */
 export const text = (): Plain<string> => new Column(textKind);
-/** A whole number that JavaScript holds exactly. */
+/** A safe integer, which JavaScript represents exactly. */
 export const integer = (): Plain<number> => new Column(integerKind);
 /** A finite number. */
 export const number = (): Plain<number> => new Column(numberKind);
 /** `true` or `false`. */
 export const boolean = (): Plain<boolean> => new Column(booleanKind);
-/** A whole number of any size. */
+/** A large integer, as a `bigint`. */
 export const bigint = (): Plain<bigint> => new Column(bigintKind);
 /** A `Date`. */
 export const date = (): Plain<Date> => new Column(dateKind);
 /** Bytes, as a `Uint8Array`. */
 export const bytes = (): Plain<Uint8Array> => new Column(bytesKind);
-/** Whatever JSON can hold. A schema of Zod or the like gives it a type, and is checked. */
+/** Any JSON value. An optional schema, such as one from Zod, types and validates it. */
 export const json = <Value extends Present = Present>(
   schema?: StandardSchema<Value>,
 ): Plain<Value, 'unordered'> => new Column(jsonKind(schema));
 
-/** A primary key that etcd counts up: 1, 2, 3. An insert may also name a number of its own. */
+/** An auto-incrementing primary key: 1, 2, 3. An insert can also supply its own number. */
 export const serial = (): Column<number, number | undefined, 'primary'> =>
   new Column(integerKind, { primary: true, counted: true });
 
-/** Columns by their names. */
+/** Columns by name. */
 export type Columns = { readonly [name: string]: Column };
 
 type Flat<Type> = { [Name in keyof Type]: Type[Name] } & {};
@@ -111,11 +111,11 @@ type Loose<Type> = {
   [Name in keyof Type as undefined extends Type[Name] ? never : Name]: Type[Name];
 } & { [Name in keyof Type as undefined extends Type[Name] ? Name : never]?: Type[Name] };
 
-/** What a row of these columns holds. */
+/** The type of a row with these columns. */
 export type RowOf<C extends Columns> = Flat<
   Loose<{ readonly [Name in keyof C]: C[Name]['types'][0] }>
 >;
-/** What an insert takes: values that have a default may be left out. */
+/** The type that an insert accepts. Columns with a default can be omitted. */
 export type NewRowOf<C extends Columns> = Flat<
   Loose<{ readonly [Name in keyof C]: C[Name]['types'][1] }>
 >;
@@ -131,16 +131,16 @@ export type OrderedOf<C extends Columns> = {
 }[keyof C] &
   string;
 
-/** What an object may have inside: whatever else is said of columns is said of whole ones. */
+/** The fields of a nested object. Keys, indexes and encryption apply only to whole columns. */
 type Fields = { readonly [name: string]: Column<unknown, unknown, 'unordered'> };
 
-/** Nested values. */
+/** A nested object. */
 export function object<C extends Fields>(fields: C): Plain<RowOf<C>, 'unordered'> {
   for (const field of Object.values(fields)) refuseMarks(field);
   return new Column(objectKind(fields));
 }
 
-/** Any number of values of one kind. */
+/** An array of values of one type. */
 export function list<Value>(
   of: Column<Value, Value, 'unordered'>,
 ): Plain<readonly Value[], 'unordered'> {
@@ -148,7 +148,7 @@ export function list<Value>(
   return new Column(listKind(of));
 }
 
-/** Inside of a column a mark would do nothing: a secret would be stored in the clear. */
+/** A mark on a nested field would have no effect, so a secret would be stored unencrypted. */
 function refuseMarks({ traits }: Column): void {
   const marks = ['encrypted', 'primary', 'unique', 'indexed'] as const;
   const mark = marks.find((one) => traits[one]);
@@ -185,7 +185,7 @@ export function listKind(of: Column): Kind {
   };
 }
 
-/** A row of unknown columns. */
+/** A row whose columns are not known at compile time. */
 export type AnyRow = { readonly [name: string]: unknown };
 
 function fits(fields: Columns, value: object): boolean {
@@ -220,7 +220,7 @@ function rowFromJson(fields: Columns, json: unknown): AnyRow | undefined {
   return row;
 }
 
-/** Returns a whole row for what an insert was given; throws `invalid` with a sentence. */
+/** Validates the input of an insert and returns the complete row. Throws `invalid`. */
 export function completed(
   table: string,
   columns: Columns,

@@ -18,17 +18,17 @@ import { isName, type Table } from './table.ts';
 import { TableHandle } from './table-handle.ts';
 import { Unit } from './unit.ts';
 
-/** Tables by their names. */
+/** Tables by name. */
 export type Tables = { readonly [name: string]: Table };
 
-/** What a program says of its database. */
+/** Options for `open`. */
 export interface OpenOptions<T extends Tables> {
   /** The client URLs of the members, or options of `etcd3`. e2db fails over between them. */
   readonly etcd: string | readonly string[] | IOptions;
-  /** What keeps applications apart that share a cluster. Its keys begin `/e2db/NAMESPACE/`. */
+  /** Separates applications that share a cluster. All keys start with `/e2db/NAMESPACE/`. */
   readonly namespace: string;
   readonly tables: T;
-  /** For tables with encrypted columns. */
+  /** Required if a table has encrypted columns. */
   readonly encryption?: EncryptionKeys;
   /**
    * Timeout of one request to one member. Default: 5 seconds, or with several members a third of
@@ -39,23 +39,23 @@ export interface OpenOptions<T extends Tables> {
   readonly patienceMs?: number;
 }
 
-/** The tables, by their names, to read from and to write to. */
+/** Handles for reading and writing the tables, by table name. */
 export type Handles<T extends Tables> = {
   readonly [Name in keyof T]: TableHandle<T[Name]['columns']>;
 };
 
-/** A database: its tables by their names, and what goes beyond a table. */
+/** A database: its tables by name, and the database-wide methods. */
 export type Database<T extends Tables> = Handles<T> & DatabaseItself<T>;
 
-/** A lock that is held. */
+/** A lock that the caller holds. */
 export interface Held<T extends Tables> {
   /** Aborts when the lock may have been lost. */
   readonly signal: AbortSignal;
-  /** As that of the database; nothing is written when the lock was lost. */
+  /** Like the database's `tx`, but writes nothing if the lock was lost. */
   readonly tx: DatabaseItself<T>['tx'];
 }
 
-/** What a database has besides its tables. */
+/** The database-wide methods. */
 export class DatabaseItself<T extends Tables> {
   readonly #catalogue: Catalogue;
   readonly #tables: T;
@@ -71,15 +71,14 @@ export class DatabaseItself<T extends Tables> {
   }
 
   /**
-   * Carries out a piece of work as a whole, or not at all, as if nobody else worked meanwhile. It
-   * may be called several times: where others change what it has read, it begins anew. So it has
-   * effects on nothing but the tables that it is given.
+   * Runs `work` as an atomic, serializable transaction. If another client changes what it has read,
+   * `work` runs again. It must therefore have no side effects outside the tables that it is given.
    */
   async tx<Result>(work: (tables: Handles<T>) => Promise<Result>): Promise<Result> {
     return this.#write((unit) => work(this.#within(unit)));
   }
 
-  /** Does a piece of work that nobody else does at the same time under the same name. */
+  /** Runs `work` while holding the cluster-wide lock with this name. */
   async lock<Result>(
     name: string,
     work: (held: Held<T>) => Promise<Result>,
@@ -94,17 +93,17 @@ export class DatabaseItself<T extends Tables> {
     }
   }
 
-  /** Returns a lease, which lives as long as this program does. Rows can be given it. */
+  /** Returns a lease that is kept alive while this program runs. Rows can be attached to it. */
   async lease(options: { readonly ttlSeconds: number }): Promise<Lease> {
     return Lease.open(this.#catalogue.engine, options.ttlSeconds);
   }
 
-  /** Returns the sequence of that name, which counts for the whole cluster. */
+  /** Returns the cluster-wide sequence with this name. */
   sequence(name: string): Sequence {
     return this.#sequence(`own/${checked(name)}`);
   }
 
-  /** Deletes a table with all that is in it. */
+  /** Deletes a table and all its rows. */
   async drop(name: keyof T & string): Promise<void> {
     const { engine } = this.#catalogue;
     await this.#catalogue.change((schema) => {
@@ -118,9 +117,8 @@ export class DatabaseItself<T extends Tables> {
   }
 
   /**
-   * Encrypts everything in the namespace with the key in use that another one has encrypted, in
-   * tables of other programs too, and tells how many rows that were. The other key is not needed
-   * any more afterwards.
+   * Re-encrypts everything in the namespace that uses an old key, including tables of other
+   * programs. Returns the number of re-encrypted rows. The old keys are not needed afterwards.
    */
   async encryptAnew(): Promise<number> {
     await this.#catalogue.sealLookupsAnew();
@@ -199,7 +197,7 @@ export class DatabaseItself<T extends Tables> {
   }
 }
 
-/** Tells whether the work was not carried out, and may be if it is done again. */
+/** Checks whether the work was not applied and may succeed on a retry. */
 function isPassing(problem: unknown): boolean {
   if (problem instanceof Changed) return true;
   return problem instanceof E2dbError && ['unavailable', 'compacted'].includes(problem.code);
@@ -218,14 +216,14 @@ function checked(name: string): string {
   );
 }
 
-/** Connects to etcd, and brings the schema there to the tables that are declared. */
+/** Connects to etcd, and creates or migrates the declared tables. */
 export async function open<const T extends Tables>(options: OpenOptions<T>): Promise<Database<T>> {
   const { etcd, patienceMs = defaultPatienceMs } = options;
   const timeoutMs = options.timeoutMs ?? defaultTimeoutMs(etcd, patienceMs);
   return openOn(openStore(etcd, timeoutMs), options);
 }
 
-/** The same on any way to etcd. Closes it when the database cannot be opened. */
+/** Like `open`, but on an existing store. Closes the store if opening fails. */
 export async function openOn<const T extends Tables>(
   store: Store,
   options: Omit<OpenOptions<T>, 'etcd'>,

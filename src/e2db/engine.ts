@@ -15,51 +15,51 @@ import { endOf } from './row-store.ts';
 import { emptySchema } from './schema.ts';
 import type { Store } from './store.ts';
 
-/** etcd's own limits, as it is started without others. */
+/** etcd's default limits. */
 export const mostOperations = 128;
 const mostBytes = 1.5 * 1024 * 1024;
-/** What a request holds besides its keys and values, for each operation. */
+/** The encoding overhead of each operation, in addition to its keys and values. */
 const bytesAround = 24;
 
-/** The longest that a timer of Node.js can run: it takes more for nothing. */
+/** The longest delay of a Node.js timer. A longer one fires immediately. */
 export const longestTimerMs = 2 ** 31 - 1;
 
-/** After such a silence, etcd may have forgotten what this client last saw. */
+/** After this long without a response, etcd may have compacted the last revision seen. */
 const freshMs = 30_000;
 
-/** A key that stays the same for long, and is there or not. */
+/** A check on a key that rarely changes and may not exist. */
 export type Epoch = Extract<Check, { readonly at: number }>;
 
-/** The writes of a transaction, and what must hold for them. */
+/** The writes of a transaction and their preconditions. */
 export interface Commit {
   readonly checks: readonly Check[];
   readonly writes: readonly Write[];
 }
 
 /**
- * A commit was carried out, or some of its checks did not hold, or it was made for an epoch that is
- * over. Then nothing is known of the checks.
+ * The result of a commit: it was applied, or some checks failed. For a commit whose epoch has
+ * ended, nothing is known about the checks.
  */
 export type Outcome =
   | { readonly revision: number }
   | { readonly failed: readonly Failure[]; readonly failedAt: number };
 
-/** A check that did not hold, and the key that was in its way. */
+/** A failed check, and the key that made it fail. */
 export interface Failure {
   readonly check: Check;
   readonly found: Pair | undefined;
 }
 
 /**
- * Sends requests to etcd again where that is safe. A read always is. A commit that was not answered
- * is looked for first: each one writes its number into one key, whose history tells.
+ * Retries requests to etcd where that is safe. Reads are always safe. Each commit writes its ID to
+ * one shared key, so that key's history shows whether an unanswered commit was applied.
  */
 export class Engine {
   readonly store: Store;
   /** `/e2db/NAMESPACE/`. */
   readonly root: string;
   readonly patienceMs: number;
-  /** Keeps the numbers of its commits apart from those of others. */
+  /** Makes the IDs of this client's commits unique. */
   readonly #name = randomUUID();
   #commitCount = 0;
   #seen = { revision: 0, atMs: Number.NEGATIVE_INFINITY };
@@ -70,7 +70,7 @@ export class Engine {
     this.patienceMs = patienceMs;
   }
 
-  /** A revision that etcd has reached, and not long ago. */
+  /** Returns a revision that etcd reached recently. */
   async recentRevision(): Promise<number> {
     if (performance.now() - this.#seen.atMs > freshMs) await this.read([{ key: this.#commits }]);
     return this.#seen.revision;
@@ -80,7 +80,7 @@ export class Engine {
     return this.#send({ checks: [], success: reads });
   }
 
-  /** Sends a request that is safe to apply twice, until a member answers or patience runs out. */
+  /** Retries an idempotent request until a member answers or `patienceMs` has passed. */
   resend<T>(request: () => Promise<T>): Promise<T> {
     return retryIdempotent(this.patienceMs, request);
   }
@@ -109,7 +109,7 @@ export class Engine {
     }
   }
 
-  /** Looks which checks did not hold, at the very revision at which they did not. */
+  /** Finds the failed checks by reading at the revision at which they failed. */
   async #failuresOf(checks: readonly Check[], revision: number): Promise<Outcome | 'outdated'> {
     const { found } = await this.read(checks.map((check) => ({ ...reading(check), revision })));
     const all = checks.map((check, at): Failure => ({ check, found: found[at]?.pairs[0] }));
@@ -133,8 +133,8 @@ export class Engine {
   }
 
   /**
-   * Ends the epoch that the commit was made for, so that it can no longer happen, and then looks
-   * whether it has.
+   * Ends the commit's epoch, so that the commit can no longer be applied. Then checks whether it
+   * already was.
    */
   async #settle(lost: {
     readonly id: string;
@@ -167,7 +167,7 @@ export class Engine {
     throw new E2dbError('unavailable', message, lost.problem);
   }
 
-  /** Looks for a commit among those after one revision and up to another, both of them known. */
+  /** Searches for a commit in the revisions after `after`, up to and including `last`. */
   async #revisionOf(id: string, after: number, last: number): Promise<number | undefined> {
     if (last <= after) return undefined;
     const range = { key: this.#commits, to: endOf(this.#commits) };
@@ -205,7 +205,7 @@ function sizeOf(write: Read | Write): number {
   return 'put' in write ? write.put.length + Buffer.byteLength(write.value) : 0;
 }
 
-/** Returns what to read to learn whether a check holds. */
+/** Returns the read that shows whether a check passes. */
 function reading(check: Check): Read {
   if ('at' in check) return { key: check.key, only: 'keys' };
   const { key, to, notAfter: changedAfter } = check;

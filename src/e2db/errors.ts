@@ -1,21 +1,21 @@
 /**
- * What went wrong, for programs to match on:
- * - `exists` a row has that primary key, or that value of a unique index, already
- * - `missing` there is no row with that primary key
- * - `invalid` a value does not fit its column, or is missing
- * - `conflict` others changed what a transaction had read, each time that it was tried
- * - `too-large` etcd does not take so much in one transaction
- * - `refused` the database cannot do that: an order by an encrypted column, for one
- * - `schema` the tables in etcd are not those that this program declares
- * - `migrating` another program is bringing the table to a new version
+ * Error codes for programs to match on:
+ * - `exists` a row already has that primary key or unique value
+ * - `missing` no row has that primary key
+ * - `invalid` a value is missing or does not fit its column
+ * - `conflict` other clients changed what the transaction read, on every attempt
+ * - `too-large` the transaction exceeds etcd's limits
+ * - `refused` the operation is not supported, such as sorting by an encrypted column
+ * - `schema` the tables in etcd differ from those that this program declares
+ * - `migrating` another program is migrating the table to a new version
  * - `encryption` a key is missing, or a value was changed or moved outside of e2db
- * - `damaged` what is stored in etcd is not a row of the table
- * - `compacted` etcd has forgotten the moment that a long read is at
- * - `lock-taken` somebody else held the lock for all the time that was allowed
- * - `lock-lost` the lock or lease ended before the work did
+ * - `damaged` the data in etcd is not a valid row of the table
+ * - `compacted` etcd has compacted the revision that a long read uses
+ * - `lock-taken` another caller held the lock for the whole wait
+ * - `lock-lost` the lock or lease ended before the work finished
  * - `unavailable` no member answered within `patienceMs`, and the transaction was not applied
  * - `outcome-unknown` the transaction may have been applied; check before you repeat it
- * - `etcd` etcd refused; its own words are in the message
+ * - `etcd` etcd rejected the request; the message includes its error
  */
 export type E2dbErrorCode =
   | 'exists'
@@ -35,7 +35,7 @@ export type E2dbErrorCode =
   | 'outcome-unknown'
   | 'etcd';
 
-/** The one error of e2db. No message holds a value of an encrypted column. */
+/** The only error class of e2db. Messages never contain values of encrypted columns. */
 export class E2dbError extends Error {
   override readonly name = 'E2dbError';
   readonly code: E2dbErrorCode;
@@ -53,7 +53,7 @@ export function hasCode<Code extends E2dbErrorCode>(
   return problem instanceof E2dbError && problem.code === code;
 }
 
-/** What was read is no longer so: the work that needed it begins anew. */
+/** Data that a transaction read has changed, so the transaction must run again. */
 export class Changed extends E2dbError {
   constructor(message: string) {
     super('conflict', message);

@@ -4,64 +4,64 @@ import { E2dbError, hasCode } from './errors.ts';
 import { withoutIpServerName } from './ip-server-name.ts';
 import { fromBytes, toBytes } from './keys.ts';
 
-/** A key of etcd with its value. */
+/** An etcd key and its value. */
 export interface Pair {
   readonly key: string;
   readonly value: Buffer;
   readonly modRevision: number;
-  /** The lease that it ends with, or `'0'`. */
+  /** The ID of the key's lease, or `'0'` for none. */
   readonly lease: string;
 }
 
-/** Reads a key or, with `to`, all from `key` up to `to`, without `to` itself. */
+/** Reads one key or, with `to`, the range from `key` up to but excluding `to`. */
 export interface Read {
   readonly key: string;
   readonly to?: string | undefined;
   readonly limit?: number | undefined;
   readonly revision?: number | undefined;
-  /** From the last key to the first. etcd then reads the whole range, whatever the limit. */
+  /** Reads in descending key order. etcd then reads the whole range, regardless of the limit. */
   readonly backwards?: boolean;
   readonly only?: 'keys' | 'count';
-  /** Leaves out what was last changed at that revision or before. */
+  /** Omits keys that were last modified at or before this revision. */
   readonly changedAfter?: number;
 }
 
-/** Writes a key, or writes it again as it is, or deletes it or, with `to`, a range. */
+/** Rewrites a key unchanged, puts a key, or deletes a key or (with `to`) a range. */
 export type Write =
   | { readonly touch: string }
   | { readonly put: string; readonly value: string; readonly lease?: string | undefined }
   | { readonly delete: string; readonly to?: string };
 
-/** A key, or all of a range, must have been changed last at a revision, or not after it. */
+/** Requires that a key was last modified `at` a revision, or no key in a range after one. */
 export type Check =
   | { readonly key: string; readonly at: number }
   | { readonly key: string; readonly to: string; readonly notAfter: number };
 
-/** One transaction of etcd: `success` runs when all checks hold, and else `failure`. */
+/** One etcd transaction. `success` runs if all checks pass, and `failure` otherwise. */
 export interface Request {
   readonly checks: readonly Check[];
   readonly success: readonly (Read | Write)[];
   readonly failure?: readonly Read[];
 }
 
-/** What a read has found. */
+/** The result of a read. */
 export interface Found {
   readonly pairs: readonly Pair[];
-  /** The number of keys in the range, whatever the limit. */
+  /** The number of keys in the range, regardless of the limit. */
   readonly count: number;
 }
 
 export interface Answer {
   readonly held: boolean;
-  /** The revision of the keyspace at the answer: that of the writes, where there were any. */
+  /** The revision in the response. If the transaction wrote, this is the revision of its writes. */
   readonly revision: number;
   readonly found: readonly Found[];
 }
 
-/** A change of a key. A key that was deleted has no value. */
+/** A change to a key. A deleted key has no value. */
 export interface Event {
   readonly deleted: boolean;
-  /** The key was not there before. */
+  /** The key did not exist before. */
   readonly created: boolean;
   readonly now: Pair;
   readonly before: Pair | undefined;
@@ -149,7 +149,7 @@ export function foundFromWire({
   return { pairs: range?.kvs.map(pairFromWire) ?? [], count: Number(range?.count ?? 0) };
 }
 
-/** What etcd says when it has done nothing, and would say again. */
+/** Errors after which etcd has applied nothing, and which a retry would repeat. */
 const refusals: readonly (readonly [RegExp, 'too-large' | 'compacted' | 'etcd'])[] = [
   [/too many operations|request is too large|larger than max/i, 'too-large'],
   [/revision has been compacted|is a future revision/i, 'compacted'],
@@ -172,8 +172,8 @@ export function isLeaseGone(problem: unknown): boolean {
 }
 
 /**
- * Names what etcd3 throws. `unavailable` is for requests that never left; `outcome-unknown` for
- * those that may have been carried out.
+ * Classifies an error from etcd3. `unavailable` means that the request was never sent.
+ * `outcome-unknown` means that it may have been applied.
  */
 export function toE2dbError(thrown: unknown): E2dbError {
   if (thrown instanceof E2dbError) return thrown;

@@ -7,7 +7,7 @@ type Comparison = 'equal' | 'below' | 'atMost' | 'above' | 'atLeast' | 'startsWi
 
 /** A condition on the value of a column. */
 export class Condition<Value = unknown> {
-  /** For types alone: it is never set. */
+  /** Only used for type inference. It is never set. */
   declare readonly of: (value: Value) => void;
   readonly kind: Comparison | 'matches';
   readonly value: unknown;
@@ -18,7 +18,7 @@ export class Condition<Value = unknown> {
   }
 }
 
-/** Several filters as one. */
+/** A logical combination of filters. */
 export class Combination<Row = unknown> {
   declare readonly of: (row: Row) => void;
   readonly kind: 'and' | 'or' | 'not';
@@ -30,75 +30,75 @@ export class Combination<Row = unknown> {
   }
 }
 
-/** Which rows are meant: by columns, each with a value or a condition, or by a combination. */
+/** Selects rows by a value or condition per column, or by a combination of filters. */
 export type Filter<Row> =
   | Combination<Row>
   | { readonly [Name in keyof Row]?: Row[Name] | Condition<Exclude<Row[Name], undefined>> };
 
-/** Less than this. */
+/** Matches values less than `value`. */
 export function below<Value>(value: Value): Condition<Value> {
   return new Condition<Value>('below', value);
 }
 
-/** This or less. */
+/** Matches values less than or equal to `value`. */
 export function atMost<Value>(value: Value): Condition<Value> {
   return new Condition<Value>('atMost', value);
 }
 
-/** More than this. */
+/** Matches values greater than `value`. */
 export function above<Value>(value: Value): Condition<Value> {
   return new Condition<Value>('above', value);
 }
 
-/** This or more. */
+/** Matches values greater than or equal to `value`. */
 export function atLeast<Value>(value: Value): Condition<Value> {
   return new Condition<Value>('atLeast', value);
 }
 
-/** One of these values. */
+/** Matches any of `values`. */
 export function oneOf<Value>(values: readonly Value[]): Condition<Value> {
   return new Condition<Value>('oneOf', values);
 }
 
-/** A text that begins so. */
+/** Matches strings with this prefix. */
 export function startsWith(text: string): Condition<string> {
   return new Condition<string>('startsWith', text);
 }
 
-/** A text that a regular expression finds. */
+/** Matches strings against a regular expression. */
 export function matches(expression: RegExp): Condition<string> {
   return new Condition<string>('matches', expression);
 }
 
-/** A text like a pattern of SQL: `%` stands for any text, and `_` for one character. */
+/** Matches strings against an SQL pattern: `%` is any string, and `_` is one character. */
 export function like(pattern: string): Condition<string> {
   const quoted = pattern.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
   const source = quoted.replaceAll('%', '.*').replaceAll('_', '.');
   return matches(new RegExp(`^${source}$`, 'su'));
 }
 
-/** Rows that all of the filters let pass. */
+/** Matches rows that match all the filters. */
 export function and<Row>(...filters: readonly Filter<NoInfer<Row>>[]): Combination<Row> {
   return new Combination<Row>('and', filters);
 }
 
-/** Rows that any of the filters lets pass. */
+/** Matches rows that match at least one of the filters. */
 export function or<Row>(...filters: readonly Filter<NoInfer<Row>>[]): Combination<Row> {
   return new Combination<Row>('or', filters);
 }
 
-/** Rows that the filter does not let pass. */
+/** Matches rows that do not match the filter. */
 export function not<Row>(filter: Filter<NoInfer<Row>>): Combination<Row> {
   return new Combination<Row>('not', [filter]);
 }
 
-/** What must hold for a column. */
+/** A condition on one column. */
 export interface Term {
   readonly column: string;
   readonly condition: Condition;
 }
 
-/** Returns the terms that all must hold, and whether the filter says nothing else. */
+/** Returns the terms that every match must satisfy, and whether they cover the whole filter. */
 export function termsOf(filter: object): {
   readonly terms: readonly Term[];
   readonly all: boolean;
@@ -115,7 +115,7 @@ export function termsOf(filter: object): {
   return { terms, all: true };
 }
 
-/** Returns the function that tells whether a row passes. */
+/** Compiles a filter into a predicate on rows. */
 export function passes(columns: Columns, filter: object): (row: AnyRow) => boolean {
   if (filter instanceof Combination) {
     const parts = filter.filters.map((part) => passes(columns, part));

@@ -3,7 +3,7 @@ import { E2dbError } from './errors.ts';
 import { retryIdempotent } from './retry.ts';
 import { defaultPatienceMs, openStore } from './store.ts';
 
-/** What the first e2d, which was written in Go, keeps of its cluster under `/_e2d`. */
+/** The cluster record that the original Go e2d stores under `/_e2d`. */
 export interface GoCluster {
   readonly created: Date;
   readonly requiredClusterSize: number;
@@ -11,7 +11,7 @@ export interface GoCluster {
 
 const place = '/_e2d/Cluster/1';
 
-/** Reads it from an etcd; undefined where no such e2d has run. */
+/** Reads the Go e2d's cluster record. Returns undefined if the Go e2d never ran on this etcd. */
 export async function readGoCluster(
   etcd: string | readonly string[] | IOptions,
 ): Promise<GoCluster | undefined> {
@@ -28,8 +28,8 @@ export async function readGoCluster(
 }
 
 /**
- * Reads that row as Go's `encoding/gob` writes it: messages with their lengths, of which those with
- * a negative type describe types. The last one is the row, its fields numbered by their distance.
+ * Decodes the record from Go's `encoding/gob`: a series of length-prefixed messages. Messages with
+ * a negative type ID describe types. The last message is the row, with delta-encoded field numbers.
  */
 export function decodeGoCluster(bytes: Buffer): GoCluster {
   try {
@@ -45,7 +45,7 @@ export function decodeGoCluster(bytes: Buffer): GoCluster {
   throw new E2dbError('damaged', `${place} holds no row.`);
 }
 
-/** The fields in their order: `ID`, `Created` and `RequiredClusterSize`. Zeros are left out. */
+/** The fields are `ID`, `Created` and `RequiredClusterSize`, in order. Zero values are omitted. */
 function rowFrom(message: Gob): GoCluster {
   let created = new Date(0);
   let requiredClusterSize = 0;
@@ -59,7 +59,7 @@ function rowFrom(message: Gob): GoCluster {
   }
 }
 
-/** The seconds between the year 1, from which Go counts, and 1970. */
+/** Seconds from the year 1, which is Go's epoch, to 1970. */
 const secondsBefore1970 = 62_135_596_800n;
 
 function timeFrom(bytes: Buffer): Date {
@@ -86,7 +86,7 @@ class Gob {
     return taken;
   }
 
-  /** One byte below 128, or the negated number of bytes that follow. */
+  /** A value below 128 is one byte. Otherwise the first byte is the negated byte count. */
   unsigned(): number {
     const first = this.take(1).readUInt8();
     return first < 128 ? first : this.take(256 - first).readUIntBE(0, 256 - first);

@@ -11,16 +11,16 @@ import { Unit } from './unit.ts';
 
 const root = '/e2db/';
 
-/** A table as it is found in etcd, without the program that declared it. */
+/** A table as stored in etcd, read without the declaring program. */
 export interface FoundTable {
   readonly namespace: string;
   readonly name: string;
   readonly table: Table<Columns>;
-  /** Its rows. Encrypted values are shown as such. */
+  /** Queries the rows. Encrypted values are marked as encrypted. */
   readonly find: (filter?: object) => Query<AnyRow>;
 }
 
-/** Looks at what applications keep in etcd, by the schemas that are stored there. */
+/** Reads what applications store in etcd, using the stored schemas. */
 export class Inspector {
   readonly #store: Store;
   readonly #patienceMs: number;
@@ -30,7 +30,7 @@ export class Inspector {
     this.#patienceMs = patienceMs;
   }
 
-  /** The namespaces that there are, in the order of their names. */
+  /** Returns all namespaces, sorted by name. */
   async namespaces(): Promise<readonly string[]> {
     const found: string[] = [];
     for (let key = root; ; ) {
@@ -45,7 +45,7 @@ export class Inspector {
     }
   }
 
-  /** The tables of a namespace, in the order of their names. */
+  /** Returns the tables of a namespace, sorted by name. */
   async tables(namespace: string): Promise<readonly FoundTable[]> {
     const engine = new Engine(this.#store, `${root}${namespace}/`, this.#patienceMs);
     const patienceMs = this.#patienceMs;

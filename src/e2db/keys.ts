@@ -1,27 +1,23 @@
 /**
- * Keys of etcd are kept as strings of bytes, one character for each. JavaScript then compares them
- * as etcd does.
- *
- * A key ends in parts, one for each value, with a zero byte between them. Every part sorts as its
- * value does, and none holds a zero byte, whatever its value: so a key is never taken for another,
- * and all keys that begin with the same values lie together.
+ * etcd keys are held as strings with one character per byte, so JavaScript compares them as etcd
+ * does. A key ends in one part per value, separated by zero bytes. Each part sorts like its value
+ * and never contains a zero byte. Keys are therefore unambiguous, and keys that start with the same
+ * values are adjacent.
  */
 export const separator = '\0';
-/**
- * The first byte after the separator: a range ends with it after all that begins with its parts.
- */
+/** The byte after the separator. It ends the range of all keys that start with given parts. */
 export const afterSeparator = '\x01';
-/** No part holds this byte. */
+/** No part contains this byte. */
 export const afterAll = '\xff';
-/** The part of a value that is absent: it comes before all others. */
+/** The part for a missing value. It sorts before all other parts. */
 export const absentPart = '';
 
-/** Returns the part for a text that sorts as the value that it was made of. */
+/** Encodes the sortable text of a value as a key part. */
 export function keyPart(text: string): string {
   return text === '' ? '\x01' : escaped(text);
 }
 
-/** Returns what the parts of all texts begin with that begin with this one. */
+/** Returns the common prefix of the key parts of all strings that start with `text`. */
 export function escaped(text: string): string {
   const bytes = isAscii(text) ? text : Buffer.from(text, 'utf8').toString('latin1');
   if (!bytes.includes('\0') && !bytes.includes('\x01')) return bytes;
@@ -41,9 +37,7 @@ export function fromBytes(bytes: Buffer): string {
   return bytes.toString('latin1');
 }
 
-/**
- * `n...` or `p...`, the number of digits, and the digits; those of negative ones are turned round.
- */
+/** Encodes `n` or `p` for the sign, the digit count, and the digits (inverted if negative). */
 export function wholeNumberText(value: number | bigint): string {
   const digits = String(value < 0 ? -value : value);
   const length = digits.length;
@@ -52,10 +46,10 @@ export function wholeNumberText(value: number | bigint): string {
   return `n${hex(255 - length, 2)}${turned}`;
 }
 
-/** The bits of a number in hexadecimal, changed so that they sort as numbers do. */
+/** Returns the bits of a number in hexadecimal, transformed to sort in numeric order. */
 export function numberText(value: number): string {
   const bits = new DataView(new ArrayBuffer(8));
-  // Zero has a sign in JavaScript, and the two are equal.
+  // 0 and -0 are equal, so they must have the same key.
   bits.setFloat64(0, value === 0 ? 0 : value);
   const plain = bits.getBigUint64(0);
   const sign = 1n << 63n;

@@ -1,6 +1,6 @@
 import { numberText, wholeNumberText } from './keys.ts';
 
-/** What JSON can hold. */
+/** A JSON value. */
 export type Json =
   | null
   | boolean
@@ -9,18 +9,18 @@ export type Json =
   | readonly Json[]
   | { readonly [name: string]: Json };
 
-/** How the values of a column are checked, stored and sorted. */
+/** How the values of a column are validated, stored and sorted. */
 export interface Kind {
   readonly name: string;
-  /** What a value must be, as the end of a sentence: `a text`. */
+  /** Describes a valid value for error messages, such as `a text`. */
   readonly wants: string;
   readonly accepts: (value: unknown) => boolean;
   readonly toJson: (value: never) => Json;
-  /** Returns undefined for what `toJson` never gives. */
+  /** Returns undefined for input that `toJson` cannot produce. */
   readonly fromJson: (json: unknown) => unknown;
-  /** Returns a text that sorts as the value does; absent where values have no order. */
+  /** Returns a string that sorts like the value. Absent if the values have no order. */
   readonly toKey?: (value: never) => string;
-  /** The kinds of what is inside, for the stored schema. */
+  /** The kinds of nested values, for the stored schema. */
   readonly inner?: { readonly [name: string]: unknown };
 }
 
@@ -34,20 +34,20 @@ function plain(name: string, wants: string, accepts: Kind['accepts']) {
   return { name, wants, accepts, toJson: same, fromJson: ifAccepted(accepts) };
 }
 
-/** The longest whole number that sorts in a key. */
+/** The maximum number of digits of an integer that still sorts correctly in a key. */
 const mostDigits = 250;
 const latestDate = Date.UTC(9999, 11, 31, 23, 59, 59, 999);
 const earliestDate = Date.parse('0000-01-01T00:00:00.000Z');
 
 export const textKind: Kind = {
-  // Half a surrogate pair would be stored as another character.
+  // A lone surrogate would be stored as a different character.
   ...plain('text', 'a text', (value) => typeof value === 'string' && isWellFormed(value)),
   fromJson: (json) => (typeof json === 'string' ? json : undefined),
   toKey: (value: string) => value,
 };
 
 function isWellFormed(text: string): boolean {
-  // Node.js has it, and the types do not know it yet.
+  // Node.js has this method, but the type definitions do not yet.
   return (text as string & { readonly isWellFormed: () => boolean }).isWellFormed();
 }
 
@@ -104,7 +104,7 @@ function bufferOf(value: Uint8Array): Buffer {
   return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }
 
-/** Tells whether JSON gives a value back as it was. */
+/** Checks whether a value survives a JSON round trip unchanged. */
 export function isJson(value: unknown): value is Json {
   if (value === null || typeof value === 'boolean' || Number.isFinite(value)) return true;
   if (typeof value === 'string') return isWellFormed(value);
@@ -115,7 +115,7 @@ export function isJson(value: unknown): value is Json {
   return Object.values(value).every((one) => one === undefined || isJson(one));
 }
 
-/** Returns a text that is the same for equal values, whatever the order of their properties. */
+/** Serializes JSON so that equal values give the same string, regardless of property order. */
 export function textOfJson(json: Json): string {
   return JSON.stringify(json, (_, value) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
@@ -123,7 +123,7 @@ export function textOfJson(json: Json): string {
   });
 }
 
-/** What checks a value, as Zod, Valibot and ArkType offer it: https://standardschema.dev */
+/** The validator interface of Zod, Valibot and ArkType: https://standardschema.dev */
 export interface StandardSchema<Output> {
   readonly '~standard': {
     readonly validate: (value: unknown) => unknown;

@@ -6,21 +6,21 @@ import { type Check, isLeaseGone } from './etcd.ts';
 import { Lease } from './lease.ts';
 import { jitter } from './retry.ts';
 
-/** How long a lock is waited for, and kept. */
+/** Timeouts for acquiring and holding a lock. */
 export interface LockOptions {
-  /** How long to wait for others; 30 seconds unless given. */
+  /** How long to wait for the lock. Default: 30 seconds. */
   readonly waitMs?: number;
-  /** How long the lock outlives a program that has died; 10 seconds unless given. */
+  /** How long the lock stays held after its holder dies. Default: 10 seconds. */
   readonly ttlSeconds?: number;
 }
 
-/** A lock that is held, and what proves it to etcd. */
+/** A held lock, and the check that proves ownership to etcd. */
 export interface LockHeld {
   readonly lease: Lease;
   readonly check: Check;
 }
 
-/** Waits for a lock. Whoever has it must end its lease. */
+/** Acquires a lock. The caller must end the lease to release it. */
 export async function takeLock(
   catalogue: Catalogue,
   name: string,
@@ -66,13 +66,13 @@ export async function takeLock(
   }
 }
 
-/** Resolves when a lock that was taken at a revision may be free, or the time is over. */
+/** Resolves when the lock that was held at `since` may be free, or on timeout. */
 async function untilFree(engine: Engine, key: string, since: number, leftMs: number) {
   const changes = engine.store.watch({ key, to: `${key}\0` }, since + 1).pipe(
     mergeMap((events) => events),
     filter(({ deleted }) => deleted),
     timeout(Math.min(leftMs, longestTimerMs)),
   );
-  // Whatever ended the watch, the next attempt tells who has the lock.
+  // Errors can be ignored, because the next attempt shows who holds the lock.
   await firstValueFrom(changes).catch(() => jitter(5));
 }

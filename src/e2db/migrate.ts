@@ -10,12 +10,12 @@ import { clearing, type StoredTable, sameTable } from './schema.ts';
 import { Counter } from './sequence.ts';
 import { describeTable, type Table, tableOf } from './table.ts';
 
-/** How long a migration outlives a program that has died. */
+/** How long a migration stays claimed after its client dies. */
 const moverSeconds = 10;
-/** The keys that are written at a time: those of rows and of their indexes. */
+/** The number of keys per write, counting both rows and index entries. */
 const copied = 100;
 
-/** Brings the schema in etcd to the tables that are declared. Rows are copied where they differ. */
+/** Creates or migrates the declared tables. A migration copies the rows. */
 export async function reconcile(
   catalogue: Catalogue,
   tables: { readonly [name: string]: Table },
@@ -62,7 +62,7 @@ function refuseOther(name: string, { version }: Table, stored: StoredTable): voi
   }
 }
 
-/** Copies a table into another folder, and then has the schema name that one, all at once. */
+/** Copies a table to a new key prefix, and then atomically switches the schema to it. */
 async function migrate(catalogue: Catalogue, name: string, table: Table): Promise<void> {
   const lease = await Lease.open(catalogue.engine, moverSeconds);
   try {
@@ -89,7 +89,7 @@ async function migrate(catalogue: Catalogue, name: string, table: Table): Promis
     };
     try {
       await copy({ catalogue, from, to, next, isOurs: () => isMoving(catalogue, name, by) });
-      // Nobody has counted the keys of before, or a migration has changed them.
+      // The sequence may not cover the old keys, or the migration may have changed them.
       await new Counter(catalogue, `table/${name}`).pass(highest);
     } catch (problem) {
       if (isMoving(catalogue, name, by)) await catalogue.callOff(name);
@@ -101,7 +101,7 @@ async function migrate(catalogue: Catalogue, name: string, table: Table): Promis
   }
 }
 
-/** Has the schema name the copy, and deletes what it was made of. */
+/** Switches the schema to the copy, and deletes the original. */
 async function exchange(
   catalogue: Catalogue,
   moved: {
@@ -162,7 +162,7 @@ async function copy(work: Copy): Promise<void> {
       if (isTooLarge && pairs.length > 1) return 'too large' as const;
       throw problem;
     });
-    // Where it was not written, as because a row has ended by itself, the page is read anew.
+    // If the page was not written, for example because a row's lease expired, it is read again.
     if (outcome === 'written') key = `${last.key}\0`;
     limit = outcome === 'too large' ? Math.ceil(pairs.length / 2) : Math.min(most, 2 * limit);
   }

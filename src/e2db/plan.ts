@@ -13,16 +13,16 @@ export interface Order {
 
 /** How the rows of a query are found. */
 export interface Plan {
-  /** The index that is read; null for the rows themselves, by primary key. */
+  /** The index to read, or null to read the rows by primary key. */
   readonly index: Index | null;
   readonly ranges: readonly Range[];
-  /** All that the ranges have is meant: no row needs to be looked at. */
+  /** Every row in the ranges matches, so no filtering is needed. */
   readonly isExact: boolean;
-  /** The ranges have the rows in the order that was asked for. */
+  /** The ranges are already in the requested order. */
   readonly isSorted: boolean;
-  /** What all keys begin with, before what they sort by; undefined for several ranges. */
+  /** The key prefix that precedes the sort columns. Undefined if there are several ranges. */
   readonly base: string | undefined;
-  /** The order that was asked for, without columns that are the same in all rows. */
+  /** The requested order, without columns that are equal in all matching rows. */
   readonly order: Order | undefined;
 }
 
@@ -30,7 +30,7 @@ interface Candidate extends Plan {
   readonly worth: number;
 }
 
-/** Chooses the index that leaves the fewest rows to be read. */
+/** Chooses the index that reads the fewest rows. */
 export function planFor(rows: RowStore, filter: object, given: Order | undefined): Plan {
   const said = termsOf(filter);
   for (const name of given?.columns ?? []) checkOrder(rows, name);
@@ -43,10 +43,10 @@ export function planFor(rows: RowStore, filter: object, given: Order | undefined
     if (order === undefined && !said.terms.some(({ column }) => column === first)) continue;
     const candidate = candidateFor(rows, index, said, order);
     if (best === undefined || candidate.worth > best.worth) best = candidate;
-    // It finds one row.
+    // A lookup by unique key cannot be beaten.
     if (candidate.worth > 100) break;
   }
-  // An index that leaves nothing out is a detour.
+  // An index that excludes no rows is slower than a table scan.
   return best === undefined || best.worth === 0 ? candidateFor(rows, null, said, order) : best;
 }
 
@@ -59,7 +59,7 @@ function checkOrder({ name: table, table: { columns } }: RowStore, name: string)
   }
 }
 
-/** What a row sorts by: the columns of the order, and the primary key between equals. */
+/** Returns a row's sort key: the order columns, then the primary key to break ties. */
 export function sortKey(rows: RowStore, { columns }: Order, row: AnyRow): string {
   const { key } = rows.table;
   const all = columns.includes(key) ? columns : [...columns, key];
@@ -107,9 +107,9 @@ function candidateFor(
   };
 }
 
-/** Tells whether an index goes on with the columns of the order, and nothing else. */
+/** Checks whether the remaining index columns are exactly the order columns. */
 function isInOrder({ table: { key } }: RowStore, left: readonly string[], order: Order): boolean {
-  // No two rows are equal in the primary key: what comes behind it sorts nothing.
+  // The primary key is unique, so columns after it do not affect the order.
   const untilKey = (columns: readonly string[]) => {
     const end = columns.indexOf(key);
     return end < 0 ? columns : columns.slice(0, end);
@@ -122,7 +122,7 @@ interface Bounds {
   readonly to: string;
 }
 
-/** Returns the bounds that comparisons set to a column, as ends of keys. */
+/** Returns the key suffixes that bound a column, according to the comparisons on it. */
 function boundsOf(
   rows: RowStore,
   name: string,
@@ -130,7 +130,7 @@ function boundsOf(
   used: Set<Term>,
 ): Bounds | undefined {
   if (rows.table.columns[name]?.traits.encrypted) return undefined;
-  // Rows without a value come first, and no comparison means them.
+  // Rows without a value sort first, and no comparison matches them.
   let from = afterSeparator;
   let to = afterAll;
   let isBound = false;
@@ -176,7 +176,7 @@ function rangeOf(
 ): Range {
   const start = groupStart(prefix, parts);
   if (bounds !== undefined) {
-    // Bounds that exclude one another make a range that ends before it begins: it has no rows.
+    // Contradictory bounds give a range that ends before it starts, which is empty.
     return { key: start + bounds.from, to: start + bounds.to };
   }
   const whole = prefix + parts.join(separator);
@@ -184,7 +184,7 @@ function rangeOf(
   return { key: start, to: parts.length === 0 ? prefix + afterAll : whole + afterSeparator };
 }
 
-/** Says in words which index is read, and what is left to do with the rows. */
+/** Describes which index a plan reads, and whether it also filters or sorts. */
 export function explain(rows: RowStore, plan: Plan): string {
   const { index, ranges, isExact, isSorted, order } = plan;
   const isAll = ranges.length === 1 && ranges[0]?.key === rows.rows;

@@ -11,17 +11,17 @@ import { scan } from './scan.ts';
 import type { Unit } from './unit.ts';
 import type { StoredRow } from './writes.ts';
 
-/** Where reads and writes go: to etcd at once, or into a transaction. */
+/** Where reads and writes go: directly to etcd, or into a transaction. */
 export interface Scope {
   readonly catalogue: Catalogue;
   readonly reader: () => Unit;
   readonly write: <T>(work: (unit: Unit) => Promise<T>) => Promise<T>;
 }
 
-/** Some rows of a longer result, and where the next ones begin. */
+/** One page of a result, and the cursor for the next page. */
 export interface Page<Row> {
   readonly rows: readonly Row[];
-  /** For the next call of `page`; undefined after the last row. */
+  /** Pass this to the next call of `page`. Undefined on the last page. */
   readonly next: string | undefined;
 }
 
@@ -39,7 +39,7 @@ interface Planned {
   readonly isMeant: (row: AnyRow) => boolean;
 }
 
-/** Rows that are looked for. Nothing is read before one of the methods that give an answer. */
+/** A query. It reads nothing until a method that returns results is called. */
 export class Query<Row extends object, Ordered extends string = keyof Row & string> {
   readonly #scope: Scope;
   readonly #asked: Asked;
@@ -50,7 +50,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     this.#asked = asked;
   }
 
-  /** Sorts by one column or several; equal rows are in the order of their primary keys. */
+  /** Sorts by one or more columns. Ties are ordered by primary key. */
   orderBy(
     columns: Ordered | readonly Ordered[],
     direction: 'ascending' | 'descending' = 'ascending',
@@ -59,28 +59,28 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     return new Query(this.#scope, { ...this.#asked, order });
   }
 
-  /** Gives at most so many rows. */
+  /** Returns at most `limit` rows. */
   limit(limit: number): Query<Row, Ordered> {
     return new Query(this.#scope, { ...this.#asked, limit: wholeNumber(limit) });
   }
 
-  /** Leaves out the first ones. `page` does that without reading them. */
+  /** Skips the first rows, but still reads them. `page` avoids that. */
   skip(skip: number): Query<Row, Ordered> {
     return new Query(this.#scope, { ...this.#asked, skip: wholeNumber(skip) });
   }
 
-  /** All rows at once. */
+  /** Returns all matching rows. */
   async all(): Promise<Row[]> {
     const found = await this.#collect(this.#scope.reader());
     return found.map(({ row }) => row as Row);
   }
 
-  /** The first row, or undefined. */
+  /** Returns the first row, or undefined. */
   async first(): Promise<Row | undefined> {
     return (await this.limit(1).all())[0];
   }
 
-  /** The number of rows. etcd counts by itself where an index has just these rows. */
+  /** Counts the rows. If an index covers exactly these rows, etcd does the counting. */
   async count(): Promise<number> {
     const { rows, plan } = this.#plan();
     const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#asked;
@@ -97,8 +97,8 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
   }
 
   /**
-   * As many rows as `limit` says, or 100, and what gives the next ones. Rows that come or go
-   * between two calls neither shift the others nor repeat them.
+   * Returns `limit` rows (default 100) and a cursor for the next page. Inserts and deletes between
+   * calls do not make other rows shift or repeat.
    */
   async page(after?: string): Promise<Page<Row>> {
     const { rows } = this.#plan();
@@ -114,12 +114,12 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     return { rows: page as Row[], next };
   }
 
-  /** Row by row, all of one moment, with a page of them in memory. */
+  /** Iterates over the rows at one revision, with one page in memory at a time. */
   [Symbol.asyncIterator](): AsyncIterableIterator<Row> {
     const portions = this.#portions(this.#scope.reader());
     let page: readonly StoredRow[] = [];
     let at = 0;
-    // A generator would take as long for each row as etcd does.
+    // An async generator would add as much time per row as etcd takes.
     return {
       async next() {
         while (at >= page.length) {
@@ -141,16 +141,16 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     };
   }
 
-  /** Says which index is used, and what is done without one. */
+  /** Describes which index the query uses, and what it does without an index. */
   explain(): string {
     const { rows, plan } = this.#plan();
     return explain(rows, plan);
   }
 
   /**
-   * The rows, and then each change of them. With `since`, the revision of the last change that was
-   * seen, it goes on from there. It gives the changes of that revision again, for a transaction has
-   * several. `orderBy`, `limit` and `skip` have no say.
+   * Emits the current rows, and then every change to them. To resume, pass the revision of the last
+   * change seen as `since`. That revision is emitted again, because a transaction can have several
+   * changes. `orderBy`, `limit` and `skip` are ignored.
    */
   watch(options: { readonly since?: number } = {}): Observable<Change<Row>> {
     return this.#changes(options.since).pipe(mergeMap((changes) => changes)) as Observable<
@@ -158,7 +158,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     >;
   }
 
-  /** The whole result, again after each change. */
+  /** Emits the whole result, and again after every change. */
   live(): Observable<readonly Row[]> {
     const { rows } = this.#plan();
     const order = this.#asked.order ?? { columns: [rows.table.key], backwards: false };
@@ -180,14 +180,14 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
   }
 
   /**
-   * Deletes the rows, and tells how many. Outside of a transaction it does so in several, of which
-   * each looks again whether its rows are still meant.
+   * Deletes the matching rows and returns their number. Outside a transaction, it uses several
+   * transactions, and each one checks again that its rows still match.
    */
   async delete(): Promise<number> {
     return this.#change(() => undefined);
   }
 
-  /** Changes the same columns of all rows, in the same way as `delete`. */
+  /** Applies the same changes to all matching rows, in batches like `delete`. */
   async update(changes: Partial<Row>): Promise<number> {
     const { rows } = this.#plan();
     return this.#change((row) => changed(rows, row, changes));
@@ -215,7 +215,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     return scan(unit, { rows, plan, passes: isMeant, wanted, after });
   }
 
-  /** The rows in portions: all at once only where they have to be sorted first. */
+  /** Yields the rows in batches, or all at once if they must be sorted in memory. */
   async *#portions(unit: Unit): AsyncGenerator<readonly StoredRow[]> {
     const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#asked;
     if (!this.#isSorted(unit)) {
@@ -283,7 +283,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
   }
 }
 
-/** Returns a row with changes, which may not touch its primary key. */
+/** Returns the row with the changes applied. The primary key must not change. */
 export function changed(rows: RowStore, row: AnyRow, changes: object): AnyRow {
   const { key, columns } = rows.table;
   const next = completed(rows.name, columns, { ...row, ...changes }, 'without defaults');
@@ -292,8 +292,8 @@ export function changed(rows: RowStore, row: AnyRow, changes: object): AnyRow {
 }
 
 /**
- * Does a work that need not be done at once: on as many items as a transaction takes of the table's
- * rows, and on half of them where they are too large for that.
+ * Runs work that need not be atomic, in batches that fit in one transaction. A batch that is too
+ * large is split in half.
  */
 export async function inPortions<Item, Result>(
   { table }: RowStore,

@@ -6,9 +6,9 @@ import type { Json } from './kinds.ts';
 import { isSealed, type Secrets } from './secrets.ts';
 import type { Index, Table } from './table.ts';
 
-/** What is shown in the place of an encrypted value to those who have no keys. */
+/** The placeholder for an encrypted value when no keys are available. */
 export class Encrypted {
-  /** The id of the key that it was encrypted with. */
+  /** The ID of the encryption key. */
   readonly key: string;
 
   constructor(key: string) {
@@ -24,28 +24,28 @@ export class Encrypted {
   }
 }
 
-/** Where the rows of a table are in etcd, and how they are written there. */
+/** Where and how a table's rows are stored in etcd. */
 export interface RowPlace {
   /** `/e2db/NAMESPACE/`. */
   readonly root: string;
   readonly name: string;
-  /** The table's name in keys, which another version of the table does not share. */
+  /** The table's key prefix. Each version of the table has its own. */
   readonly folder: string;
-  /** `'none'` shows encrypted values as such. */
+  /** With `'none'`, encrypted values are marked as encrypted instead of decrypted. */
   readonly secrets: Secrets | 'none' | undefined;
 }
 
-/** Turns rows into keys and values, and back. */
+/** Converts between rows and etcd keys and values. */
 export class RowStore {
   readonly table: Table;
   readonly name: string;
-  /** The table's name in keys. */
+  /** The table's key prefix. */
   readonly folder: string;
-  /** All rows are below it. */
+  /** The prefix of all row keys. */
   readonly rows: string;
-  /** All entries of indexes are below it. */
+  /** The prefix of all index entries. */
   readonly entries: string;
-  /** Written whenever something leaves the table: a range does not show what is missing. */
+  /** This key is written on every removal, because a range check cannot detect deleted keys. */
   readonly removals: string;
   readonly #place: RowPlace;
   readonly #columns: readonly (readonly [string, Column])[];
@@ -59,7 +59,7 @@ export class RowStore {
     this.removals = `${place.root}removed/${place.folder}`;
     this.#place = place;
     const columns = Object.entries(table.columns);
-    // Encrypted values are bound to the primary key, which is read first.
+    // Decode the primary key first, because encrypted values are bound to it.
     this.#columns = columns.sort(([one], [two]) => +(two === table.key) - +(one === table.key));
   }
 
@@ -76,7 +76,7 @@ export class RowStore {
     return this.rowKey(row[this.table.key]);
   }
 
-  /** Returns the part of a key that stands for a value of a column. */
+  /** Encodes a column value as a key part. */
   part(name: string, value: unknown): string {
     if (value === undefined) return absentPart;
     const { kind, traits } = this.#column(name);
@@ -85,11 +85,11 @@ export class RowStore {
     return this.#secrets().lookup(text, [this.name, name]);
   }
 
-  /** Returns the keys of a row in the indexes. An entry's value is the end of the row's own key. */
+  /** Returns a row's index keys. The value of each entry is the suffix of the row's key. */
   entriesOf(row: AnyRow): readonly string[] {
     return this.table.indexes.map((index) => {
       const parts = index.columns.map((name) => this.part(name, row[name]));
-      // Rows without a value do not stand in one another's way.
+      // Missing values do not conflict in a unique index.
       const isShared = !index.unique || parts.includes(absentPart);
       if (isShared) parts.push(this.part(this.table.key, row[this.table.key]));
       return this.indexPrefix(index) + parts.join(separator);
@@ -131,7 +131,7 @@ export class RowStore {
     return row;
   }
 
-  /** Tells whether a stored row was encrypted with another key than the one in use. */
+  /** Checks whether a stored row is encrypted with a key other than the current one. */
   needsOldKey({ value }: Pair): boolean {
     const stored = parsed(value.toString()) ?? {};
     const { use } = this.#secrets();
@@ -142,13 +142,13 @@ export class RowStore {
   }
 
   #opened(name: string, json: unknown, row: AnyRow): unknown {
-    // Plaintext in the place of a ciphertext is nobody's value.
+    // Plaintext where ciphertext is expected is not a valid value.
     if (!isSealed(json)) return null;
     if (this.#place.secrets === 'none') return new Encrypted(json.key);
     return parsed(this.#secrets().open(json, this.#cell(name, row)).toString());
   }
 
-  /** What the value of a column is bound to. The primary key is read first. */
+  /** Returns the context that an encrypted value is bound to. `row` must have its primary key. */
   #cell(name: string, row: AnyRow): readonly string[] {
     return [this.#place.root, this.name, this.part(this.table.key, row[this.table.key]), name];
   }
@@ -176,7 +176,7 @@ function parsed(text: string): AnyRow | undefined {
   }
 }
 
-/** The end of the range of all keys that go on after `start` with more parts, or are `start`. */
+/** Returns the end of the range that covers `start` and all keys that add parts to it. */
 export function endOf(start: string): string {
   return start + afterSeparator;
 }

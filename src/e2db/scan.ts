@@ -7,7 +7,7 @@ import type { Range } from './store.ts';
 import type { Unit } from './unit.ts';
 import type { StoredRow } from './writes.ts';
 
-/** The most that a page should have, and the number of rows in the first one. */
+/** The target size of a page, and the number of rows in the first page. */
 const pageBytes = 1024 * 1024;
 const firstPage = 250;
 const longestPage = 2_000;
@@ -16,13 +16,13 @@ export interface Scan {
   readonly rows: RowStore;
   readonly plan: Plan;
   readonly passes: (row: AnyRow) => boolean;
-  /** The number of rows that are wanted, where that is known. */
+  /** The number of rows needed, if known. */
   readonly wanted?: number | undefined;
-  /** What the last row sorted by that is not wanted again. */
+  /** The sort key of the last row of the previous page. */
   readonly after?: string | undefined;
 }
 
-/** Gives the rows that a plan finds, a page at a time. Own writes of the unit come first. */
+/** Yields the rows that a plan finds, page by page. The unit's own writes come first. */
 export async function* scan(unit: Unit, { rows, plan, ...asked }: Scan) {
   const written = unit.writtenIn(rows);
   const { order } = plan;
@@ -49,7 +49,7 @@ export async function* scan(unit: Unit, { rows, plan, ...asked }: Scan) {
   }
 }
 
-/** Leaves out of a range what comes before the place where another page has ended. */
+/** Narrows a range to start where the previous page ended. */
 function continued(range: Range, { base, order, isSorted }: Plan, after?: string): Range {
   if (after === undefined || base === undefined || !isSorted) return range;
   const place = base + after;

@@ -4,19 +4,19 @@ import { afterAll } from './keys.ts';
 import type { SealedValue } from './secrets.ts';
 import type { TableDescription } from './table.ts';
 
-/** A table as the schema in etcd has it. */
+/** A table in the stored schema. */
 export interface StoredTable extends TableDescription {
-  /** What its keys have in the place of its name. */
+  /** The table's key prefix. */
   readonly folder: string;
-  /** Set while its rows are being copied into another folder, as another version of the table. */
+  /** Set while a migration copies the rows to a new key prefix. */
   readonly moving?: { readonly folder: string; readonly by: string };
 }
 
-/** All that etcd knows of a namespace: one key, which every commit checks. */
+/** The schema of a namespace. It is stored in one key, which every commit checks. */
 export interface Schema {
   readonly format: 1;
   readonly tables: { readonly [name: string]: StoredTable };
-  /** The key for lookups of encrypted values, encrypted itself. */
+  /** The key for lookups of encrypted values. It is stored encrypted. */
   readonly lookupKey?: SealedValue;
 }
 
@@ -36,8 +36,8 @@ export function sameTable(one: TableDescription, other: TableDescription): boole
 }
 
 /**
- * Returns what deletes all that a table has in a folder. Those who watch its rows are told by a
- * mark behind the last of them, which no row can have as its key.
+ * Returns the writes that delete everything under a table's key prefix. They notify watchers by
+ * writing a marker after the last row, at a key that no row can have.
  */
 export function clearing(root: string, folder: string): readonly Write[] {
   const rows = `${root}row/${folder}/`;

@@ -1,29 +1,27 @@
 import { createCipheriv, createDecipheriv, createHmac, hkdfSync, randomBytes } from 'node:crypto';
 import { E2dbError } from './errors.ts';
 
-/**
- * The keys for encrypted columns. Those that are not in use any more still read what they wrote.
- */
+/** The keys for encrypted columns. Old keys are still used to decrypt what they encrypted. */
 export interface EncryptionKeys {
-  /** The id of the key that encrypts what is written from now on. */
+  /** The ID of the key that encrypts new writes. */
   readonly use: string;
-  /** Keys of 32 random bytes, by their ids. */
+  /** Keys of 32 random bytes, by ID. */
   readonly keys: { readonly [id: string]: Uint8Array };
 }
 
-/** A value as it is stored. */
+/** An encrypted value in its stored form. */
 export interface SealedValue {
   readonly key: string;
   readonly sealed: string;
 }
 
-/** What a value belongs to. A value that was moved elsewhere cannot be read. */
+/** The location that a value is bound to. A value moved elsewhere cannot be decrypted. */
 export type Place = readonly string[];
 
 const nonceBytes = 12;
 const tagBytes = 16;
 
-/** Encrypts and decrypts with keys that are made of those that were given. */
+/** Encrypts and decrypts with keys derived from the given ones. */
 export class Secrets {
   readonly #use: string;
   readonly #keys = new Map<string, Buffer>();
@@ -40,7 +38,7 @@ export class Secrets {
     this.#use = use;
   }
 
-  /** The id of the key in use. */
+  /** The ID of the current key. */
   get use(): string {
     return this.#use;
   }
@@ -72,12 +70,12 @@ export class Secrets {
     }
   }
 
-  /** Takes the key for lookups, which is random, and stored encrypted. */
+  /** Sets the lookup key, which is random and stored encrypted. */
   useLookupKey(key: Buffer): void {
     this.#lookupKey = key;
   }
 
-  /** Returns what stands for a value in an index: equal for equal values, and nothing else. */
+  /** Returns the index token for a value. It reveals only whether two values are equal. */
   lookup(value: string, place: Place): string {
     if (this.#lookupKey === undefined) throw missing(this.#use);
     const said = JSON.stringify([...place, value]);

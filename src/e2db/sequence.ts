@@ -1,21 +1,21 @@
 import type { Catalogue } from './catalogue.ts';
 import { jitter } from './retry.ts';
 
-/** The most numbers that a program takes from etcd in advance. */
+/** The maximum block of numbers that a client reserves in advance. */
 const largestBlock = 64;
 
 /**
- * Numbers from 1 on, of which each is given once in the whole cluster. A busy program takes several
- * at a time: those that it has not used when it ends are never given.
+ * A cluster-wide sequence that starts at 1 and never repeats a number. A busy program reserves
+ * several numbers at a time. Those that it has not used when it exits are skipped.
  */
 export interface Sequence {
   /** Returns the next number. */
   next(): Promise<number>;
-  /** Returns so many numbers, each higher than the one before. */
+  /** Returns `count` numbers in ascending order. */
   take(count: number): Promise<readonly number[]>;
 }
 
-/** A sequence that makes room for numbers that somebody has chosen. */
+/** A sequence that can skip numbers that the caller has chosen explicitly. */
 export class Counter implements Sequence {
   readonly #catalogue: Catalogue;
   readonly #key: string;
@@ -48,7 +48,7 @@ export class Counter implements Sequence {
     return taken;
   }
 
-  /** Has no number be given any more up to this one, which somebody has chosen. */
+  /** Advances the sequence past a number that the caller has chosen. */
   pass(number: number): Promise<void> {
     const passed = this.#turn.then(async () => {
       if (number > this.#last.value) await this.#reserve(0, number);

@@ -20,7 +20,7 @@ import { Members } from './members.ts';
  */
 export interface Store {
   readonly transact: (request: Request) => Promise<Answer>;
-  /** The changes from a revision on, those of one revision together; it fails when they stop. */
+  /** Emits changes from a revision on, without splitting a revision. Fails if the stream ends. */
   readonly watch: (range: Range, fromRevision: number) => Observable<readonly Event[]>;
   readonly grantLease: (seconds: number) => Promise<Grant>;
   /** Resolves to false when the lease has ended. */
@@ -63,7 +63,7 @@ export function openStore(etcd: Endpoints, timeoutMs: number): Store {
       members.call(async (client) => {
         const [read, ...more] = success.map(operationToWire);
         if (checks.length + more.length === 0 && read?.request_range) {
-          // As a transaction it would take etcd and this program longer.
+          // A plain range request is faster than a transaction, for both etcd and the client.
           const response_range = await client.kv.range(read.request_range);
           const revision = Number(response_range.header.revision);
           return { held: true, revision, found: [foundFromWire({ response_range })] };
@@ -104,7 +104,7 @@ function watch(client: Etcd3, { key, to }: Range, fromRevision: number) {
       if (answer.canceled) fail(reasonOf(answer));
       else if (answer.events.length > 0) subscriber.next(answer.events.map(eventFromWire));
     };
-    // etcd3 gets a new token when a call is refused for an expired one, but not when a watch is.
+    // etcd3 refreshes an expired token after a rejected call, but not after a rejected watch.
     const call = client.kv.range({ key: toBytes(key), serializable: true, keys_only: true });
     const opened = call.then(() => client.watchClient.watch());
     opened.then((stream) => {
@@ -155,8 +155,8 @@ async function renew(client: Etcd3, id: string, timeoutMs: number): Promise<bool
 }
 
 /**
- * Ends a stream. If it could still be written to, etcd3 would take that for a failure of the
- * member, and close the connections of all other calls.
+ * Closes a stream. If it stayed writable, etcd3 would assume that the member had failed, and close
+ * the connections of all other calls.
  */
 function drop(stream: { readonly end: () => void; readonly cancel: () => void }): void {
   stream.end();

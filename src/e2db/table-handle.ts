@@ -8,11 +8,11 @@ import type { RowStore } from './row-store.ts';
 import type { Counter } from './sequence.ts';
 import type { Unit } from './unit.ts';
 
-/** How long a row lives. Without these, it stays; a row that is written over keeps what it had. */
+/** The lifetime of a row. By default a new row is permanent, and an update keeps its lifetime. */
 export interface Life {
-  /** The row is deleted after so many seconds. */
+  /** Deletes the row after this many seconds. */
   readonly ttlSeconds?: number;
-  /** The row is deleted when this lease ends. */
+  /** Deletes the row when this lease ends. */
   readonly lease?: Lease;
 }
 
@@ -28,7 +28,7 @@ export class TableHandle<C extends Columns> {
     this.#numbers = numbers;
   }
 
-  /** Returns the row with a primary key, or undefined. */
+  /** Returns the row with this primary key, or undefined. */
   async get(key: KeyOf<C>): Promise<RowOf<C> | undefined> {
     const [row] = await this.getMany([key]);
     return row;
@@ -45,26 +45,26 @@ export class TableHandle<C extends Columns> {
     return found.map((stored) => stored?.row as RowOf<C> | undefined);
   }
 
-  /** Returns a query for the rows that a filter means; without one, for all. */
+  /** Returns a query for the rows that match the filter, or for all rows without one. */
   find(filter: Filter<RowOf<C>> = {}): Query<RowOf<C>, OrderedOf<C>> {
     return new Query(this.#scope, { table: this.#name, filter });
   }
 
-  /** Adds a row, and returns it as it is stored. Throws `exists` when its key is taken. */
+  /** Inserts a row and returns it as stored. Throws `exists` if its key is taken. */
   async insert(row: NewRowOf<C>, life: Life = {}): Promise<RowOf<C>> {
     const [stored] = await this.#insert([row], life);
     return stored as RowOf<C>;
   }
 
   /**
-   * Adds rows, and returns them. Outside of a transaction it does so in several, one after the
-   * other: when one fails, the rows before it stay.
+   * Inserts rows and returns them. Outside a transaction, it uses several transactions in sequence.
+   * If one fails, the rows of the earlier ones remain.
    */
   async insertMany(rows: readonly NewRowOf<C>[], life: Life = {}): Promise<RowOf<C>[]> {
     return (await this.#insert(rows, life)) as RowOf<C>[];
   }
 
-  /** Adds a row, or writes over the one that has its primary key. */
+  /** Inserts a row, or replaces the row with the same primary key. */
   async upsert(row: NewRowOf<C>, life: Life = {}): Promise<RowOf<C>> {
     return this.#write(life, async (unit, lease) => {
       const rows = this.#rows;
@@ -79,8 +79,8 @@ export class TableHandle<C extends Columns> {
   }
 
   /**
-   * Changes some columns of a row, and returns it whole. Throws `missing` when there is none.
-   * `undefined` takes the value of an optional column away; to keep it, leave the column out.
+   * Updates columns of a row and returns the whole row. Throws `missing` if the row does not exist.
+   * `undefined` clears an optional column. Omit the column to keep its value.
    */
   async update(key: KeyOf<C>, changes: Partial<RowOf<C>>, life: Life = {}): Promise<RowOf<C>> {
     return this.#write(life, async (unit, lease) => {
@@ -95,7 +95,7 @@ export class TableHandle<C extends Columns> {
     });
   }
 
-  /** Deletes a row, and tells whether there was one. */
+  /** Deletes a row, and returns whether it existed. */
   async delete(key: KeyOf<C>): Promise<boolean> {
     return this.#scope.write(async (unit) => {
       const rows = this.#rows;
@@ -119,7 +119,7 @@ export class TableHandle<C extends Columns> {
     );
   }
 
-  /** Fills in defaults and, where the primary key is counted, numbers. */
+  /** Fills in defaults and auto-incremented primary keys. */
   async #complete(given: readonly object[]) {
     const { key, columns } = this.#rows.table;
     const isOpen = (row: AnyRow) => columns[key]?.traits.counted && row[key] === undefined;

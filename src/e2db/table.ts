@@ -12,41 +12,39 @@ import {
   textKind,
 } from './kinds.ts';
 
-/** What a table has besides its columns. */
+/** Table-level options. */
 export interface TableOptions<C extends Columns> {
-  /**
-   * Indexes of several columns. Rows are found by the first of them, by the first two, and so on.
-   */
+  /** Composite indexes. A query can use the first column, the first two, and so on. */
   readonly indexes?: readonly (readonly (keyof C & string)[])[];
-  /** Several columns whose values together no two rows share. */
+  /** Composite unique indexes. */
   readonly unique?: readonly (readonly (keyof C & string)[])[];
-  /** Counted up by whoever changes the columns or indexes of a table that is in use. */
+  /** Increase this when you change the columns or indexes of an existing table. */
   readonly version?: number;
   /**
-   * By version, what makes a row of it from one of the version before. A version without a function
-   * takes the rows as they are.
+   * For each version, a function that converts a row from the previous version. A version without a
+   * function keeps the rows unchanged.
    */
   readonly migrate?: { readonly [version: number]: (row: AnyRow) => object };
 }
 
-/** An index of a table. Its name is that of its columns. */
+/** An index of a table. It is named after its columns. */
 export interface Index {
   readonly name: string;
   readonly columns: readonly string[];
   readonly unique: boolean;
 }
 
-/** A table as it is declared; `db.NAME` reads and writes it. */
+/** A table declaration. `db.NAME` reads and writes the table. */
 export interface Table<C extends Columns = Columns> {
   readonly columns: C;
-  /** The name of the primary key. */
+  /** The name of the primary key column. */
   readonly key: string;
   readonly indexes: readonly Index[];
   readonly version: number;
   readonly migrate: NonNullable<TableOptions<Columns>['migrate']>;
 }
 
-/** Declares a table by its columns. */
+/** Declares a table. */
 export function table<C extends Columns>(columns: C, options: TableOptions<C> = {}): Table<C> {
   const names = Object.keys(columns);
   const wrong = names.find((name) => !isName(name));
@@ -72,7 +70,7 @@ export function table<C extends Columns>(columns: C, options: TableOptions<C> = 
   return { columns, key, indexes, version, migrate };
 }
 
-/** Tells whether tables, columns and namespaces may have that name. */
+/** Checks whether a name is valid for a table, column or namespace. */
 export function isName(name: string): boolean {
   return /^[A-Za-z][A-Za-z0-9_-]{0,62}$/.test(name) && !(name in Object.prototype);
 }
@@ -98,16 +96,14 @@ function checkSorted(columns: Columns, name: string, key: string): void {
   }
 }
 
-/**
- * A column in the stored schema: enough to read its values without the program that declared it.
- */
+/** A column in the stored schema. It is enough to read values without the declaring program. */
 export interface ColumnDescription {
   readonly type: string;
   readonly optional?: true;
   readonly encrypted?: true;
   readonly primary?: true;
   readonly counted?: true;
-  /** What an object or a list has inside. */
+  /** The nested fields of an object or list. */
   readonly inner?: { readonly [name: string]: ColumnDescription };
 }
 
@@ -118,7 +114,7 @@ export interface TableDescription {
   readonly indexes: readonly Index[];
 }
 
-/** Returns what is stored of a table. Equal tables have equal texts of it. */
+/** Returns the stored form of a table. Equal tables serialize identically. */
 export function describeTable({ columns, indexes, version }: Table): TableDescription {
   const sorted = [...indexes].sort((one, other) => (one.name < other.name ? -1 : 1));
   return { version, columns: describeColumns(columns), indexes: sorted };

@@ -8,36 +8,36 @@ import { type Claims, type Pending, type StoredRow, taken, writesOf } from './wr
 
 const nothing: ReadonlyMap<string, undefined> = new Map();
 
-/** A key that was read by itself. */
+/** A key that was read individually, not as part of a range. */
 interface Point {
   readonly rows: RowStore;
-  /** The revision of its last change; 0 where there was none. */
+  /** The revision of its last change, or 0 if the key did not exist. */
   readonly at: number;
-  /** Its lease may end at any time, and leaves no other trace than its absence. */
+  /** A leased key can expire at any time, and only its absence shows that. */
   readonly isLeased: boolean;
 }
 
 /**
- * Reads at one revision, and keeps what it is to write until its commit. That is a single
- * transaction of etcd, which is carried out only if all that was read is still so.
+ * A unit of work. It reads at one revision and buffers its writes. The commit is one etcd
+ * transaction, which succeeds only if nothing that was read has changed.
  */
 export class Unit {
   readonly #catalogue: Catalogue;
-  /** False for reads alone: nobody checks them, so that nothing of them is kept. */
+  /** False for read-only use. No commit checks the reads then, so they are not tracked. */
   readonly #isChecked: boolean;
-  /** Checked with every commit: the lock that this work was done under. */
+  /** Checks that every commit adds for the lock that the work runs under. */
   readonly #holds: readonly Check[];
   readonly #points = new Map<string, Point>();
   readonly #ranges: RangeRead[] = [];
   readonly #pending = new Map<string, Pending>();
-  /** The tables that were there at its revision. */
+  /** The tables that are known to exist at this unit's revision. */
   readonly #confirmed = new Set<RowStore>();
   /** The leases for rows with `ttlSeconds`, by TTL. */
   readonly #leases = new Map<number, string>();
   /** The earliest time at which one of these leases can expire. */
   #expiresAt = Number.POSITIVE_INFINITY;
   #revision: number | undefined;
-  /** The read that finds out the revision, as long as it is under way. */
+  /** The pending first read, which determines the revision. */
   #firstRead: Promise<unknown> | undefined;
   #isOver = false;
 
@@ -47,7 +47,7 @@ export class Unit {
     this.#holds = holds;
   }
 
-  /** The revision of all that it has read; undefined before. */
+  /** The revision of all reads. Undefined before the first read. */
   get revision(): number | undefined {
     return this.#revision;
   }
@@ -69,8 +69,8 @@ export class Unit {
   }
 
   /**
-   * Reads a range of a table: its rows, or entries of its indexes. Own writes are not in it.
-   * `isLookedUp` says that the rows of all these entries are read, too.
+   * Reads a range of rows or index entries, without the unit's own writes. `isLookedUp` means that
+   * the caller also reads the row of every entry.
    */
   async range(
     rows: RowStore,
@@ -78,7 +78,7 @@ export class Unit {
     isLookedUp = false,
   ): Promise<Found> {
     const { only, ...whole } = read;
-    // A count does not tell which keys have a lease, nor do keys alone since etcd 3.7.
+    // A count does not show which keys have a lease. Since etcd 3.7, keys-only reads do not either.
     const asked = this.#isChecked ? whole : read;
     const [found = { pairs: [], count: 0 }] = await this.#read(rows, [asked]);
     if (!this.#isChecked) return found;
@@ -88,7 +88,7 @@ export class Unit {
     if (!isCut) this.#ranges.push({ rows, key, to });
     else if (read.backwards) this.#ranges.push({ rows, key: last.key, to });
     else this.#ranges.push({ rows, key, to: `${last.key}\0` });
-    // An entry ends with its row, which is then checked by itself.
+    // An index entry expires with its row, and that row is checked individually.
     const leased = isLookedUp ? [] : found.pairs.filter(({ lease }) => lease !== '0');
     for (const pair of leased) this.#keep(rows, pair.key, pair);
     return found;
@@ -100,7 +100,7 @@ export class Unit {
     this.#points.set(key, { rows, at: pair?.modRevision ?? 0, isLeased });
   }
 
-  /** The rows of a table that this work has written, and the keys of those that it deleted too. */
+  /** Returns the rows that this unit wrote to a table. Deleted rows map to undefined. */
   writtenIn(rows: RowStore): ReadonlyMap<string, AnyRow | undefined> {
     if (this.#pending.size === 0) return nothing;
     const own = [...this.#pending].filter(([, pending]) => pending.rows.name === rows.name);
@@ -118,7 +118,7 @@ export class Unit {
     return id;
   }
 
-  /** Writes a row that must not be there yet. */
+  /** Writes a row that must not exist yet. */
   insert(rows: RowStore, row: AnyRow, lease?: string, isCounted = false): void {
     this.#expectOpen();
     const key = rows.keyOf(row);
@@ -128,7 +128,7 @@ export class Unit {
     this.#pending.set(key, { rows, before, after: row, lease, inserted: row, isCounted });
   }
 
-  /** Writes over a row that was read, or deletes it. It keeps its lease unless given another. */
+  /** Replaces or deletes a row that was read. It keeps its lease unless a new one is given. */
   replace(rows: RowStore, stored: StoredRow, after: AnyRow | undefined, lease?: string): void {
     this.#expectOpen();
     const { key, lease: old } = stored.pair;
@@ -138,7 +138,7 @@ export class Unit {
     this.#pending.set(key, { ...pending, rows, before, after, lease: lease ?? kept });
   }
 
-  /** Carries it all out, or nothing. Throws `Changed` when it should be tried from the start. */
+  /** Commits atomically. Throws `Changed` if the work must run again. */
   async commit(): Promise<void> {
     this.#isOver = true;
     const written = new Set([...this.#pending.values()].map(({ rows }) => rows));
@@ -174,7 +174,7 @@ export class Unit {
     if (failed.some(({ check }) => this.#holds.includes(check))) {
       throw new E2dbError('lock-lost', 'The lock was lost before the work under it was written.');
     }
-    // What was read and is no longer so comes first: the work may decide otherwise the next time.
+    // A stale read takes priority over a taken key, because a retry may write something else.
     const isTaken = failed.every(
       ({ check }) => 'at' in check && claims.has(check.key) && !this.#points.has(check.key),
     );
@@ -189,7 +189,7 @@ export class Unit {
     const room = mostOperations - always.length - this.#ranges.length - 3;
     const { points, ranges } = joined([...this.#points], room);
     const all = [...this.#ranges, ...ranges];
-    // A range does not show what has left it.
+    // A range check cannot detect deleted keys.
     const removals = new Set(all.map(({ rows }) => rows.removals));
     const read = [...all, ...[...removals].map((key) => ({ key, to: `${key}\0` }))];
     const notAfter = this.#revision ?? 0;
@@ -222,7 +222,7 @@ export class Unit {
 
   async #readSlice(rows: RowStore, reads: readonly Read[]): Promise<readonly Found[]> {
     if (reads.length === 0) return [];
-    // All others read at the revision of the first one, also those that were called beside it.
+    // All reads use the revision of the first one, including reads that run concurrently with it.
     while (this.#revision === undefined && this.#firstRead !== undefined) await this.#firstRead;
     const revision = this.#revision;
     const all = revision === undefined ? reads : reads.map((one) => ({ ...one, revision }));
@@ -247,7 +247,7 @@ interface RangeRead {
   readonly to: string;
 }
 
-/** Has rows of a table that were read one by one checked as one range, where they are too many. */
+/** Merges the individual reads of each table into one range check, if there are too many. */
 function joined(all: readonly (readonly [string, Point])[], room: number) {
   if (all.length <= room) return { points: all, ranges: [] };
   const points = all.filter(([, { isLeased }]) => isLeased);

@@ -3,38 +3,38 @@ import { Changed, E2dbError } from './errors.ts';
 import type { Pair, Write } from './etcd.ts';
 import type { RowStore } from './row-store.ts';
 
-/** A row with what etcd says of it. */
+/** A row with its etcd metadata. */
 export interface StoredRow {
   readonly row: AnyRow;
   readonly pair: Pair;
 }
 
-/** What a unit of work makes of a row. */
+/** A pending change to a row. */
 export interface Pending {
   readonly rows: RowStore;
-  /** What was there before: `unread` when it must be nothing, which etcd checks. */
+  /** The previous row. `unread` means that it must not exist, which the commit checks. */
   readonly before: StoredRow | undefined | 'unread';
   readonly after: AnyRow | undefined;
   readonly lease: string | undefined;
-  /** The row as it was inserted, where nothing may be before: it may be deleted again since. */
+  /** The row as it was inserted. The same unit may have deleted it since. */
   readonly inserted?: AnyRow;
-  /** Set when its key is a number that e2db has chosen, and may choose anew. */
+  /** Set if e2db chose the primary key, so a retry can choose another. */
   readonly isCounted?: boolean;
 }
 
-/** Keys that must be free, each with the error for when one is not. */
+/** Keys that must not exist, each with the error to throw if it does. */
 export type Claims = ReadonlyMap<string, () => Error>;
 
-/** What becomes of the keys of a row. */
+/** The changes to a row's keys. */
 interface Step extends Pending {
   readonly key: string;
-  /** Its entries in the indexes, as they are. */
+  /** The row's index entries before the commit. */
   readonly old: readonly string[];
-  /** The same after the commit, in the order of the indexes. */
+  /** The row's index entries after the commit, in index order. */
   readonly now: readonly string[];
 }
 
-/** Returns what writes these rows with all their entries, and the keys that it takes for them. */
+/** Returns the writes for these rows and their index entries, and the keys that must be free. */
 export function writesOf(pending: ReadonlyMap<string, Pending>): {
   readonly writes: readonly Write[];
   readonly claims: Claims;
@@ -67,7 +67,7 @@ export function writesOf(pending: ReadonlyMap<string, Pending>): {
   return { writes, claims };
 }
 
-/** A row that gets a lease may go without a trace: who has read it without one hears of it now. */
+/** A row that gains a lease can expire unnoticed, so earlier readers must get a conflict now. */
 function isLent({ before, after, lease = '0' }: Step): boolean {
   return (
     after !== undefined && typeof before === 'object' && before.pair.lease === '0' && lease !== '0'
@@ -93,7 +93,7 @@ function put({ key, rows, before, after, old, now, ...step }: Step, all: Written
     const claim = () => taken(rows, rows.table.indexes[at]?.columns ?? [], after);
     if (all.puts.has(entry)) throw claim();
     all.puts.set(entry, { put: entry, value: place, lease });
-    // What another row of the same commit gives up is free.
+    // An entry that another row releases in the same commit is free.
     if (!isOld && !all.gone.has(entry)) all.claims.set(entry, claim);
   }
 }
@@ -103,7 +103,7 @@ function keyTaken(rows: RowStore, { inserted, isCounted }: Partial<Pending>): Er
   return new Changed('A number was taken by a row that was given its own.');
 }
 
-/** Returns the error for a row whose values in these columns another one has. */
+/** Returns the error for a duplicate value in these columns. */
 export function taken(rows: RowStore, columns: readonly string[], row: AnyRow): E2dbError {
   const said = columns.map((name) => {
     const column = rows.table.columns[name];

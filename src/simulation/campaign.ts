@@ -5,12 +5,12 @@ import type { ScenarioResult } from './run-scenario.ts';
 
 export interface CampaignOptions {
   readonly seeds: readonly number[];
-  /** The number of seeds that run at the same time; when absent, the number of cores. */
+  /** The number of seeds to run in parallel. Default: the number of cores. */
   readonly workers?: number;
   readonly onResult: (result: ScenarioResult) => void;
 }
 
-/** Runs seeds in worker threads; results come in no fixed order. Rejects when a worker fails. */
+/** Runs seeds in worker threads. Results arrive in any order. Rejects if a worker fails. */
 export async function runCampaign({ seeds, workers, onResult }: CampaignOptions) {
   const left = [...seeds];
   const count = Math.min(workers ?? availableParallelism(), seeds.length);
@@ -24,7 +24,7 @@ interface Work {
 }
 
 function workThrough({ next, onResult }: Work): Promise<void> {
-  // Beside the source, or in the bundle.
+  // The worker has the same extension as this file, both in the source and in the bundle.
   const extension = extname(import.meta.url);
   const worker = new Worker(new URL(`./campaign-worker${extension}`, import.meta.url));
   return new Promise<void>((resolve, reject) => {

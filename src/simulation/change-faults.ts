@@ -6,7 +6,7 @@ import type { SimulatedStore } from './store/simulated-store.ts';
 import type { StoredSegment } from './store/stored-snapshot.ts';
 import type { World } from './world.ts';
 
-/** Faults of the changes that are stored between snapshots. */
+/** Faults that affect the continuous backup between snapshots. */
 export const changeKinds = [
   'keeper-killed',
   'keeper-doubled',
@@ -22,19 +22,19 @@ type ChangeKind = (typeof changeKinds)[number];
 type End = ReturnType<Inject>;
 
 const operator = '10.0.9.2';
-/** The share of the latest segments among which a fault finds its own. */
+/** A fault picks its target from this many of the latest segments. */
 const latestFew = 4;
 
 export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
-  /** The e2d that stores the changes dies in the middle of a segment, or its whole machine. */
+  /** The e2d that writes the change log, or its whole machine, dies in the middle of a segment. */
   'keeper-killed': onKeeper((machine, { strength }) => {
     if (strength >= 0.5) return machine.powerOff();
     machine.killE2d();
     return nothing;
   }),
-  /** It stands still while another one takes over, and then goes on as if it were the only one. */
+  /** The writer is paused while another takes over, and then resumes without knowing that. */
   'keeper-doubled': onKeeper((machine) => machine.pauseE2d()),
-  /** It stands still, and etcd forgets what it has not read yet. */
+  /** The writer is paused, and etcd compacts changes that it has not read yet. */
   'watch-overtaken': onKeeper((machine) => {
     const resume = machine.pauseE2d();
     return () => {
@@ -53,7 +53,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
       store.isFull = false;
     };
   },
-  /** For good, or for a time, as in a store that is still being copied. */
+  /** The segment is lost permanently, or temporarily as in a store that is still being copied. */
   'segment-missing': onSegment(({ store, key, body }, { strength }) => {
     store.lose(key);
     store.damagedSegments.add(key);
@@ -63,7 +63,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
       if (!body.isCut && !body.isForeign) store.damagedSegments.delete(key);
     };
   }),
-  /** As another node would have stored it, a second later. */
+  /** A duplicate, as if another node had uploaded it a second later. */
   'segment-doubled': onSegment(({ store, key, body }) => {
     store.put(
       renamed(key, ({ seenMs }) => ({ seenMs: seenMs + 1_000 })),
@@ -76,7 +76,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
     store.damagedSegments.add(key);
     return nothing;
   }),
-  /** One of another lineage, with the same revisions: beside the right one, or under its name. */
+  /** A segment of another lineage with the same revisions. It joins or replaces the real one. */
   'segment-foreign': onSegment(({ store, key, body }, { strength }) => {
     const bytes = Buffer.from('theirs');
     const event = { kind: 'put', key: bytes, value: bytes, createRevision: 2, version: 1 } as const;
@@ -89,7 +89,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
   }),
 };
 
-/** Returns the machines whose e2d follows the changes of etcd now. */
+/** Returns the machines whose e2d currently writes the change log. */
 export function keepersIn({ machines }: World): readonly SimulatedMachine[] {
   const following = { active: { running: { changes: 'following' } } } as const;
   return machines.filter(({ life }) => life?.node.driver.snapshot.matches(following));

@@ -2,12 +2,12 @@ import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import type { World } from './world.ts';
 
-/** The address of all clients, which no partition cuts off. */
+/** The address of all clients. No partition affects it. */
 const clientAddress = '10.0.9.1';
 const pauseMs = { least: 500, most: 3_000 };
 const timeoutMs = 2_000;
 
-/** A client that writes one key after the other, each time to a random member. */
+/** A client that writes keys sequentially, each to a random member. */
 export class Client {
   /** The writes that were acknowledged to this client. */
   readonly acknowledged: { readonly key: string; readonly value: string }[] = [];
@@ -42,7 +42,7 @@ export class Client {
       await endpoint.put(key, value, { timeoutMs });
       this.acknowledged.push({ key, value });
     } catch {
-      // Refused, lost or too late: nothing was promised.
+      // The write was rejected, lost or timed out, so it was never acknowledged.
       this.failures += 1;
     }
   }

@@ -11,7 +11,7 @@ export interface CampaignFigures {
   readonly coverage: CoverageData;
 }
 
-/** Renders the page of `docs/` that shows what a campaign has reached, and what it has not. */
+/** Renders the page that shows what a campaign covered and what it missed. */
 export function renderCoveragePage(figures: CampaignFigures, command: string): string {
   const { seeds, virtualMs, faults, coverage } = figures;
   const hours = Math.round(virtualMs / 3_600_000);

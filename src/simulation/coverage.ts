@@ -4,14 +4,14 @@ import { mapValues } from '../../machines/runtime/chart-setup.ts';
 import type { Checkpoint } from '../../machines/runtime/checkpoint.ts';
 import type { ActionWatcher } from '../../machines/runtime/step.ts';
 
-/** The number of times that each part of the chart was reached, by the name of the part. */
+/** How often each part of the chart was reached, by name. */
 export type Counts = Map<string, number>;
 
 /** The parts of the node's chart that runs have reached. */
 export class Coverage {
   readonly states: Counts = new Map();
   readonly transitions: Counts = new Map();
-  /** The number of times that each guard held; `guardsFailed` counts when it did not. */
+  /** How often each guard returned true. `guardsFailed` counts how often it returned false. */
   readonly guardsHeld: Counts = new Map();
   readonly guardsFailed: Counts = new Map();
   /** The number of times that each rule was the reason for a decision, an effect or a refusal. */
@@ -53,12 +53,12 @@ export function tally(counts: Counts, key: string, by = 1): void {
   counts.set(key, (counts.get(key) ?? 0) + by);
 }
 
-/** The action that a marked chart adds to each transition: it says which one was taken. */
+/** The action that a marked chart adds to each transition, to report that it was taken. */
 const markAction = 'simulation.mark';
 
 /**
- * Returns copies of the charts that behave the same, but count the guards they ask and mark the
- * transitions they take.
+ * Returns copies of the charts that behave the same, but count guard results and mark the
+ * transitions that they take.
  */
 export function markedCharts(coverage: Coverage): typeof charts {
   const mark = (machine: AnyStateMachine, chart: string) => {
@@ -120,7 +120,7 @@ export function countMarks(coverage: Coverage): ActionWatcher {
 
 interface Mark {
   readonly name: string;
-  /** The states that the transition enters, also those that are left again in the same step. */
+  /** The states that the transition enters, including those that it leaves in the same step. */
   readonly targets: readonly string[];
 }
 
@@ -155,9 +155,7 @@ function statesOf(state: AnyStateNode): readonly AnyStateNode[] {
   return [state, ...Object.values(state.states).flatMap(statesOf)];
 }
 
-/**
- * Names a transition. The index tells apart those that differ only in the parameters of a guard.
- */
+/** Names a transition. The index distinguishes those that differ only in guard parameters. */
 function nameOf(state: AnyStateNode, { eventType, guard, target }: Transition, index: number) {
   const when = guard === undefined ? '' : ` [${guardNameOf(guard)}]`;
   const to = target?.map(({ id }) => id).join(', ') ?? '(stays)';

@@ -4,7 +4,7 @@ import { both, type Inject, machineOf, nothing } from './injection.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 
-/** Faults in which a disk is away, or not as it was, but not lost. */
+/** Faults in which a disk is unavailable or altered, but not lost. */
 export const diskKinds = [
   'disk-late',
   'disk-away',
@@ -17,11 +17,11 @@ export const diskKinds = [
 export type DiskKind = (typeof diskKinds)[number];
 
 const troubles: readonly DiskTrouble[] = ['EACCES', 'EROFS', 'EIO'];
-/** The strength from which on a fault strikes all machines, and not only those drawn for it. */
+/** From this strength on, a fault affects all machines instead of only the drawn ones. */
 const shareOfAll = 0.5;
 
 export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
-  /** After a power cut the machines are back before their disks. */
+  /** After a power cut, the machines start before their disks are mounted. */
   'disk-late': (world, fault) => {
     const mounts = struck(world, fault).map((machine) => {
       const start = machine.powerOff();
@@ -31,7 +31,7 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
     });
     return both(...mounts);
   },
-  /** The disk, a network share, is away for a while; e2d runs on. */
+  /** The disk, a network share, is unavailable for a while. e2d keeps running. */
   'disk-away': (world, fault) =>
     both(
       ...struck(world, fault).map((machine) => {
@@ -40,7 +40,7 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
         return mount;
       }),
     ),
-  /** Somebody deletes the data of one node, or of all nodes, while e2d runs. */
+  /** The data of one node, or of all nodes, is deleted while e2d runs. */
   'data-removed': (world, fault) => {
     const isOfAll = fault.strength >= shareOfAll;
     const machines = isOfAll ? world.machines : [machineOf(world, fault)];
@@ -52,17 +52,17 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
     for (const machine of machines) machine.killEtcd();
     return nothing;
   },
-  /** One disk is put back as it was when the fault began. */
+  /** One disk is rolled back to its state at the start of the fault. */
   'disk-old': (world, fault) => {
     const machine = machineOf(world, fault);
     const copy = machine.disk.copy();
     const { data: older } = copy;
     if (older === null) return null;
     return () => {
-      // Of a cluster that was lost since, and restored, a copy brings back what nobody promised.
+      // Skip a copy of a cluster that has since been lost and restored. No guarantee covers it.
       if (older.clusterId !== world.clusterIds.at(-1)) return;
       const { reach } = machine;
-      // What was written since e2d last looked is not known to be missing.
+      // e2d cannot detect the loss of entries written since it last recorded the log position.
       const isKnown = reach?.memberId === older.memberId && lastIndex(older) < reach.index;
       if (!(isKnown ? world.maySpareDiskOf(machine) : world.mayForget(machine))) return;
       const start = machine.powerOff();
@@ -86,7 +86,7 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
       for (const { disk } of machines) disk.trouble = null;
     };
   },
-  /** All machines are put back as they were when the fault began; the store is not. */
+  /** All machines are rolled back to the start of the fault. The backup store is not. */
   'cluster-rolled-back': (world) => {
     const copiedAtMs = world.time.nowMs();
     const copies = world.machines.map((machine) => {
@@ -109,8 +109,8 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
 };
 
 /**
- * Unmounts the disk of a machine, in half of all cases with e2d's own files on it. Returns the
- * function that mounts it again.
+ * Unmounts a machine's disk, which holds e2d's own files in half of the cases. Returns a function
+ * that mounts it again.
  */
 function takeAway(machine: SimulatedMachine, { strength }: DrawnFault): () => void {
   if (machine.disk.isMounted) machine.isStateOnDisk = (strength * 10) % 1 < 0.5;

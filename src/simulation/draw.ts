@@ -5,16 +5,16 @@ import { orderKinds } from './order-faults.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { ClusterDraft } from './world.ts';
 
-/** The run that a seed determines: a cluster, and the faults that strike it. */
+/** The run that a seed determines: a cluster and its faults. */
 export interface Scenario {
   readonly seed: number;
   readonly draft: ClusterDraft;
   readonly faults: readonly Fault[];
 }
 
-/** The length of a run: first with faults, then healed. */
+/** The length of a run, including the time after all faults are healed. */
 export const durationMs = 300_000;
-/** The time of the healing: no fault begins or lasts beyond it. */
+/** No fault starts or lasts beyond this time. */
 export const healAtMs = 150_000;
 
 export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKinds): Scenario {
@@ -46,7 +46,7 @@ function drawAdoption(
   return [{ ...fault, atMs: 0, forMs: calmMs - 4_000 }];
 }
 
-/** Has most clusters with a store keep their changes there, and draws what strikes these. */
+/** Enables continuous backup for most clusters with a backup store, and draws its faults. */
 function drawChanges(
   random: SeededRandom,
   scenario: Scenario,
@@ -64,7 +64,7 @@ function drawChanges(
   const own = Array.from({ length: count }, () =>
     drawFault(random, { kind: random.pick(kinds), size, fromMs: 20_000 }),
   );
-  // What became of the changes shows only in a restore.
+  // Damage to the change log only shows in a restore.
   const lost = own.slice(0, 1).flatMap((fault) => drawSequel(random, fault, { size, drawn }));
   const faults = [...scenario.faults, ...own, ...lost].sort((a, b) => a.atMs - b.atMs);
   return { seed, draft: { ...draft, snapshots: { ...snapshots, changes } }, faults };
@@ -92,7 +92,7 @@ function drawSnapshots(random: SeededRandom): ClusterDraft['snapshots'] {
   };
 }
 
-/** Faults that make no sense without a snapshot store. */
+/** Faults that need a backup store. */
 const ofStore: readonly FaultKind[] = [
   'store-down',
   'store-slow',
@@ -107,7 +107,7 @@ const ofStore: readonly FaultKind[] = [
   'order-abandoned',
 ];
 
-/** What operators order. It is drawn apart: most clusters are left alone. */
+/** Operator requests. They are drawn separately, so that most clusters get none. */
 const ofOperators: readonly FaultKind[] = orderKinds;
 
 const ofChanges: readonly FaultKind[] = changeKinds;
@@ -117,16 +117,13 @@ const ofTls: readonly FaultKind[] = ['authority-change', 'tls-migration'];
 /** These are drawn last, so that they leave the other faults of a seed unchanged. */
 const drawnLast: readonly FaultKind[] = ['database-damaged', 'members-adopted'];
 
-/** Faults that can only strike machines on which no cluster has formed yet. */
+/** Faults that only apply before a cluster has formed. */
 const ofNewMachines: readonly FaultKind[] = ['machines-cloned'];
 
-/** Faults in which a cluster is lost as a whole, so that a restore has to follow. */
+/** Faults that lose the whole cluster, so that a restore must follow. */
 const losses = ['total-loss', 'total-loss', 'operator-restore', 'operator-rebuild'] as const;
 
-/**
- * Faults that are worth drawing soon after another one is over: neither of the two shows much
- * alone.
- */
+/** Follow-up faults to draw soon after another one ends. Neither reveals much alone. */
 const sequels: Readonly<Partial<Record<FaultKind, readonly FaultKind[]>>> = {
   'cluster-rolled-back': ['total-loss'],
   'clock-far': ['total-loss', 'operator-restore'],
@@ -134,13 +131,10 @@ const sequels: Readonly<Partial<Record<FaultKind, readonly FaultKind[]>>> = {
   ...Object.fromEntries(ofChanges.map((kind) => [kind, ['total-loss']])),
 };
 
-/** Faults that strike the last machine of a wave, while it is alone. */
+/** Faults for the last machine of a wave, while it is the only one running. */
 const endsOfWaves: readonly FaultKind[] = ['data-removed', 'disk-away', 'disk-late', 'crash-etcd'];
 
-/**
- * Draws the faults of a seed. Each seed has its own mix: it leaves out some kinds, and draws others
- * more often.
- */
+/** Draws the faults of a seed. Each seed omits some kinds and draws the others more often. */
 function drawFaults(
   random: SeededRandom,
   { size, snapshots }: ClusterDraft,
@@ -217,8 +211,8 @@ function drawSequel(random: SeededRandom, first: Fault, { size, drawn }: Choice)
 }
 
 /**
- * Draws a change of authority, or the way to TLS, apart from all other faults: it takes a minute,
- * and most clusters have neither.
+ * Draws a CA rotation or a TLS migration. These are drawn separately, because they take a minute
+ * and most clusters should have neither.
  */
 function drawChangeOfTls(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
   const kinds = ofTls.filter((kind) => drawn.includes(kind));
@@ -235,8 +229,8 @@ function drawOrders(random: SeededRandom, { size, drawn }: Choice): readonly Fau
 }
 
 /**
- * Draws a wave: the machines go away one after the other, and come back in the same order. The
- * first one back lacks what the others wrote without it, and meets only the last one.
+ * Draws a wave: the machines go down one by one, and return in the same order. The first to return
+ * lacks what the others wrote without it, and finds only the last one running.
  */
 function drawWave(random: SeededRandom, { size, drawn }: Choice): readonly Fault[] {
   const ends = endsOfWaves.filter((kind) => drawn.includes(kind));

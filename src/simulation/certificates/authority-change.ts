@@ -15,9 +15,8 @@ const lookEveryMs = 1_500;
 const bounds = { timeoutMs: 2_000 };
 
 /**
- * An operator changes the cluster's certificate authority, as "e2d pki rotate" does: the next phase
- * begins once all members have finished the current one, whatever happens meanwhile, until the last
- * phase is done.
+ * An operator rotates the cluster's CA, like `e2d pki rotate`. Each phase starts once all members
+ * have finished the previous one, and the rotation continues through any faults.
  */
 export const authorityChange: Inject = (world, { strength }) => {
   if (world.authorityPhase !== null) return null;
@@ -37,9 +36,9 @@ export const authorityChange: Inject = (world, { strength }) => {
 async function moveOn(world: World, endpoint: EtcdEndpoint, mayCallOff: boolean): Promise<void> {
   const phase = phaseOf(world);
   const { clusterId, members } = await endpoint.memberList(bounds);
-  // Another program's etcd may answer in place of ours.
+  // An unrelated etcd may answer at this address.
   if (world.strangers.has(clusterId)) return;
-  // A restore, or a client, may have taken it away.
+  // A restore or a client may have deleted the key.
   if ((await readPhase(endpoint, bounds)) !== phase) {
     await endpoint.put(rotationKey, phase, bounds);
     return;

@@ -4,8 +4,8 @@ import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { pkiNodesPrefix, rotationKey } from '../../etcd/membership/keys.ts';
 
 /**
- * Reads the phase of a change of the cluster's authority; null when there is none. The simulation
- * uses the real keys, with simpler values.
+ * Reads the CA rotation phase, or null if there is no rotation. The simulation uses the real keys
+ * with simpler values.
  */
 export async function readPhase(
   endpoint: EtcdEndpoint,
@@ -36,7 +36,7 @@ export async function writeReport(
   await endpoint.put(`${pkiNodesPrefix}${memberId}`, JSON.stringify(report), bounds);
 }
 
-/** Reads the report of a member; null when it has written none. */
+/** Reads a member's report, or null if it has written none. */
 export async function readReport(
   endpoint: EtcdEndpoint,
   memberId: string,

@@ -21,14 +21,14 @@ const readingEveryMs = 1_000;
 const lookEveryMs = { idle: 10_000, busy: 1_500 };
 const timeoutMs = 2_000;
 /**
- * The number of looks after which the same is told again during a change: clients may have deleted
- * it, and a change of authorities waits until it has heard every member.
+ * During a rotation, an unchanged report is written again after this many checks. A client may have
+ * deleted it, and the rotation waits for a report from every member.
  */
 const tellAgainAfter = 20;
 
 export interface SimulatedCertificatesParts {
   readonly life: E2dProcess;
-  /** Changes files of the machine; rejects when its disk does not take the write. */
+  /** Changes the machine's files. Rejects if the disk write fails. */
   readonly write: <T>(act: (machine: Machine) => T) => Promise<T>;
 }
 
@@ -40,12 +40,12 @@ const after: Readonly<Record<RotationWork, Partial<CertificateFiles>>> = {
 };
 
 /**
- * The certificate manager of one run of e2d. It signs nothing: files are only marked as of the old
- * or the new authority.
+ * The certificate manager of one e2d process. It signs nothing, and only marks files as belonging
+ * to the old or the new CA.
  */
 export class SimulatedCertificates implements CertificateManager {
   readonly #parts: SimulatedCertificatesParts;
-  /** The phase of the change of authority, as last read from etcd; null when none is known. */
+  /** The CA rotation phase last read from etcd, or null if none is known. */
   #phase: RotationPhase | null = null;
 
   constructor(parts: SimulatedCertificatesParts) {
@@ -80,7 +80,7 @@ export class SimulatedCertificates implements CertificateManager {
     return keepLooking(look, this.#parts.life.time, signal);
   }
 
-  /** Does nothing: the certificates live longer than any run. */
+  /** Does nothing, because certificates outlast any simulation run. */
   async renew(): Promise<void> {}
 
   async follow(work: RotationWork): Promise<void> {
@@ -91,10 +91,7 @@ export class SimulatedCertificates implements CertificateManager {
     });
   }
 
-  /**
-   * Refuses, as the real manager does, unless the files that etcd would read now accept the
-   * certificate of every member.
-   */
+  /** Like the real manager, refuses unless the current files trust every member's certificate. */
   async examineTrust(members: readonly Member[]): Promise<TrustReport> {
     const { machine } = this.#parts.life;
     const { trusted } = machine.certificates;

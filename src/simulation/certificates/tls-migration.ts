@@ -10,7 +10,7 @@ import type { TlsStep } from './tls-step.ts';
 
 const operator = '10.0.9.4';
 const lookEveryMs = 2_000;
-/** The time that a restart by hand takes. */
+/** How long a manual restart takes. */
 const restartMs = 500;
 const bounds = { timeoutMs: 2_000 };
 
@@ -28,13 +28,13 @@ function stepBefore(step: TlsStep): TlsStep {
 }
 
 /**
- * An operator takes the cluster from plain HTTP to TLS, as docs/tls.md has it: one node after the
- * other, each time the one that is least far, and only while every member is healthy.
+ * An operator migrates the cluster from plain HTTP to TLS, following docs/tls.md. The node that is
+ * furthest behind goes next, and only while every member is healthy.
  */
 export const tlsMigration: Inject = (world) => {
   if (world.machines.some(({ tlsStep }) => tlsStep !== 'plain')) return null;
   const look = async () => {
-    // The next step was taken too early: e2d says so, and the operator goes back.
+    // e2d reports when a step was taken too early, and the operator then reverts it.
     for (const machine of world.machines) {
       if (machine.isStepRefused) restart(machine, stepBefore(machine.tlsStep));
     }
@@ -48,7 +48,7 @@ export const tlsMigration: Inject = (world) => {
   return () => undefined;
 };
 
-/** Takes the next step where one may be taken now, and tells whether none is left. */
+/** Takes the next step if that is allowed now. Returns true when no step is left. */
 async function moveOn(world: World, endpoint: EtcdEndpoint): Promise<boolean> {
   const { clusterId, members } = await endpoint.memberList(bounds);
   if (world.strangers.has(clusterId) || !isHealthyAndReported(world)) return false;
@@ -59,7 +59,7 @@ async function moveOn(world: World, endpoint: EtcdEndpoint): Promise<boolean> {
     world.machines.find(({ config }) => isListedAt(member, config.urls.peerAdvertise));
   const behind = members.filter((member) => progress.get(member) === least).map(ofMember);
   const machines = new Set(members.map(ofMember));
-  // Whoever is to join must talk as the members do.
+  // Nodes that may join later must use the same protocol as the members.
   const others = world.machines.filter((machine) => !machines.has(machine));
   const here = behind[0]?.tlsStep ?? 'plain';
   const late = others.find(({ tlsStep }) => tlsStep !== here);
@@ -68,7 +68,7 @@ async function moveOn(world: World, endpoint: EtcdEndpoint): Promise<boolean> {
   return step === null && late === undefined;
 }
 
-/** Ends e2d and its etcd, and starts them with other options. */
+/** Stops e2d and its etcd, and restarts them with new options. */
 function restart(machine: SimulatedMachine, step: TlsStep): void {
   const start = machine.powerOff();
   machine.tlsStep = step;

@@ -1,10 +1,10 @@
 import { schemesOf } from '../../config/listeners.ts';
 import type { NodeConfig, TlsFiles } from '../../config/node-config.ts';
 
-/** A node's place on the way from plain HTTP to TLS, by the options that its e2d is given. */
+/** A node's step in the migration from plain HTTP to TLS, as set by its options. */
 export type TlsStep = 'plain' | 'prepare' | 'switch' | 'done';
 
-/** Returns the configuration of a plain node as it is at this step. */
+/** Returns the configuration of a plain HTTP node at this migration step. */
 export function configAt(step: TlsStep, plain: NodeConfig): NodeConfig {
   if (step === 'plain') return plain;
   const tls = filesOf(step === 'done' ? null : step);
@@ -24,7 +24,7 @@ export function configAt(step: TlsStep, plain: NodeConfig): NodeConfig {
   };
 }
 
-/** Files that nobody reads: certificates themselves are not simulated. */
+/** These files are never read, because certificates are not simulated. */
 function filesOf(migration: TlsFiles['migration']): TlsFiles {
   const pair = { certFile: '/etc/e2d/node.crt', keyFile: '/etc/e2d/node.key' };
   const authority = '/etc/e2d/ca.crt';

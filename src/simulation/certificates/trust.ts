@@ -1,8 +1,8 @@
 import type { Issuer, Trust } from '../../../machines/certificates/progress.ts';
 
 /**
- * The parts of a machine's certificate files that a change of the cluster's authority affects, and
- * what its running etcd read of them when it started.
+ * The state of a machine's certificate files during a CA rotation, and what its etcd loaded from
+ * them at startup.
  */
 export interface CertificateFiles {
   trusted: Trust;
@@ -14,7 +14,7 @@ export function filesOfOld(): CertificateFiles {
   return { trusted: 'old', issuer: 'old', inEtcd: 'old' };
 }
 
-/** Tells whether the etcds of two machines accept each other's certificates. */
+/** Checks whether the etcd processes of two machines accept each other's certificates. */
 export function trustEachOther(one: CertificateFiles, other: CertificateFiles): boolean {
   return accepts(one.inEtcd, other.issuer) && accepts(other.inEtcd, one.issuer);
 }

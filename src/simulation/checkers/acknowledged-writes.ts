@@ -16,17 +16,17 @@ interface Origin {
 }
 
 /**
- * Checks that no acknowledged write is missing from the log that the voters would elect, unless
- * more disks were lost than quorum allows. A restored cluster must have every write up to its
- * snapshot. It may lack later ones only when the disks were lost, or when an operator gave up the
- * lineage by its name.
+ * Checks that the log that the voters would elect has every acknowledged write, unless more disks
+ * were lost than quorum tolerates. A restored cluster must have every write up to its snapshot. It
+ * may lack later writes only if the disks were lost, or if an operator discarded the lineage by
+ * name.
  */
 export class AcknowledgedWrites implements Checker {
   readonly violations: Violation[] = [];
-  /** The keyspace that each restored cluster began with, and the time at which this was seen. */
+  /** The initial keyspace of each restored cluster, and when it was first seen. */
   readonly #origins = new Map<ClusterId, Origin>();
 
-  /** The writes that intact snapshots held when e2d automatically chose a content, by its hash. */
+  /** The writes in intact snapshots at the time of each automatic restore, by content hash. */
   readonly #available = new Map<string, ReadonlySet<string>>();
   #store: World['store'] = null;
 
@@ -38,7 +38,7 @@ export class AcknowledgedWrites implements Checker {
     this.#available.set(event.keyspace.sha256, new Set(writes));
   }
 
-  /** To be called at short intervals: the disks of a restored cluster may be lost again. */
+  /** Must be called frequently, because a restored cluster may lose its disks again. */
   look({ machines, time, store }: World): void {
     this.#store = store;
     for (const { disk } of machines) {
@@ -60,7 +60,7 @@ export class AcknowledgedWrites implements Checker {
     const writes = world.acknowledged.filter(
       (write) => write.clusterId === clusterId && write.value !== null,
     );
-    // A restore that was undone with the whole cluster has left nothing behind.
+    // Ignore restores that were undone by a rollback of the whole cluster.
     const heirs = [...this.#origins.values()]
       .filter((origin) => !world.isForgotten(origin))
       .filter(({ keyspace }) => keyspace.clusterId === clusterId);

@@ -1,18 +1,18 @@
 import type { RuleId } from '../../../machines/rules.ts';
 import type { World, WorldWatcher } from '../world.ts';
 
-/** A breach of a rule, found by a checker. */
+/** A rule violation that a checker found. */
 export interface Violation {
   readonly rule: RuleId | 'liveness' | 'replay' | 'reason';
   readonly sentence: string;
   readonly atMs: number;
 }
 
-/** A watcher that checks a world from outside, and knows more than any node in it. */
+/** Observes a simulated world from outside, so it knows more than any node. */
 export interface Checker extends Partial<WorldWatcher> {
   readonly violations: readonly Violation[];
   /** Called at short intervals. */
   look?(world: World): void;
-  /** Called once, when the run is over. */
+  /** Called once at the end of the run. */
   finish?(world: World): void;
 }

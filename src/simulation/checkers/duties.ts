@@ -10,15 +10,15 @@ import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
 /**
- * The greatest age of the newest snapshot, in snapshot intervals. The time that a deputy needs,
- * `deputyMs`, comes on top.
+ * The maximum age of the newest snapshot, in snapshot intervals. `deputyMs` is added for another
+ * node to take over.
  */
 const lateIntervals = 2;
 const deputyMs = 90_000;
 
 /**
- * Checks that a healthy cluster has its cluster record, takes its snapshots whichever of its nodes
- * is away, and finishes a change of its authority.
+ * Checks that a healthy cluster has its cluster record, takes snapshots regardless of which node is
+ * down, and finishes a CA rotation.
  */
 export class Duties implements Checker {
   readonly violations: Violation[] = [];
@@ -74,8 +74,8 @@ export class Duties implements Checker {
 }
 
 /**
- * Tells whether a machine has no e2d for good: it cannot follow a change of authority, which every
- * member has to do.
+ * Checks whether a machine has lost its e2d permanently. That blocks a CA rotation, which needs
+ * every member.
  */
 function isForsaken({ isGone, isE2dGone }: SimulatedMachine): boolean {
   return isGone || isE2dGone;

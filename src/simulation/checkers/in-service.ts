@@ -6,9 +6,9 @@ import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
 /**
- * Checks that every acknowledged write that is still on a disk at the end is served, if any cluster
- * serves at all. This holds even when so many disks were away or lost for a while that nobody could
- * have promised it.
+ * Checks that, if any cluster serves at the end, every acknowledged write that is still on a disk
+ * is served. This applies even if more disks were temporarily unavailable or lost than quorum
+ * tolerates.
  */
 export class InService implements Checker {
   readonly violations: Violation[] = [];
@@ -30,7 +30,7 @@ export class InService implements Checker {
   }
 }
 
-/** Returns the writes of all clusters that serve; null when none does. */
+/** Returns the writes of all serving clusters, or null if none serves. */
 function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
   const clusters = etcd.clusters();
   const serving = clusterIds.filter((id) =>
@@ -41,8 +41,8 @@ function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
 }
 
 /**
- * Returns the writes on all disks that are left, except those of lineages that an operator gave up
- * by name and that another cluster has replaced.
+ * Returns the writes on all remaining disks. Excludes lineages that an operator discarded by name
+ * and that another cluster has replaced.
  */
 function writesOnDisks(world: World): ReadonlySet<string> {
   const { machines, givenUp } = world;

@@ -19,7 +19,7 @@ export class Isolation {
   readonly #sinceMs = new Map<ClusterId, number>();
   readonly #isolated = new Set<ClusterId>();
 
-  /** To be called at short intervals. */
+  /** Must be called frequently. */
   look(world: World): void {
     const nowMs = world.time.nowMs();
     for (const clusterId of world.replaced) {

@@ -9,16 +9,16 @@ import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { type Restorable, restorableSources } from './restorable.ts';
 
-/** The acknowledged writes of one cluster, and the sources that existed at some moment. */
+/** The acknowledged writes of one cluster, and the restore sources at one point in time. */
 interface Stock {
   readonly histories: readonly (readonly AcknowledgedWrite[])[];
   readonly sources: readonly Restorable[];
 }
 
 /**
- * Checks what the operator's remedies cost. The repaired cluster must lose no more acknowledged
- * writes than the most complete source lacked (S15), and no write that could still be restored
- * unless the confirmation said so.
+ * Checks the data loss of the operator's recovery. The recovered cluster must not lose more
+ * acknowledged writes than the most complete source lacked (S15). It must not lose a restorable
+ * write unless the confirmation said so.
  */
 export class LeastLoss implements Checker {
   readonly violations: Violation[] = [];

@@ -26,13 +26,13 @@ export class Liveness implements Checker {
   readonly violations: Violation[] = [];
   /** True when the cluster was healthy at the end. */
   isWell = false;
-  /** For each node that is not healthy at the end: its name, its state and what it waits for. */
+  /** The name, state and blocker of each node that is unhealthy at the end. */
   stands: readonly string[] = [];
   readonly #isolation = new Isolation();
   /** The removed members of each cluster that may count toward the hourly limit (S14). */
   readonly #removed = new Map<ClusterId, Set<MemberId>>();
 
-  /** To be called at short intervals. */
+  /** Must be called frequently. */
   look(world: World): void {
     this.#isolation.look(world);
   }
@@ -79,7 +79,7 @@ export class Liveness implements Checker {
     }
   }
 
-  /** Returns why the unhealthy nodes have nothing to wait for; null when they may wait. */
+  /** Returns why the unhealthy nodes should have recovered, or null if they may keep waiting. */
   #stall(world: World, { serving, unhealthy }: Nodes): string | null {
     const isWhole = world.machines.every(
       ({ disk, dataLost }) => !dataLost && disk.state !== 'unreadable',

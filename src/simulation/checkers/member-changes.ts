@@ -17,33 +17,30 @@ interface Removed {
   readonly hadData: boolean;
 }
 
-/** The number of learners added within a minute that is too high, whatever the reasons. */
+/** Adding this many learners within a minute is always a violation. */
 const mostAdditions = 12;
 /**
- * The share of a time-out that must have passed: a node's clock may be off, and it pauses between
- * two probes.
+ * The fraction of a timeout that must have passed. A node's clock may drift, and it pauses between
+ * probes.
  */
 const tolerance = 0.75;
 /**
- * The greatest age of the evidence for a change: the time that an endpoint has to answer, and the
- * time that the change itself takes.
+ * The maximum age of the evidence for a change: the time for an endpoint to answer, plus the time
+ * for the change itself.
  */
 const evidenceMaxAgeMs = 2_500;
 
 /**
- * Checks S10 to S14 at the moment when a leader appends a change of the member list to its log, by
- * the true state of the world and not by what any node believes.
+ * Checks S10 to S14 when a leader appends a membership change to its log. It uses the true state of
+ * the world, not what any node believes.
  */
 export class MemberChanges implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
   readonly #draft: ClusterDraft;
-  /**
-   * The times of all removals, by cluster. A restored cluster counts anew, for its own keys are
-   * cleared (S5).
-   */
+  /** All removals, by cluster. A restore resets the count, because it clears e2d's keys (S5). */
   readonly #removals = new Map<ClusterId, readonly Removed[]>();
-  /** The time at which each learner was added, by its member id. */
+  /** When each learner was added, by member ID. */
   readonly #addedAtMs = new Map<string, number>();
   readonly #presence = new Presence();
 
@@ -72,7 +69,7 @@ export class MemberChanges implements Checker {
     }
   }
 
-  /** Checks that learners are not added again and again without success (S23). */
+  /** Checks that learners are not added repeatedly without success (S23). */
   #checkPersistence(event: ConfigChangeEvent): void {
     const lately = [...this.#addedAtMs.values()].filter((atMs) => atMs > event.atMs - 60_000);
     if (lately.length !== mostAdditions) return;
@@ -81,14 +78,14 @@ export class MemberChanges implements Checker {
 
   #checkPromotion(event: ConfigChangeEvent): void {
     const lag = event.lagEntries;
-    // The learner was close when it was looked at; the leader may have gone on a little since.
+    // The leader may have advanced a little since the learner was found to be in sync.
     if (lag === null || lag <= 1_000) return;
     this.#blame('S13', event, `the learner lacks ${lag} entries`);
   }
 
   /**
-   * Checks that a learner had time to catch up before it was removed. One whose disk was lost, or
-   * never written, may be replaced at once (S12).
+   * Checks that a learner had time to catch up before its removal. A learner whose disk was lost or
+   * never written may be replaced immediately (S12).
    */
   #checkLearnersTime(event: ConfigChangeEvent): void {
     const { memberId, atMs } = event;
@@ -141,8 +138,9 @@ export class MemberChanges implements Checker {
   }
 
   /**
-   * Tells whether an operator wants fewer members, or this one to leave. The cluster record shows
-   * that a request still stands, but e2d writes that record too, so it is not enough alone.
+   * Checks whether an operator requested a smaller cluster or the removal of this member. The
+   * cluster record shows that the request is still active. It is not proof on its own, because e2d
+   * also writes that record.
    */
   #isOrdered(event: ConfigChangeEvent): boolean {
     const { clusterId, memberId, votersBefore, learnersBefore } = event;
@@ -173,15 +171,15 @@ export class MemberChanges implements Checker {
   }
 
   /**
-   * Returns the voters that were healthy before the change, without the changed member if it came
-   * back only a moment ago: nobody can know that yet.
+   * Returns the voters that were healthy before the change. Excludes the changed member if it
+   * returned too recently for any node to know.
    */
   #knownHealthy(event: ConfigChangeEvent): readonly string[] {
     const { healthyBefore, memberId } = event;
     return this.#awayMs(event) > 0 ? healthyBefore.filter((id) => id !== memberId) : healthyBefore;
   }
 
-  /** Returns for how long the leader's machine has not heard the member's, in milliseconds. */
+  /** Returns how long the member has been unreachable from the leader, in milliseconds. */
   #awayMs({ member, leaderId, atMs }: ConfigChangeEvent): number {
     const { machines } = this.#world();
     const observed = machines.find(({ config }) => isListedAt(member, config.urls.peerAdvertise));
@@ -190,9 +188,7 @@ export class MemberChanges implements Checker {
     return this.#presence.awayMs(leader.name, observed.name, atMs, evidenceMaxAgeMs);
   }
 
-  /**
-   * Checks that a removed member was away for the whole time-out (S11), or has lost its data (S12).
-   */
+  /** Checks that a removed member was down for the whole timeout (S11), or lost its data (S12). */
   #checkAbsence(event: ConfigChangeEvent): void {
     if (!this.#hasItsData(event)) return;
     const awayMs = this.#awayMs(event);
@@ -206,7 +202,7 @@ export class MemberChanges implements Checker {
     return machines.some(({ disk }) => disk.kept?.memberId === memberId && !disk.isOlderCopy);
   }
 
-  /** To be called at short intervals. */
+  /** Must be called frequently. */
   look(world: World): void {
     this.#presence.look(world);
   }

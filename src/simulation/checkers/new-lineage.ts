@@ -12,9 +12,9 @@ import { lineageIn } from './store-kept.ts';
 type Restored = NonNullable<ReturnType<typeof restoredFrom>>;
 
 /**
- * Checks S5 for every restored cluster: its record names the new lineage, none of e2d's keys is
- * left of the old cluster, it tells which snapshot it was restored from, and its revisions are
- * higher than any that a client has seen.
+ * Checks S5 for every restored cluster. Its record names the new lineage, none of the old cluster's
+ * e2d keys remain, it records its source snapshot, and its revisions are higher than any that a
+ * client has seen.
  */
 export class NewLineage implements Checker {
   readonly violations: Violation[] = [];
@@ -29,7 +29,7 @@ export class NewLineage implements Checker {
       this.#checkRevision(world, clusterId, origin);
       const record = keys.get(clusterRecordKey);
       const lineage = record === undefined ? null : textIn(record.value, 'lineage');
-      // Nobody has settled it yet.
+      // No node has finished the restore by rewriting the record yet.
       if (lineage === lineageIn(origin.keyspace) && (record?.modRevision ?? 0) <= origin.revision) {
         continue;
       }

@@ -9,23 +9,23 @@ import { Isolation } from './isolation.ts';
 const stepDownMs = 10_000;
 
 interface Birth {
-  /** The cluster whose snapshot it was restored from; null when it began empty. */
+  /** The cluster whose snapshot it was restored from, or null if it started empty. */
   readonly parent: ClusterId | null;
 }
 
 /**
- * Checks that only one of all clusters began empty, whether it has acknowledged a write or not; a
- * second one may do so only when nothing at all was left of the first. All others must be restored,
- * and no two clusters may serve side by side.
+ * Checks that only one cluster ever started empty, even if it acknowledged no write. A second one
+ * may start empty only if no trace of the first was left. All other clusters must be restored, and
+ * no two may serve at the same time.
  */
 export class OneLineage implements Checker {
   readonly violations: Violation[] = [];
   readonly #births = new Map<ClusterId, Birth>();
-  /** Clusters that began empty when nothing was left that could tell of an earlier cluster. */
+  /** Clusters that started empty when no trace of an earlier cluster was left. */
   readonly #anew = new Set<ClusterId>();
   readonly #isolation = new Isolation();
 
-  /** To be called at short intervals: the first data of a cluster tells what it came from. */
+  /** Must be called frequently, because a cluster's first data shows its origin. */
   look(world: World): void {
     this.#isolation.look(world);
     for (const { disk } of world.machines) {
@@ -53,7 +53,7 @@ export class OneLineage implements Checker {
     this.#checkTurns(world);
   }
 
-  /** Checks S4: no cluster begins empty while the store holds a snapshot of an earlier one. */
+  /** Checks S4: no cluster starts empty while the backup store has a snapshot of an earlier one. */
   #checkEmpty({ store, time }: World, clusterId: ClusterId): void {
     const [held] = store?.snapshots ?? [];
     if (held === undefined) return;
@@ -62,9 +62,9 @@ export class OneLineage implements Checker {
   }
 
   /**
-   * Checks that a cluster acknowledges nothing more once another one has followed it. A cluster
-   * that an operator replaced has `stepDownMs` to learn of that when it returns. If it was isolated
-   * from its replacement, it may continue, but must then keep its data for the operator (S15).
+   * Checks that a cluster acknowledges no writes once it has a successor. If an operator replaced
+   * it, it has `stepDownMs` to find that out after it returns. If it was isolated from its
+   * replacement, it may continue, but must then keep its data for the operator (S15).
    */
   #checkTurns(world: World): void {
     const { acknowledged, replaced } = world;

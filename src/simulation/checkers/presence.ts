@@ -1,27 +1,25 @@
 import { areConnected, isEtcdRunning } from '../health.ts';
 import type { World } from '../world.ts';
 
-/**
- * The longest time that a member can be back unnoticed, between two looks of a node at the members.
- */
+/** How long a member can be back without a node noticing, between two member probes. */
 const unnoticedMs = 5_000;
 
 interface Absence {
-  /** The time at which the observer stopped hearing the other's etcd. */
+  /** When the other machine's etcd became unreachable for the observer. */
   readonly sinceMs: number;
-  /** The time at which it was heard again; null while it is not. */
+  /** When it became reachable again, or null while it is still unreachable. */
   backMs: number | null;
 }
 
 /**
- * A record of which machine can hear which other's etcd, and since when it cannot: the truth, and
- * not what the nodes believe.
+ * Tracks which machine can reach which etcd, and since when it cannot. This is the true state, not
+ * what the nodes believe.
  */
 export class Presence {
   /** The latest absence of each pair of machines, by `observer>observed`. */
   readonly #absences = new Map<string, Absence>();
 
-  /** To be called at short intervals. */
+  /** Must be called frequently. */
   look(world: World): void {
     const { machines, time } = world;
     for (const observer of machines) {
@@ -44,8 +42,8 @@ export class Presence {
   }
 
   /**
-   * Returns for how long the observer has not heard the other, in milliseconds; 0 when it hears it.
-   * An absence that ended no more than `graceMs` ago still counts.
+   * Returns how long the other machine has been unreachable for the observer, in milliseconds, or 0
+   * if it is reachable. An absence that ended within `graceMs` still counts.
    */
   awayMs(observer: string, observed: string, atMs: number, graceMs: number): number {
     const absence = this.#absences.get(`${observer}>${observed}`);

@@ -23,10 +23,10 @@ const observers: ReadonlySet<string> = new Set([
   'watchEtcd',
 ]);
 
-/** The least number of characters with which a sentence can be a reason. */
+/** The minimum length of a message that counts as a reason. */
 const shortestSentence = 11;
 
-/** Checks that no effect begins without a rule and a sentence that say why. */
+/** Checks that every effect starts with a rule and a message that explain it. */
 export class Reasons implements Checker {
   readonly violations: Violation[] = [];
 

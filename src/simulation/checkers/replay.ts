@@ -10,8 +10,8 @@ import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
 /**
- * Checks that the recorded events of every run of e2d, replayed from their JSON, lead to the same
- * states, effects and context again. Also counts the parts of the chart that the runs have reached.
+ * Checks that replaying the recorded JSON events of each e2d process gives the same states, effects
+ * and context. Also counts which parts of the chart the runs reached.
  */
 export class Replay implements Checker {
   readonly violations: Violation[] = [];

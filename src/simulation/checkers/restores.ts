@@ -13,24 +13,21 @@ import type { Checker, Violation } from './checker.ts';
 import { lineageOf } from './in-service.ts';
 import { isTakenOver } from './shutdowns.ts';
 
-/** Returns the id of the cluster that a plan makes, as etcd computes it. */
+/** Returns the ID of the cluster that a plan creates, computed as in etcd. */
 function clusterOf({ id, members }: BootstrapPlan): ClusterId {
   return clusterIdOf(members.map(({ peerUrl }) => memberIdOf([peerUrl], id)));
 }
 
 /**
- * Checks S1, S2, S3, S4 and S9 at the moment when a disk changes: which data makes way, for which
- * other data, and who has agreed to it.
+ * Checks S1, S2, S3, S4 and S9 whenever a disk changes: which data is replaced, by what, and who
+ * agreed to it.
  */
 export class Restores implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
-  /** Plans that restore, by the cluster that they make. */
+  /** Restore plans, by the cluster that they create. */
   readonly #plans = new Map<ClusterId, BootstrapPlan>();
-  /**
-   * All data seen on a disk so far, with its machine and the number of times that the disk had been
-   * lost by then.
-   */
+  /** All data seen on any disk, with its machine and how often that disk had been lost by then. */
   readonly #seen = new Map<
     DataDir,
     { readonly machine: SimulatedMachine; readonly wiped: number }
@@ -51,8 +48,8 @@ export class Restores implements Checker {
   }
 
   /**
-   * Checks that a node first agrees to a plan only when the plan fits what the node has found in
-   * the store (S1).
+   * Checks that a node agrees to a new plan only if the plan matches what the node found in the
+   * backup store (S1).
    */
   stepped({ machine, entries, settings }: Life, { effects }: DriverEntry): void {
     if (settings.snapshots === null) return;
@@ -68,7 +65,7 @@ export class Restores implements Checker {
       const found = lastReading(entries);
       const wanted = snapshot === undefined ? ['empty'] : ['snapshot', 'ambiguous'];
       if (found !== null && wanted.includes(found)) continue;
-      // An operator who names a snapshot knows more than a listing that fails.
+      // An operator's choice of snapshot overrides a failed listing.
       if (snapshot !== undefined && this.#requested.has('approve')) continue;
       const what = snapshot === undefined ? 'a new cluster' : `to restore ${snapshot.id}`;
       this.#blame('S1', `${machine.name} agrees on ${what}, and found the store ${found}`);
@@ -113,13 +110,13 @@ export class Restores implements Checker {
   }
 
   /**
-   * Tells whether a disk has data of a member that its cluster still lists. Data that the plan
-   * itself has made does not count.
+   * Checks whether a disk has data of a member that its cluster still lists. Data that the plan
+   * itself created does not count.
    */
   #holdsOldData({ disk }: SimulatedMachine, plan: BootstrapPlan): boolean {
     const { kept } = disk;
     if (kept === null || kept.clusterId === clusterOf(plan)) return false;
-    // S29: a stopped cluster gives way to the new machines that claimed its shutdown record.
+    // S29: new machines that claimed its shutdown record may replace a stopped cluster.
     if (isTakenOver(this.#world(), lineageOf(kept))) return false;
     const members = this.#world().etcd.clusters().get(kept.clusterId)?.members ?? [];
     return members.some(({ id }) => id === kept.memberId);
@@ -141,7 +138,7 @@ export class Restores implements Checker {
     this.#blame('S4', `${name} restored ${found}, and plan ${plan.id} another content`);
   }
 
-  /** To be called at short intervals. */
+  /** Must be called frequently. */
   look({ machines }: World): void {
     for (const machine of machines) {
       const { disk, name } = machine;
@@ -149,7 +146,7 @@ export class Restores implements Checker {
         this.#seen.set(disk.data, { machine, wiped: disk.wiped });
       }
       const plan = disk.data === null ? undefined : this.#plans.get(disk.data.clusterId);
-      // A member that joined has nothing until its leader sends it the log.
+      // A joining member has no data until the leader sends it the log.
       if (disk.data !== null && plan !== undefined && disk.data.log.length > 0) {
         this.#checkOrigin(name, disk.data, plan);
       }

@@ -8,27 +8,25 @@ import { folderOf } from '../store/stored-snapshot.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
-/** What passes from the date of a snapshot until its upload is over. */
+/** The maximum time from a snapshot's timestamp to the end of its upload. */
 const uploadMs = 60_000;
 const dayMs = 86_400_000;
 
 type Change = Extract<WorldEvent, { readonly kind: 'objectCreated' | 'objectRemoved' }>;
 
 /**
- * Checks S6 whenever an object is created in the store or removed from it. A cluster stores only
- * its own content, in its own lineage. It never removes a snapshot of another lineage, the newest
- * of its own, or the newest of its own that is proven.
+ * Checks S6 whenever an object is created in or removed from the backup store. A cluster stores
+ * only its own data, under its own lineage. It never prunes a snapshot of another lineage, its own
+ * newest snapshot, or its own newest verified one.
  */
 export class StoreKept implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
-  /**
-   * The time at which each snapshot was finished, by the true time and not by a machine's clock.
-   */
+  /** When each snapshot was finished, in true time rather than by a machine's clock. */
   readonly #finishedMs = new Map<string, number>();
-  /** The number of roll-backs of all machines before each snapshot was finished. */
+  /** The number of whole-cluster rollbacks before each snapshot was finished. */
   readonly #rollBacksBefore = new Map<string, number>();
-  /** By how much clocks were off, one after the other or at once. */
+  /** All clock skews seen so far, whether or not they overlapped. */
   readonly #skewsMs = new Set<number>();
 
   constructor(world: () => World) {
@@ -98,8 +96,8 @@ export class StoreKept implements Checker {
   }
 
   /**
-   * Checks that one wrong clock does not shorten the time for which snapshots are kept, and that
-   * several shorten it by a day at most (S21).
+   * Checks that one wrong clock does not shorten retention, and that several shorten it by at most
+   * a day (S21).
    */
   #checkAge(id: string): void {
     const { machines, time } = this.#world();
@@ -117,7 +115,7 @@ export class StoreKept implements Checker {
   }
 }
 
-/** Returns the lineage in the cluster record of a keyspace; null when there is none. */
+/** Returns the lineage in a keyspace's cluster record, or null if there is none. */
 export function lineageIn({ keys }: Keyspace): string | null {
   const [, stored] = keys.find(([key]) => key === clusterRecordKey) ?? [];
   if (stored === undefined) return null;

@@ -12,15 +12,15 @@ import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { lineageIn } from './store-kept.ts';
 
-/** What a calm cluster may take for storing a change, beyond the delay that it was given. */
+/** The time that a healthy cluster may take to back up a change, beyond the configured delay. */
 const storingMs = 2_000;
 
 type Chosen = Extract<WorldEvent, { readonly kind: 'chosen' }>;
 
 /**
- * Checks that changes get into the store, and out of it: a calm cluster has all its writes there
- * after the delay; and by itself e2d restores nothing that lacks a stored write, whether that can
- * be reached, or lies behind a gap and has to be waited for (S1).
+ * Checks the continuous backup. A healthy cluster has backed up all its writes after the delay. An
+ * automatic restore never omits a backed-up write, even one after a gap in the change log, for
+ * which e2d must wait (S1).
  */
 export class StoredChanges implements Checker {
   readonly violations: Violation[] = [];
@@ -97,7 +97,7 @@ export function segmentsBehind(entry: E2dEntry, { segments }: SimulatedStore) {
   return segments.filter(([key]) => key.startsWith(segmentFolder(entry)));
 }
 
-/** Returns the writes that a snapshot leads to, and those after a gap that a fault has made. */
+/** Returns the writes restorable from a snapshot, plus those after a gap that a fault caused. */
 function writesFrom(entry: IntactSnapshot, store: SimulatedStore): readonly string[] {
   const behind = segmentsBehind(entry, store);
   const isDamaged = [...store.damagedSegments].some((key) => key.startsWith(segmentFolder(entry)));

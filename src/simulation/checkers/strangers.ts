@@ -4,8 +4,8 @@ import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
 /**
- * Checks S22: no e2d but its own writes to an etcd that is not ours, and no node of ours takes
- * itself for a member of it.
+ * Checks S22: our e2d never writes to an unrelated etcd, and none of our nodes considers itself a
+ * member of one.
  */
 export class Strangers implements Checker {
   readonly violations: Violation[] = [];
@@ -27,8 +27,8 @@ export class Strangers implements Checker {
 }
 
 /**
- * Returns the first thing that our e2d did to such an etcd, as half a sentence; null when it did
- * nothing.
+ * Describes the first change that our e2d made to an unrelated etcd, as a clause for a message.
+ * Returns null if there was none.
  */
 function doneTo({ data }: EtcdDisk, ownRecord: string | undefined): string | null {
   const founding = 1;

@@ -7,11 +7,11 @@ import type { WorldEvent } from '../events.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 
-/** Checks that what is chosen from the store is what its cluster really had at that revision. */
+/** Checks that the data chosen for a restore is what its cluster really had at that revision. */
 export class TrueState implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
-  /** All data that was ever on a disk: its log tells what was, also when that disk is lost. */
+  /** All data that was ever on a disk. Its log still shows the history after the disk is lost. */
   readonly #seen = new Set<DataDir>();
 
   constructor(world: () => World) {
@@ -26,7 +26,7 @@ export class TrueState implements Checker {
     if (event.kind !== 'chosen' || isOwnData(event.snapshotId)) return;
     const { machine, keyspace } = event;
     const logs = [...this.#seen].filter(({ clusterId }) => clusterId === keyspace.clusterId);
-    // Nothing is known of the clusters whose snapshots others have put there.
+    // There are no logs for foreign clusters whose snapshots were planted in the backup store.
     if (logs.length === 0 || logs.some((data) => cameThrough(data, keyspace))) return;
     const sentence = `${machine} chose keys that the cluster never had at revision ${keyspace.revision}`;
     this.violations.push({ rule: 'S4', sentence, atMs: this.#world().time.nowMs() });

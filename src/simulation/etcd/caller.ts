@@ -8,9 +8,7 @@ import type { SimulatedProcess } from './process.ts';
 import type { Answer, Service } from './requests.ts';
 import { type EtcdWorld, hostOf } from './world.ts';
 
-/**
- * An etcd process that listens, with its member and group; both are null until it has come so far.
- */
+/** A listening etcd process. `member` and `group` are null until it has started up. */
 export interface Listener {
   readonly process: SimulatedProcess;
   readonly member: RaftMember | null;
@@ -71,7 +69,7 @@ type CallInput<T> = CallerOptions & {
   readonly options: CallOptions;
 };
 
-/** One call on its way: to the member, through its service, and back. */
+/** One call in flight: to the member, through its service, and back. */
 class Call<T> {
   settle: (outcome: Answer<T> | EtcdFault) => void = () => undefined;
   readonly #input: CallInput<T>;
@@ -101,7 +99,7 @@ class Call<T> {
     this.#finish(new EtcdFault('aborted', 'The call was ended by its caller.'));
   }
 
-  /** Does the next step of the call after a delay, unless the deadline comes first. */
+  /** Runs the next step of the call after a delay, unless the deadline comes first. */
   #at(delayMs: number, step: () => void): void {
     const { clock } = this.#input.world;
     if (clock.nowMs() + delayMs >= this.#deadlineMs) return void this.#wait();
@@ -111,7 +109,7 @@ class Call<T> {
     }, delayMs);
   }
 
-  /** Lets the call fail at its deadline, unless something ends it before. */
+  /** Fails the call at its deadline, unless it finishes earlier. */
   #wait(): void {
     const { clock } = this.#input.world;
     clock.clearTimeout(this.#timer);
@@ -128,13 +126,13 @@ class Call<T> {
     this.#forgetProcess = listener.process.atEnd(() => this.#refused());
     listener.process.accept(() => {
       const { member, group } = listener;
-      // What arrived is done even where its caller has given up.
+      // A request that has arrived is processed even if its caller has timed out.
       if (member === null || group === null) return;
       service(group, member, (answer) => this.#answered(member, answer));
     });
   }
 
-  /** The connection is refused, or ends. */
+  /** The connection is refused or closed. */
   #refused(): void {
     this.#back(0, new EtcdFault('unavailable', 'Nothing answers there.'));
   }

@@ -10,7 +10,7 @@ export class ClusterConfig {
   #list: readonly Member[] = [];
   #voters: readonly Member[] = [];
 
-  /** All members, in the order of their ids. */
+  /** All members, sorted by ID. */
   get members(): readonly Member[] {
     return this.#list;
   }
@@ -31,7 +31,7 @@ export class ClusterConfig {
     return this.#members.get(id)?.learner === false;
   }
 
-  /** Returns the error with which etcd refuses a change; null when it takes the change. */
+  /** Returns the error with which etcd rejects a change, or null if it accepts the change. */
   refusalOf(change: ConfigChange): EtcdFault | null {
     const id = memberOf(change);
     const known = this.#members.get(id);
@@ -65,7 +65,7 @@ export class ClusterConfig {
     this.#refresh();
   }
 
-  /** Peer URLs that another member has are refused. */
+  /** Rejects peer URLs that another member already has. */
   #refuseUrls(peerUrls: readonly string[], id: MemberId): EtcdFault | null {
     const others = this.#list.filter((member) => member.id !== id);
     const isTaken = others.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)));

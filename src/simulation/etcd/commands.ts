@@ -2,7 +2,7 @@ import type { Member, MemberId } from '../../../machines/facts.ts';
 import type { LeaseId, Transaction } from '../../etcd/client/endpoint.ts';
 import type { Keyspace } from './keyspace.ts';
 
-/** A change of the member list, as raft's log holds it. */
+/** A membership change in the Raft log. */
 export type ConfigChange =
   | { readonly kind: 'add' | 'addLearner'; readonly member: Member }
   | { readonly kind: 'promote' | 'remove'; readonly memberId: MemberId }
@@ -10,17 +10,17 @@ export type ConfigChange =
 
 /** The command in a log entry: what changes when the entry is applied. */
 export type Command =
-  /** Begins a leader's term. */
+  /** Starts a leader's term. */
   | { readonly kind: 'noop' }
   | { readonly kind: 'config'; readonly change: ConfigChange }
-  /** A started member tells its name and client URL. */
+  /** A started member publishes its name and client URL. */
   | {
       readonly kind: 'publish';
       readonly memberId: MemberId;
       readonly name: string;
       readonly clientUrl: string;
     }
-  /** Begins the log of a restored member: its keys, and the revision that they were raised to. */
+  /** The first entry of a restored member: its keys and their bumped revision. */
   | {
       readonly kind: 'restored';
       readonly keyspace: Keyspace;
@@ -29,9 +29,9 @@ export type Command =
       readonly planId: string;
     }
   | { readonly kind: 'transaction'; readonly transaction: Transaction }
-  /** Somebody overwrites keys until their old revisions take this many bytes. */
+  /** A client overwrites keys until their old revisions use this many bytes. */
   | { readonly kind: 'flood'; readonly bytes: number }
-  /** Removes all revisions but the last. */
+  /** Removes all revisions except the latest. */
   | { readonly kind: 'compact' }
   /** Raises or disarms the NOSPACE alarm, which each member raises for itself. */
   | { readonly kind: 'raise' | 'disarm'; readonly memberId: MemberId }
@@ -42,7 +42,7 @@ export interface LogEntry {
   readonly index: number;
   readonly term: number;
   readonly command: Command;
-  /** The id by which the proposer waits for this entry; null when nobody waits for it. */
+  /** The ID by which the proposer waits for this entry, or null if none waits. */
   readonly proposalId: number | null;
 }
 

@@ -3,17 +3,17 @@ import type {} from '../../etcd/client/endpoint.ts';
 import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
 import type { Command } from './commands.ts';
 
-/** The size up to which etcd lets a database grow by default. */
+/** etcd's default database quota. */
 export const quotaBytes = 2 * 1024 ** 3;
 
 const emptyBytes = 20_480;
 const entryBytes = 256;
 
-/** The size of one member's database. Only a compaction and a defragmentation make it smaller. */
+/** The size of one member's database. It only shrinks after compaction and defragmentation. */
 export class DatabaseSize {
-  /** The size of the old revisions of large values, which are not modelled one by one. */
+  /** The size of old revisions of large values, which are not modelled individually. */
   #historyBytes = 0;
-  /** The size of the free pages, which count for the quota. */
+  /** The size of the free pages, which count toward the quota. */
   #freeBytes = 0;
   #entries = 0;
 
@@ -45,8 +45,8 @@ export class DatabaseSize {
 }
 
 /**
- * Tells whether a full database refuses a command. It still takes deletions and changes of the
- * member list.
+ * Checks whether a full database rejects a command. It still accepts deletions and membership
+ * changes.
  */
 export function growsDatabase(command: Command): boolean {
   if (command.kind === 'grantLease') return true;

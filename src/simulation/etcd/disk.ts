@@ -26,50 +26,48 @@ export interface StagedData {
   readonly data: DataDir;
 }
 
-/** Trouble that passes: the data on the disk is unharmed, but cannot be used just now. */
+/** A transient error. The data is intact, but cannot be used right now. */
 export type DiskTrouble = 'EACCES' | 'EIO' | 'EROFS';
 
-/** The content of one file system under the path of a data dir. */
+/** The contents of one file system at the path of a data directory. */
 interface Volume {
-  /**
-   * True when an etcd was started here but has not written any data yet: only its folder is left.
-   */
+  /** True if etcd was started here but wrote no data, so only its directory exists. */
   hasLeftovers: boolean;
   data: DataDir | null;
   isCorrupt: boolean;
   staged: StagedData | null;
   readonly aside: MovedAside[];
-  /** Contents that were fetched to be restored, by their hash. */
+  /** Snapshots downloaded for a restore, by hash. */
   readonly fetched: Map<string, Keyspace>;
-  /** The last index that the log had before an older copy took its place. */
+  /** The last log index before the disk was rolled back to an older copy. */
   reached: number;
   /** The number of times that the data here was replaced or damaged. */
   changes: number;
 }
 
-/** The content of a disk as it was at one moment. */
+/** The contents of a disk at one point in time. */
 export interface DiskCopy extends Pick<Volume, 'data' | 'isCorrupt' | 'hasLeftovers'> {
   readonly lostLogs: ReadonlyMap<MemberId, number>;
 }
 
 /**
- * The disk under one data dir. It outlives the processes that use it. A process whose data is taken
- * away ends at its next write. While the disk is not mounted, its mount point shows in its place: a
- * folder that is empty at first and can be written to.
+ * The disk of one data directory. It outlives the processes that use it. A process whose data is
+ * removed exits at its next write. While the disk is unmounted, the path shows the mount point, a
+ * writable directory that is initially empty.
  */
 export class EtcdDisk {
-  /** Writes fail while it is set. */
+  /** Writes fail while this is set. */
   full = false;
   trouble: DiskTrouble | null = null;
-  /** The time that each write takes to be safe. */
+  /** How long each write takes to become durable. */
   fsyncDelayMs = 0;
-  /** The number of times that the whole disk was lost, or an older copy took its place. */
+  /** How often the whole disk was lost or rolled back. */
   wiped = 0;
   #own = emptyVolume();
   #mountPoint = emptyVolume();
-  /** The number of faults that keep the disk from being mounted now. */
+  /** The number of active faults that keep the disk unmounted. */
   #unmounted = 0;
-  /** The length of the longest log of each member that this disk has lost. */
+  /** For each member, the length of the longest log that this disk has lost. */
   #lostLogs = new Map<MemberId, number>();
 
   get isMounted(): boolean {
@@ -92,22 +90,19 @@ export class EtcdDisk {
     return this.#shown.data;
   }
 
-  /** The state of the data that a start of etcd would find once all trouble has passed. */
+  /** The state of the data that etcd would find once all transient errors are over. */
   get state(): 'none' | 'readable' | 'unreadable' {
     if (this.#shown.isCorrupt) return 'unreadable';
     return this.data === null ? 'none' : 'readable';
   }
 
-  /**
-   * The data on the disk itself, mounted or not; null when it is missing, damaged, or behind what
-   * its log once had.
-   */
+  /** The data on the disk, mounted or not. Null if it is missing, damaged or rolled back. */
   get kept(): DataDir | null {
     const { data, isCorrupt, reached } = this.#own;
     return data === null || isCorrupt || lastIndex(data) < reached ? null : data;
   }
 
-  /** True when the data on the disk has a shorter log than its member once had here. */
+  /** True if the log on the disk is shorter than one that its member once had here. */
   get isOlderCopy(): boolean {
     const { data } = this.#own;
     return data !== null && lastIndex(data) < (this.#lostLogs.get(data.memberId) ?? 0);
@@ -121,14 +116,14 @@ export class EtcdDisk {
     }
   }
 
-  /** All undamaged data, on the disk and on its mount point, whichever of the two shows now. */
+  /** All undamaged data on the disk and on its mount point, whichever is visible now. */
   get everything(): readonly DataDir[] {
     return [this.#own, this.#mountPoint].flatMap(({ data, isCorrupt }) =>
       data === null || isCorrupt ? [] : [data],
     );
   }
 
-  /** Tells whether this data is still anywhere here, in its place or moved aside. */
+  /** Checks whether this data is still here, in place or moved aside. */
   holds(data: DataDir): boolean {
     return [this.#own, this.#mountPoint].some(
       (volume) => volume.data === data || volume.aside.some((moved) => moved.data === data),
@@ -147,14 +142,12 @@ export class EtcdDisk {
     return this.#shown.fetched;
   }
 
-  /**
-   * The data that was moved aside, oldest first. It goes only when the disk is lost or rolled back.
-   */
+  /** The data moved aside, oldest first. Only a lost or rolled-back disk removes it. */
   get aside(): readonly MovedAside[] {
     return this.#shown.aside;
   }
 
-  /** A mark that changes whenever the data is replaced or damaged; null when there is no data. */
+  /** A token that changes whenever the data is replaced or damaged. Null if there is no data. */
   get stamp(): string | null {
     const place = this.isMounted ? 'disk' : 'folder';
     return this.isEmpty ? null : `${place} ${this.wiped} ${this.#shown.changes}`;
@@ -164,7 +157,7 @@ export class EtcdDisk {
     return this.state === 'none';
   }
 
-  /** Loses the disk, with all that was ever on it. */
+  /** Simulates losing the disk and everything on it. */
   wipe(): void {
     this.#noteLostLogs();
     this.#own = emptyVolume();
@@ -184,7 +177,7 @@ export class EtcdDisk {
     return { data: data && { ...data, log: [...data.log] }, isCorrupt, hasLeftovers, lostLogs };
   }
 
-  /** Puts an older copy of the disk in its place: what was written since then is gone. */
+  /** Replaces the disk with an older copy. Later writes are lost. */
   rollBack({ data, isCorrupt, hasLeftovers }: DiskCopy, reached = 0): void {
     this.#noteLostLogs();
     this.#own = { ...emptyVolume(), data, isCorrupt, hasLeftovers, reached };
@@ -207,7 +200,7 @@ export class EtcdDisk {
     this.#shown.reached = 0;
   }
 
-  /** Moves restored data aside that has had no leader. */
+  /** Moves aside restored data that has never had a leader. */
   moveUnfollowedAside(): void {
     const { data, aside } = this.#shown;
     if (!aside.some(({ reason }) => reason === 'restored')) throw new Error('ENOENT: no way back');
@@ -215,7 +208,7 @@ export class EtcdDisk {
     this.moveAside('unfollowed');
   }
 
-  /** Moves the data of before the latest restore into its place again. */
+  /** Puts back the data that the latest restore replaced. */
   placeFormer(): DataDir {
     const { aside } = this.#shown;
     const at = aside.findLastIndex(({ reason }) => reason === 'restored');
@@ -226,7 +219,7 @@ export class EtcdDisk {
     return data;
   }
 
-  /** Restored data that is still beside the data dir, where nothing uses it yet. */
+  /** Restored data that is staged next to the data directory and not in use yet. */
   get staged(): StagedData | null {
     return this.#shown.staged;
   }
@@ -235,7 +228,7 @@ export class EtcdDisk {
     this.#shown.staged = staged;
   }
 
-  /** Moves the staged data into the data dir, by a rename, which never replaces what is there. */
+  /** Renames the staged data into the data directory. It never replaces existing data. */
   placeStaged(planId: string): void {
     const { staged } = this;
     if (staged?.planId !== planId) throw new Error(`nothing is staged for plan ${planId}`);
@@ -245,7 +238,7 @@ export class EtcdDisk {
     this.#shown.staged = null;
   }
 
-  /** Removes the staged and fetched data of restores, except what this plan needs. */
+  /** Removes staged and downloaded restore data, except what this plan needs. */
   discardStaged(keep: { readonly planId: string; readonly sha256: string } | null): void {
     if (this.staged?.planId !== keep?.planId) this.#shown.staged = null;
     for (const sha256 of this.fetched.keys()) {
@@ -253,7 +246,7 @@ export class EtcdDisk {
     }
   }
 
-  /** Writes the first data to an empty data dir, for etcd. */
+  /** Writes etcd's initial data to an empty data directory. */
   format(data: DataDir): void {
     this.#shown.data = data;
     this.#shown.changes += 1;
@@ -277,13 +270,13 @@ export function lastIndex({ log }: DataDir): number {
   return log.length;
 }
 
-/** Returns the term of an entry; 0 when there is no such entry. */
+/** Returns the term of an entry, or 0 if there is no such entry. */
 export function termAt({ log }: DataDir, index: number): number {
   return log[index - 1]?.term ?? 0;
 }
 
 /**
- * Compares two logs in raft's order: a voter gives its vote only to a log at least as complete as
+ * Compares two logs as Raft does. A voter only votes for a log that is at least as up to date as
  * its own.
  */
 export function compareLogs(left: DataDir, right: DataDir): number {

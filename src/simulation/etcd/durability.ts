@@ -3,8 +3,8 @@ import { compareLogs, type DataDir, type EtcdDisk } from './disk.ts';
 import { StateMachine } from './state-machine.ts';
 
 /**
- * Returns the state that a log leads to: up to its commit index, or with all entries, which a
- * leader would commit.
+ * Returns the state after applying a log up to its commit index, or after applying all its entries,
+ * which a leader would commit.
  */
 export function stateOf({ log, commit }: DataDir, part: 'committed' | 'whole'): StateMachine {
   const machine = new StateMachine();
@@ -20,7 +20,7 @@ export function logsOf(disks: Iterable<EtcdDisk>, clusterId: ClusterId): readonl
   return ofCluster(shown, clusterId);
 }
 
-/** Returns the same as `logsOf`, also from disks that are not mounted just now. */
+/** Like `logsOf`, but includes unmounted disks. */
 export function allLogsOf(disks: Iterable<EtcdDisk>, clusterId: ClusterId): readonly DataDir[] {
   return ofCluster(
     [...disks].flatMap(({ everything }) => everything),
@@ -32,13 +32,13 @@ function ofCluster(logs: readonly DataDir[], clusterId: ClusterId): readonly Dat
   return logs.filter((data) => data.clusterId === clusterId).sort((a, b) => compareLogs(b, a));
 }
 
-/** Returns the member list by the highest commit index that any of these logs knows. */
+/** Returns the member list at the highest commit index in any of these logs. */
 export function latestMembers(logs: readonly DataDir[]): readonly Member[] {
   const [latest] = [...logs].sort((a, b) => b.commit - a.commit || compareLogs(b, a));
   return latest === undefined ? [] : stateOf(latest, 'committed').config.members;
 }
 
-/** Returns the log that a quorum of the current voters would elect; null when none is left. */
+/** Returns the log that a quorum of the current voters would elect, or null if none is left. */
 export function electableLog(logs: readonly DataDir[]): DataDir | null {
   const voters = latestMembers(logs).filter(({ learner }) => !learner);
   return logs.find(({ memberId }) => voters.some(({ id }) => id === memberId)) ?? null;

@@ -5,14 +5,14 @@ import type { RaftMember } from './member.ts';
 import { linkedBothWays, type RaftNetwork } from './network.ts';
 import { electionTimeoutMs, heartbeatMs } from './timing.ts';
 
-/** Stands for election when no leader was heard for an election time-out, one to two seconds. */
+/** Starts an election if no leader was heard for an election timeout of one to two seconds. */
 export function checkElection(net: RaftNetwork, member: RaftMember): void {
   const nowMs = net.world.clock.nowMs();
   const heard = member.lastHeardMs === nowMs && member.leaderId !== null;
   if (heard || member.isLeader) {
     member.electionAtMs = Number.POSITIVE_INFINITY;
   } else if (member.electionAtMs === Number.POSITIVE_INFINITY) {
-    // The beat before this one was heard: else it would have been missed then.
+    // The previous heartbeat arrived, or the timer would already have started then.
     if (member.leaderId !== null) member.lastHeardMs = nowMs - heartbeatMs;
     member.electionAtMs = nowMs - heartbeatMs + patienceMs(net);
   } else if (nowMs >= member.electionAtMs && member.isVoter) {
@@ -20,7 +20,7 @@ export function checkElection(net: RaftNetwork, member: RaftMember): void {
   }
 }
 
-/** Returns a random time of one to two election time-outs. */
+/** Returns a random time between one and two election timeouts. */
 export function patienceMs(net: RaftNetwork): number {
   return Math.ceil(electionTimeoutMs * (1 + net.world.random.next()));
 }
@@ -32,7 +32,7 @@ function standForElection(net: RaftNetwork, member: RaftMember): void {
 }
 
 /**
- * Asks for votes in a new term. When a leader hands over, its own lease does not prevent the votes.
+ * Requests votes in a new term. In a leadership transfer, the leader's lease does not block them.
  */
 export function campaign(net: RaftNetwork, member: RaftMember): void {
   if (!member.enterTerm(member.data.term + 1)) return;
@@ -42,7 +42,7 @@ export function campaign(net: RaftNetwork, member: RaftMember): void {
   if (poll(net, member, (voter) => vote(net, voter, member))) becomeLeader(net, member);
 }
 
-/** Tells whether a quorum of the candidate's voters votes for it, and is heard. */
+/** Checks whether a quorum of voters grants its vote and can reach the candidate. */
 function poll(
   net: RaftNetwork,
   candidate: RaftMember,
@@ -56,7 +56,7 @@ function poll(
     if (voter === candidate) granted += 1;
     else if (net.linked(candidate, voter)) {
       const yes = ask(voter);
-      // A newer term came back, or the candidate did not live through it.
+      // The reply had a newer term, or the candidate stopped meanwhile.
       if (candidate.data.term !== term || !candidate.process.isActive) return false;
       if (yes && net.linked(voter, candidate)) granted += 1;
     }
@@ -65,8 +65,8 @@ function poll(
 }
 
 /**
- * Tells whether a voter would vote for a candidate, as in raft's pre-vote: nothing is written, and
- * no term begins.
+ * Raft's pre-vote: checks whether a voter would vote for a candidate, without writing anything or
+ * starting a term.
  */
 function wouldVote(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boolean {
   if (outdated(net, voter, candidate)) return false;
@@ -86,20 +86,14 @@ function vote(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boole
   return true;
 }
 
-/**
- * Tells whether the voter knows a newer term than the candidate; if so, the voter tells it the
- * term.
- */
+/** Checks whether the voter has a newer term than the candidate, and if so passes it on. */
 function outdated(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boolean {
   if (voter.data.term <= candidate.data.term) return false;
   if (net.linked(voter, candidate)) candidate.enterTerm(voter.data.term);
   return true;
 }
 
-/**
- * Tells whether a voter heard its leader within an election time-out: then it does not help to
- * depose the leader.
- */
+/** A voter that heard its leader within an election timeout does not help to replace it. */
 function hasLeader(net: RaftNetwork, voter: RaftMember): boolean {
   if (voter.isLeader) return true;
   if (voter.leaderId === null) return false;
@@ -107,7 +101,7 @@ function hasLeader(net: RaftNetwork, voter: RaftMember): boolean {
   return hears || net.world.clock.nowMs() - voter.lastHeardMs < electionTimeoutMs;
 }
 
-/** Hands leadership to a voter that is up to date. False when that cannot be done now. */
+/** Transfers leadership to an up-to-date voter. Returns false if that is not possible now. */
 export function transferTo(net: RaftNetwork, leader: RaftMember, id: MemberId): boolean {
   const target = net.peer(leader, id);
   const match = leader.leading?.progress.get(id)?.match;

@@ -32,7 +32,7 @@ export interface Calls {
   close(): void;
 }
 
-/** The deadlines of the real client, for calls that name none. */
+/** The real client's default deadlines. */
 const changeTimeoutMs = 4_000;
 const progressTimeoutMs = 1_000;
 

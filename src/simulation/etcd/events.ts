@@ -1,13 +1,13 @@
 import type { ClusterId, Member, MemberId } from '../../../machines/facts.ts';
 import type { Revision } from '../../etcd/client/endpoint.ts';
 
-/** A change of the member list, at the instant the leader appends it to its log. */
+/** A membership change, reported when the leader appends it to its log. */
 export interface ConfigChangeEvent {
   readonly clusterId: ClusterId;
   readonly atMs: number;
   readonly kind: 'add' | 'addLearner' | 'promote' | 'remove' | 'update';
   readonly memberId: MemberId;
-  /** The member as it will be when it is added; for other changes, as it was before. */
+  /** The new member for an addition. For other changes, the member before the change. */
   readonly member: Member;
   readonly leaderId: MemberId;
   readonly term: number;
@@ -15,12 +15,9 @@ export interface ConfigChangeEvent {
   /** The voters before the change, by the member list that the leader has applied. */
   readonly votersBefore: readonly MemberId[];
   readonly learnersBefore: readonly MemberId[];
-  /** The voters that the leader reaches and hears, itself included. */
+  /** The voters that are connected to the leader in both directions, including the leader. */
   readonly healthyBefore: readonly MemberId[];
-  /**
-   * The number of entries that the leader does not know the member to hold; null unless it is
-   * promoted.
-   */
+  /** How many entries the member lags behind, as the leader sees it. Null except for promotions. */
   readonly lagEntries: number | null;
 }
 

@@ -20,8 +20,8 @@ export interface GroupOptions {
 }
 
 /**
- * The running members of one cluster. No beat runs while nothing changes: in a settled cluster it
- * would only repeat the one before. Whatever changes something asks for the next beat (`wake`).
+ * The running members of one cluster. Heartbeats are not simulated while nothing changes, because
+ * each would repeat the previous one. Any change must call `wake` to schedule the next one.
  */
 export class RaftGroup implements RaftNetwork {
   readonly world: EtcdWorld;
@@ -59,7 +59,7 @@ export class RaftGroup implements RaftNetwork {
     this.linksChanged();
   }
 
-  /** To be called when a link, or a process at one of its ends, has changed. */
+  /** Must be called when a link changes, or a process at either end of it. */
   linksChanged(): void {
     this.#linksAreKnown = false;
     this.wake();
@@ -112,7 +112,7 @@ export class RaftGroup implements RaftNetwork {
     this.#timer = null;
     if (!this.#linksAreKnown) this.#learnLinks();
     const members = [...this.#members].filter(({ process }) => process.isActive);
-    // Older terms first: the newest leader has the last word.
+    // Process older terms first, so that the newest leader wins.
     const leaders = members.filter(({ isLeader }) => isLeader);
     leaders.sort((a, b) => a.data.term - b.data.term);
     for (const leader of leaders) if (leader.process.isActive) beat(this, leader);
@@ -139,7 +139,7 @@ export class RaftGroup implements RaftNetwork {
     return Math.min(...times);
   }
 
-  /** Has a started member tell the cluster its name and the URL for its clients. */
+  /** Makes a started member publish its name and client URL. */
   #publish(member: RaftMember): void {
     const nowMs = this.world.clock.nowMs();
     if (member.leaderId === null || nowMs < member.publishAtMs) return;
@@ -169,8 +169,8 @@ export class RaftGroup implements RaftNetwork {
   }
 
   /**
-   * Tells whether a member learns that it was removed: a peer that has applied the removal tells it
-   * when it asks for anything.
+   * Checks whether a member learns of its removal. A peer that has applied the removal reports it
+   * in reply to any request.
    */
   #isToldOfRemoval(member: RaftMember): boolean {
     const nowMs = this.world.clock.nowMs();

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 
 /**
- * Returns a member's id, computed as in etcd: from its peer URLs, the cluster token, and, for a
- * member added to a cluster that exists, the time in seconds (the token is empty then).
+ * Computes a member ID as etcd does, from the peer URLs and the cluster token. A member added to an
+ * existing cluster has an empty token, and includes the time in seconds.
  */
 export function memberIdOf(
   peerUrls: readonly string[],
@@ -22,7 +22,7 @@ export function clusterIdOf(memberIds: readonly MemberId[]): ClusterId {
   return hexOf(hashOf(bytes));
 }
 
-/** Compares two ids by the numbers that they stand for. */
+/** Compares two IDs numerically. */
 export function compareIds(left: MemberId, right: MemberId): number {
   if (left.length !== right.length) return left.length - right.length;
   return left < right ? -1 : Number(left > right);

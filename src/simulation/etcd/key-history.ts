@@ -6,7 +6,7 @@ import type { Stored } from './keyspace.ts';
 interface Change {
   readonly revision: number;
   readonly key: string;
-  /** Null where the key was deleted. */
+  /** Null if the key was deleted. */
   readonly stored: Stored | null;
 }
 

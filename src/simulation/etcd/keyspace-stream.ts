@@ -39,10 +39,7 @@ export function streamOf(member: RaftMember): KeyspaceStream {
   return { totalBytes: sizeOf(keyspace), chunks: chunksOf(keyspace), keyspace };
 }
 
-/**
- * Yields only the hash: the bytes are not modelled, and whoever wants the content takes the
- * keyspace.
- */
+/** Yields only the hash. The bytes are not modelled, so callers read `keyspace` for the content. */
 async function* chunksOf({ sha256 }: Keyspace): AsyncGenerator<Uint8Array> {
   yield Buffer.from(sha256, 'hex');
 }

@@ -16,13 +16,13 @@ export interface Keyspace {
   readonly revision: number;
   readonly keys: readonly (readonly [key: string, stored: Stored])[];
   readonly leases: readonly (readonly [id: LeaseId, ttlSeconds: number])[];
-  /** Members whose alarm was on; none when absent. */
+  /** The members with an active alarm. Absent if there are none. */
   readonly alarms?: readonly MemberId[];
-  /** The number of bytes that the database's file has beyond its keys. */
+  /** The size of the database file beyond its keys, in bytes. */
   readonly freeBytes?: number;
-  /** All writes up to this revision, also those overwritten since, as `writeName` names them. */
+  /** All writes up to this revision, including overwritten ones, as `writeName` names them. */
   readonly writes: readonly string[];
-  /** Stands for the SHA-256 of the database. */
+  /** A stand-in for the SHA-256 of the database. */
   readonly sha256: string;
 }
 

@@ -13,7 +13,7 @@ export function becomeLeader(net: RaftNetwork, member: RaftMember): void {
     sinceMs,
     firstIndex: last + 1,
     progress: new Map(),
-    // There may be a change among the entries that it does not know to be committed.
+    // The entries not known to be committed may include a membership change.
     pendingConfigIndex: last,
     stepDownAtMs: Number.POSITIVE_INFINITY,
     leaseEndsMs: new Map(),
@@ -28,8 +28,8 @@ export function becomeLeader(net: RaftNetwork, member: RaftMember): void {
 }
 
 /**
- * Has the leader send its heartbeat to every member, and step down when it has not heard a quorum
- * for long enough.
+ * Sends the leader's heartbeat to every member. The leader steps down if it has lacked a quorum for
+ * too long.
  */
 export function beat(net: RaftNetwork, leader: RaftMember): void {
   for (const { id } of leader.config.members) {
@@ -62,16 +62,16 @@ function checkQuorum(net: RaftNetwork, leader: RaftMember): void {
   }
   const nowMs = net.world.clock.nowMs();
   if (leading.stepDownAtMs === Number.POSITIVE_INFINITY) {
-    // It looks once per election time-out whether it heard a quorum since it last looked.
+    // The leader checks once per election timeout whether a quorum has answered since last time.
     const looks = Math.ceil((nowMs - leading.sinceMs) / electionTimeoutMs) + 1;
     leading.stepDownAtMs = leading.sinceMs + looks * electionTimeoutMs;
   } else if (nowMs >= leading.stepDownAtMs) leader.become('follower', null);
 }
 
 /**
- * Confirms for a read that the leader still leads, by asking its peers. Returns the time that this
- * takes, in milliseconds; null when no quorum confirms it, or when nothing of the leader's own term
- * is committed yet.
+ * Confirms with the peers that the leader still leads, for a linearizable read. Returns how many
+ * milliseconds that takes. Returns null if no quorum confirms it, or if no entry of the leader's
+ * term is committed yet.
  */
 export function confirmLeadership(net: RaftNetwork, leader: RaftMember): number | null {
   const { config, data, leading } = leader;

@@ -2,7 +2,7 @@ import type { LogEnd } from '../../../machines/facts.ts';
 import { type DataDir, lastIndex, termAt } from './disk.ts';
 import { stateOf } from './durability.ts';
 
-/** A waiting node surveys its disk every few seconds, and replaying the log each time is slow. */
+/** A cache: a waiting node checks its disk every few seconds, and replaying the log is slow. */
 const known = new WeakMap<DataDir, Required<LogEnd>>();
 
 /** Returns the last entry of a log, committed or not, and the revision that it leads to. */

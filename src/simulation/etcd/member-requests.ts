@@ -76,7 +76,7 @@ export function removeMember(memberId: MemberId): Service<MemberList> {
   };
 }
 
-/** Changes the URLs at which the other members look for one. */
+/** Changes a member's peer URLs. */
 export function setPeerUrls(memberId: MemberId, peerUrls: readonly string[]): Service<void> {
   return (net, member, reply) => {
     const refusal = refuseQuorumCall(member);
@@ -86,7 +86,7 @@ export function setPeerUrls(memberId: MemberId, peerUrls: readonly string[]): Se
   };
 }
 
-/** Promotes a learner. The call is passed on to the leader, which alone can judge it. */
+/** Promotes a learner. The call is forwarded to the leader, which alone knows its progress. */
 export function promoteMember(memberId: MemberId): Service<MemberList> {
   return (net, member, reply) => {
     const refusal = refuseQuorumCall(member);
@@ -110,7 +110,7 @@ function leaderOf(net: RaftNetwork, member: RaftMember): RaftMember | null {
   return leader?.isLeader && linkedBothWays(net, member, leader) ? leader : null;
 }
 
-/** Starts the time of a lease anew, which its leader does without a write. */
+/** Resets the TTL of a lease. The leader does this without a write. */
 export function renewLease(leaseId: LeaseId): Service<void> {
   return (net, member, reply) => {
     const refusal = refuseQuorumCall(member);
@@ -126,7 +126,7 @@ export function renewLease(leaseId: LeaseId): Service<void> {
   };
 }
 
-/** Reads the seconds that a lease has left, as its leader counts them; null once it has ended. */
+/** Returns the remaining seconds of a lease according to the leader, or null if it has ended. */
 export function timeToLive(leaseId: LeaseId): Service<number | null> {
   return (net, member, reply) => {
     const refusal = refuseQuorumCall(member);
@@ -165,10 +165,10 @@ export function moveLeader(toId: MemberId): Service<void> {
   };
 }
 
-/** The time that it takes in the simulation, however much is in use. */
+/** The simulated duration of a defragmentation, regardless of database size. */
 const defragmentingMs = 500;
 
-/** Gives free space back. The member still serves meanwhile, unlike a real one. */
+/** Releases free space. Unlike a real member, this one keeps serving meanwhile. */
 export function defragment(_: RaftNetwork, member: RaftMember, reply: Reply<void>): void {
   member.isDefragmenting = true;
   member.process.later(defragmentingMs, () => {

@@ -11,9 +11,9 @@ import { type Applied, StateMachine } from './state-machine.ts';
 export interface Progress {
   /** The index up to which the member is known to hold the leader's log. */
   match: number;
-  /** The commit index that it was last sent. */
+  /** The commit index last sent to the member. */
   commitSent: number;
-  /** True while a message to the member is under way: the leader sends one at a time. */
+  /** True while a message to the member is in flight. The leader sends one at a time. */
   inFlight: boolean;
 }
 
@@ -24,12 +24,12 @@ export interface Leadership {
   /** The index of the entry that began the term. */
   readonly firstIndex: number;
   readonly progress: Map<MemberId, Progress>;
-  /** The index that must be applied before another change of the members is taken. */
+  /** The index that must be applied before another membership change is accepted. */
   pendingConfigIndex: number;
-  /** The time at which it steps down for lack of a quorum; Infinity while it has one. */
+  /** When the leader steps down for lack of a quorum. Infinity while it has one. */
   stepDownAtMs: number;
   readonly leaseEndsMs: Map<LeaseId, number>;
-  /** The member that is to become the leader; while it is set, nothing is proposed. */
+  /** The target of a leadership transfer. No proposal is accepted while this is set. */
   transferTo: MemberId | null;
 }
 
@@ -42,12 +42,12 @@ interface MemberOptions {
   readonly name: string;
   readonly peerUrl: string;
   readonly clientUrl: string;
-  /** True where it has certificates, and so can talk to members that listen over TLS. */
+  /** True if the member has certificates, so it can connect to members that use TLS. */
   readonly hasTls: boolean;
   readonly version: string;
 }
 
-/** One running member: raft's state, and the keys as far as it has applied them. */
+/** One running member: its Raft state and its applied keys. */
 export class RaftMember {
   readonly id: MemberId;
   readonly clusterId: ClusterId;
@@ -64,7 +64,7 @@ export class RaftMember {
   leaderId: MemberId | null = null;
   leading: Leadership | null = null;
   lastHeardMs = Number.NEGATIVE_INFINITY;
-  /** The time at which it stands for election; Infinity while it hears its leader. */
+  /** When the member starts an election. Infinity while it hears from its leader. */
   electionAtMs = Number.POSITIVE_INFINITY;
   publishAtMs = 0;
   applied = 0;
@@ -108,14 +108,14 @@ export class RaftMember {
     return this.process.host;
   }
 
-  /** Tells whether a write to the disk succeeds; ends the process when it does not. */
+  /** Returns whether a disk write succeeds, and stops the process if it fails. */
   write(): boolean {
     if (this.disk.data !== this.data) {
       this.process.end('crashed', 'The data dir went away under etcd.');
     } else if (this.disk.full) {
       this.process.end('disk-full', 'The disk that holds the data dir is full.');
     } else if (this.disk.trouble === 'EIO' || this.disk.trouble === 'EROFS') {
-      // Files that are open are not asked for permission again.
+      // EACCES has no effect here, because permissions are not checked on open files.
       this.process.end('crashed', `The disk takes no writes (${this.disk.trouble}).`);
     }
     return this.process.isRunning;
@@ -136,10 +136,7 @@ export class RaftMember {
     this.machine.size.defragment();
   }
 
-  /**
-   * Enters a newer term, without a vote in it and without a leader. Returns false when the disk
-   * does not take the write.
-   */
+  /** Enters a newer term with no vote and no leader. Returns false if the disk write fails. */
   enterTerm(term: number): boolean {
     if (!this.write()) return false;
     this.data.term = term;

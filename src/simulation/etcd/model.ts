@@ -17,18 +17,18 @@ import type { EtcdWorld } from './world.ts';
 import { writesIn } from './writes.ts';
 
 export interface EtcdModelOptions {
-  /** The number of entries per second that a member which is behind gets from its leader. */
+  /** How many entries per second a lagging member receives from its leader. */
   readonly catchUpEntriesPerSecond?: number;
-  /** The time from the launch until etcd looks at its data. */
+  /** The time from launch until etcd reads its data. */
   readonly startUpMs?: number;
   readonly etcdVersion?: string;
-  /** Called as a leader appends a change of the member list, whoever asked for it. */
+  /** Called when a leader appends a membership change, regardless of who requested it. */
   readonly onConfigChange?: (event: ConfigChangeEvent) => void;
 }
 
-/** The true state of a cluster, which nobody inside of it can see. */
+/** The true state of a cluster, which no node can see. */
 export interface ClusterView {
-  /** The member list by the latest committed change. */
+  /** The member list after the latest committed change. */
   readonly members: readonly Member[];
   readonly processes: readonly ProcessView[];
 }
@@ -53,7 +53,7 @@ interface Instance extends Listener {
   group: RaftGroup | null;
 }
 
-/** All etcd processes of a simulated world, of however many clusters. */
+/** All etcd processes of a simulated world, across all clusters. */
 export class EtcdModel {
   readonly #world: EtcdWorld;
   readonly #options: EtcdModelOptions;
@@ -75,7 +75,7 @@ export class EtcdModel {
     return this.#acknowledged;
   }
 
-  /** Launches an etcd process. It runs on its data, or forms or joins a cluster, or ends. */
+  /** Launches an etcd process. It resumes from its data, forms or joins a cluster, or exits. */
   start(options: StartOptions): EtcdProcess {
     const { clock } = this.#world;
     this.#lastPid += 1;
@@ -103,14 +103,12 @@ export class EtcdModel {
     return [...this.#instances].some(({ options }) => isSameAddress(options.clientUrl, clientUrl));
   }
 
-  /**
-   * Returns a client's connection from a host to a member's client URL; the caller has to close it.
-   */
+  /** Connects a client on a host to a member's client URL. The caller must close the endpoint. */
   endpoint(fromHost: string, clientUrl: string): EtcdEndpoint {
     return endpointOver(this.#caller(fromHost, clientUrl));
   }
 
-  /** Has a client overwrite keys until their old revisions take this many bytes. */
+  /** Makes a client overwrite keys until their old revisions use this many bytes. */
   async flood(fromHost: string, clientUrl: string, bytes: number): Promise<void> {
     const caller = this.#caller(fromHost, clientUrl);
     const flood = write({ kind: 'flood', bytes }, () => undefined);
@@ -128,7 +126,7 @@ export class EtcdModel {
     });
   }
 
-  /** To be called whenever `EtcdWorld.reaches` may answer otherwise than before. */
+  /** Must be called whenever the result of `EtcdWorld.reaches` may have changed. */
   linksChanged(): void {
     for (const group of this.#groups.values()) group.linksChanged();
   }
@@ -159,16 +157,16 @@ export class EtcdModel {
   }
 
   /**
-   * Returns the data with the log that the voters would elect from the disks there are now; null
-   * when none is left.
+   * Returns the data whose log the voters would elect from the current disks, or null if none is
+   * left.
    */
   electable(clusterId: ClusterId): DataDir | null {
     return electableLog(logsOf(this.#disks, clusterId));
   }
 
   /**
-   * Returns all writes in the log that `electable` finds, as `writeName` names them, also those
-   * that were overwritten since.
+   * Returns all writes in the log that `electable` finds, including overwritten ones, as
+   * `writeName` names them.
    */
   durableWrites(clusterId: ClusterId): ReadonlySet<string> {
     const log = this.electable(clusterId);
@@ -196,7 +194,7 @@ export class EtcdModel {
     process.onChange = () => group.linksChanged();
     process.onStop = () => handOver(group, member);
     process.later(readyTimeoutMs, () => process.serve());
-    // A single voter waits for nobody.
+    // A single voter does not wait for an election timeout.
     const alone = member.isVoter && member.config.voters.length === 1;
     const patience = alone ? heartbeatMs : patienceMs(group);
     member.electionAtMs = this.#world.clock.nowMs() + patience;
@@ -235,7 +233,7 @@ function serves({ clientUrl, tls }: StartOptions, url: string): boolean {
   return tls?.isMigrating ? isSameAddress(clientUrl, url) : clientUrl === url;
 }
 
-/** Hands leadership to another voter, if any can take it, before an orderly stop of the leader. */
+/** Transfers leadership to another voter, if possible, before the leader stops gracefully. */
 function handOver(group: RaftGroup, member: RaftMember): void {
   if (!member.isLeader) return;
   member.config.voters.some(({ id }) => id !== member.id && transferTo(group, member, id));

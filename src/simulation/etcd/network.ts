@@ -3,27 +3,26 @@ import type { ConfigChangeEvent } from './events.ts';
 import type { RaftMember } from './member.ts';
 import type { EtcdWorld } from './world.ts';
 
-/** The members of one cluster that run, and the links between them. */
+/** The running members of one cluster, and the links between them. */
 export interface RaftNetwork {
   readonly world: EtcdWorld;
   readonly catchUpEntriesPerSecond: number;
-  /** Returns the running member with this id, wherever it is; null when there is none. */
+  /** Returns the running member with this ID at any address, or null. */
   find(id: MemberId): RaftMember | null;
   /**
-   * Returns the running member with this id, if it is at a peer URL that `from`'s member list has
-   * for it, and `from` can talk to it there; else null.
+   * Returns the running member with this ID, if `from` has its peer URL and can use that URL's
+   * protocol. Otherwise returns null.
    */
   peer(from: RaftMember, id: MemberId): RaftMember | null;
-  /** Tells whether both members are active and a message now gets from the one to the other. */
+  /** Checks whether both members are active and a message from `from` would reach `to`. */
   linked(from: RaftMember, to: RaftMember): boolean;
   /**
-   * Returns for how long two members have been connected both ways, in milliseconds; 0 when they
-   * are not.
+   * Returns how many milliseconds two members have been connected both ways, or 0 if they are not.
    */
   connectedMs(from: RaftMember, to: MemberId): number;
-  /** Has members looked at again at the next beat, because something changed. */
+  /** Schedules a check of the members at the next heartbeat, because something changed. */
   wake(): void;
-  /** Has members looked at again at this time. */
+  /** Schedules a check of the members at this time. */
   wakeAt(atMs: number): void;
   nextProposalId(): number;
   configChanged(event: ConfigChangeEvent): void;

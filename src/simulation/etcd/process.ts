@@ -4,15 +4,15 @@ import type { Timers } from '../../clock/clock.ts';
 /** An etcd process, as its launcher sees it. */
 export interface EtcdProcess {
   readonly pid: number;
-  /** Never rejects. `requested` says that `stop` was called before it ended. */
+  /** Never rejects. `requested` is true if `stop` was called before the exit. */
   readonly exited: Promise<EtcdExit>;
   readonly isRunning: boolean;
   readonly isPaused: boolean;
-  /** SIGKILL, at once. What is on disk stays. */
+  /** Sends SIGKILL. The data on disk remains. */
   kill(): void;
-  /** SIGTERM, and SIGKILL after `graceMs`. Resolves when the process has ended. */
+  /** Sends SIGTERM, and SIGKILL after `graceMs`. Resolves when the process has exited. */
   stop(graceMs: number, asCrash?: boolean): Promise<void>;
-  /** SIGSTOP: answers nobody and takes part in nothing until `resume`. */
+  /** Sends SIGSTOP. The process does nothing until `resume`. */
   pause(): void;
   resume(): void;
 }
@@ -22,16 +22,16 @@ export interface EtcdExit {
   readonly reason: EtcdExitReason;
 }
 
-/** The time that an orderly end takes. */
+/** How long a graceful shutdown takes. */
 const orderlyEndMs = 10;
 
 export class SimulatedProcess implements EtcdProcess {
   readonly pid: number;
   readonly host: string;
   readonly exited: Promise<EtcdExit>;
-  /** Called as it ends, pauses or goes on. */
+  /** Called when the process exits, pauses or resumes. */
   onChange: () => void = () => undefined;
-  /** Called before an orderly end. */
+  /** Called before a graceful shutdown. */
   onStop: () => void = () => undefined;
   readonly #clock: Timers;
   readonly #atEnd = new Set<() => void>();
@@ -106,7 +106,7 @@ export class SimulatedProcess implements EtcdProcess {
     this.#resolveExit({ requested: this.#requested, reason: { kind, sentence } });
   }
 
-  /** Runs something now, or when the process is resumed; never once it has ended. */
+  /** Calls `run` now, or when the process resumes. Never calls it after the process has exited. */
   whenActive(run: () => void): void {
     if (this.isActive) run();
     else if (this.#running) this.#late.push(run);

@@ -6,13 +6,13 @@ import { accepts, append } from './replication.ts';
 
 interface Proposal {
   readonly command: Command;
-  /** Called once the entry is applied by the member that proposed it; perhaps never. */
+  /** Called when the proposing member applies the entry, which may never happen. */
   readonly done: (outcome: Outcome) => void;
 }
 
 /**
- * Proposes a command through a member, which passes it on to the leader it knows. As in etcd, a
- * proposal that gets lost on the way, or that the leader does not take, is never answered.
+ * Proposes a command through a member, which forwards it to its leader. As in etcd, a proposal that
+ * is lost or that the leader drops is never answered.
  */
 export function propose(net: RaftNetwork, member: RaftMember, { command, done }: Proposal): void {
   const proposalId = net.nextProposalId();
@@ -55,7 +55,7 @@ function take(net: RaftNetwork, { leader, member, command, proposalId }: Arrived
   else write();
 }
 
-/** Returns the error of a member that knows no leader: it tries nothing that needs the quorum. */
+/** Returns the error of a member without a leader, which rejects anything that needs quorum. */
 export function noLeader(): EtcdFault {
   return new EtcdFault('no-leader', 'etcdserver: no leader');
 }

@@ -5,9 +5,9 @@ import { linkedBothWays, type RaftNetwork, roundTripMs } from './network.ts';
 import { readRetryMs, requestTimeoutMs } from './timing.ts';
 
 /**
- * Waits until a member has applied all that was committed when it was asked, and a quorum confirms
- * its leader. Tries again while no quorum answers. `done` gets the time that the answer still takes
- * from then on, in milliseconds, or the error.
+ * Waits until a quorum confirms the leader and the member has applied everything committed before
+ * the read. Retries while no quorum answers. `done` receives the remaining latency of the reply in
+ * milliseconds, or the error.
  */
 export function readThroughQuorum(
   net: RaftNetwork,

@@ -6,12 +6,12 @@ import type { RaftMember } from './member.ts';
 import type { RaftNetwork } from './network.ts';
 import { connectedForMs } from './timing.ts';
 
-/** The share of the leader's log that a learner must hold to be promoted. */
+/** The fraction of the leader's log that a learner needs before it can be promoted. */
 const readyShare = 0.9;
 
 /**
- * Returns the error with which the asked member refuses an addition, as etcd does with
- * `--strict-reconfig-check`; null when it allows the addition.
+ * Returns the error with which a member rejects an addition, as etcd does with
+ * `--strict-reconfig-check`. Returns null if the addition is allowed.
  */
 export function refuseAddition(
   net: RaftNetwork,
@@ -36,7 +36,7 @@ export function refuseRemoval(
   const remaining = config.voters.filter((voter) => voter.id !== id);
   const remainingStarted = remaining.filter(({ name }) => name !== '').length;
   if (!isStartedQuorum(remainingStarted, remaining.length, false)) return notEnoughStarted();
-  // Who is down already is no part of the quorum that is active.
+  // A member that is already down is not part of the active quorum.
   if (id !== member.id && net.connectedMs(member, id) === 0) return null;
   const { length } = config.voters;
   const active = connectedVoters(net, member);
@@ -44,8 +44,8 @@ export function refuseRemoval(
 }
 
 /**
- * Returns the error with which the leader refuses a promotion, or null. Only the leader knows how
- * far the learner is.
+ * Returns the error with which the leader rejects a promotion, or null. Only the leader knows the
+ * learner's progress.
  */
 export function refusePromotion(leader: RaftMember, id: MemberId): EtcdFault | null {
   const { config, leading, data } = leader;
@@ -64,8 +64,8 @@ function started({ config }: RaftMember): number {
 }
 
 /**
- * Tells whether the started voters are a quorum. A second voter may always be added to a single
- * one: that is how a restored cluster grows.
+ * Checks whether the started voters form a quorum. Adding a second voter to a single one is always
+ * allowed, because that is how a restored cluster grows.
  */
 function isStartedQuorum(startedVoters: number, voters: number, growing: boolean): boolean {
   if (growing && startedVoters === 1 && voters === 2) return true;
