@@ -2,16 +2,16 @@ import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
 /**
- * Lets in only one browser: the first that comes with the secret path, which was told to the person
- * who asked for the page. A cookie then identifies that browser, and the path lets nobody else in:
- * browsers keep what they visited, and programs that open one show it in their arguments.
+ * Admits only the first browser that opens the secret path, which e2d prints for the user. A cookie
+ * then identifies that browser. The path works only once, because it can leak through browser
+ * history and through the arguments of the program that opens the browser.
  */
 export class Door {
-  /** The secret path, which lets in one browser. */
+  /** The secret one-time path. */
   readonly entrance = `/enter/${randomBytes(24).toString('base64url')}`;
   readonly #session = randomBytes(24).toString('base64url');
   /**
-   * The name of the cookie. It contains the port, as browsers send cookies to every port of a host.
+   * The cookie name. It includes the port, because browsers send cookies to all ports of a host.
    */
   readonly #cookie: string;
   readonly #refuse: (response: ServerResponse, sentence: string) => void;
@@ -28,7 +28,7 @@ export class Door {
     this.#headers = headers;
   }
 
-  /** Tells whether the request may be answered. When it may not, this method has answered it. */
+  /** Checks whether the request is authorised. If it returns false, it has sent the response. */
   letIn(request: IncomingMessage, response: ServerResponse): boolean {
     const isKnown = isSame(this.#shown(request), this.#session);
     const path = request.url ?? '/';
@@ -55,7 +55,7 @@ export class Door {
   }
 }
 
-/** Compares in the same time wherever the two differ. */
+/** Compares in constant time. */
 function isSame(given: string, secret: string): boolean {
   const [a, b] = [Buffer.from(given), Buffer.from(secret)];
   return a.length === b.length && timingSafeEqual(a, b);

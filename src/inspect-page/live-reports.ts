@@ -4,9 +4,7 @@ import type { LiveEvent, PageReport, TroubleEvent } from './protocol.ts';
 
 export type { PageReport };
 
-/**
- * Asks the daemon for its report, with the steps after number `since`, or with all it still has.
- */
+/** Gets the daemon's report, with the steps after number `since` or else all retained steps. */
 export type AskReport = (options: {
   readonly since?: number;
   readonly signal: AbortSignal;
@@ -14,14 +12,14 @@ export type AskReport = (options: {
 
 export interface LiveOptions {
   readonly ask: AskReport;
-  /** The pause between two questions. */
+  /** The delay between two requests. */
   readonly pollMs: number;
   readonly signal: AbortSignal;
 }
 
 /**
- * Follows the daemon until the signal aborts. Trouble is told once, and ended by the next report,
- * which then comes with all the steps that the daemon still has.
+ * Polls the daemon until the signal aborts. An error is yielded once. The next successful report
+ * clears it, and includes all steps that the daemon still has.
  */
 export async function* followReports({
   ask,
@@ -50,10 +48,10 @@ export async function* followReports({
   }
 }
 
-/** The parts of the latest report that show whether the next one has anything new. */
+/** The parts of the last report that are used to detect a change. */
 interface Seen {
   readonly pid: number;
-  /** The number of the newest step; 0 before the first. */
+  /** The number of the newest step, or 0 before the first. */
   readonly seq: number;
   /** The rest of the report as JSON, without steps and ages. */
   readonly rest: string;
@@ -67,10 +65,7 @@ function seenIn(report: PageReport, before: Seen | null): Seen {
   return { pid, seq, rest: JSON.stringify(withoutAges(rest)) };
 }
 
-/**
- * Asks for the steps since the last report; for all steps when e2d was restarted, as it then counts
- * them from the beginning.
- */
+/** Gets the steps since the last report, or all steps if e2d restarted and renumbered them. */
 async function askAgain(
   { ask, signal }: Pick<LiveOptions, 'ask' | 'signal'>,
   seen: Seen | null,
@@ -87,7 +82,7 @@ function troubleOf(problem: unknown): TroubleEvent {
 
 const ages = new Set(['atMs', 'askedAt', 'sinceMs', 'leftMs', 'membersAgeMs']);
 
-/** Removes the fields that change only because time passes: the page counts that itself. */
+/** Removes the fields that change only with time, because the page updates those itself. */
 function withoutAges(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutAges);
   if (typeof value !== 'object' || value === null) return value;

@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { dirname, extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The answer to a request for one path of the page. */
+/** The response for one URL path. */
 export interface PageFile {
   readonly type: string;
   readonly body: string | Uint8Array;

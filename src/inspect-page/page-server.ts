@@ -9,7 +9,7 @@ import type { PageFile } from './page-files.ts';
 const host = '127.0.0.1';
 const pollMs = 250;
 
-/** The page may load only what comes from here, run no foreign code, and be framed by nobody. */
+/** The page may load resources and scripts only from this server, and may not be framed. */
 const headers = {
   'Content-Security-Policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
@@ -22,26 +22,26 @@ const headers = {
 } as const;
 
 export interface PageServerOptions {
-  /** By path; `/` is the page itself. */
+  /** Keyed by URL path. `/` is the page itself. */
   readonly files: ReadonlyMap<string, PageFile>;
   readonly ask: AskReport;
-  /** 0 lets the system choose one. */
+  /** 0 lets the system choose a free port. */
   readonly port: number;
 }
 
 export interface PageServer {
   /** The address of the page. */
   readonly url: string;
-  /** The address that lets a browser in, once. Whoever has it sees the page, and nobody else. */
+  /** The one-time URL that admits a browser. Whoever opens it first gets sole access. */
   readonly entrance: string;
-  /** Ends every connection at once. */
+  /** Closes every connection immediately. */
   close(): Promise<void>;
 }
 
 /**
- * Serves the page and its data on 127.0.0.1, only to the one browser that came by `entrance`: every
- * user of this machine can connect. Throws `E2D_PORT_TAKEN`, or `E2D_PAGE_SERVER` when it cannot
- * listen for another reason.
+ * Serves the page and its data on 127.0.0.1. Every local user can connect there, so only the
+ * browser that used `entrance` is answered. Throws `E2D_PORT_TAKEN`, or `E2D_PAGE_SERVER` if it
+ * cannot listen for another reason.
  */
 export async function startPageServer(options: PageServerOptions): Promise<PageServer> {
   const ending = new AbortController();
@@ -97,8 +97,8 @@ function cannotListen(port: number, cause: unknown): E2dError {
 }
 
 /**
- * Refuses requests for other hosts, and all but GET. A page of another site may have its name
- * resolved to this machine, but its requests still carry that name.
+ * Allows only GET requests for this host. Another site can make its name resolve to this machine
+ * (DNS rebinding), but its requests still carry that name.
  */
 function isAllowed(
   request: IncomingMessage,
@@ -146,7 +146,7 @@ function refuse(
   response.end(`${sentence}\n`);
 }
 
-/** One server-sent event for each piece of news, for as long as somebody listens. */
+/** Sends a server-sent event for each update, until the client disconnects. */
 async function stream(
   response: ServerResponse,
   ask: AskReport,

@@ -32,7 +32,7 @@ export interface ChartDescription {
   /** The root state of each chart, the supervisor first. */
   readonly charts: readonly StateDescription[];
   readonly definitionHash: string;
-  /** Steps carry public states. This gives the states of the charts that each one stands for. */
+  /** Steps use public states. This maps each one to the chart states that it stands for. */
   readonly statesByPublicId: Readonly<Record<string, readonly string[]>>;
   readonly pictures: readonly PictureDescription[];
   /** The text of each safety rule, by rule id. */

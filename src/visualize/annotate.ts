@@ -3,9 +3,9 @@ import type { Arrow, Box, Picture } from './picture.ts';
 import { escapeXml, unescapeXml } from './xml.ts';
 
 /**
- * Adds the meaning to the SVG that Graphviz drew: `data-state` on the group of a state's box;
- * `data-from`, `data-to` and `data-event` (the events that trigger it, with `|` between them) on an
- * arrow's; and on both a text that shows when the pointer rests on them.
+ * Adds metadata to Graphviz's SVG. A state's group gets `data-state`. An arrow's group gets
+ * `data-from`, `data-to` and `data-event` (its trigger events, separated by `|`). Both get a
+ * tooltip.
  */
 export function annotate(body: string, picture: Picture): string {
   const boxes = new Map(withInner(picture.boxes).map((box) => [`state-${box.id}`, box]));
@@ -37,8 +37,8 @@ function endsOf({ from, to, transitions }: Arrow): string {
 }
 
 /**
- * Returns the id of the state that a box belongs to. The box for any state inside a state belongs
- * to that state, which declares the transition.
+ * Returns the id of the state that a box belongs to. An "any state" box belongs to its parent,
+ * which declares the transition.
  */
 function stateOf(boxId: string): string {
   return boxId.replace(/\.\*$/, '');

@@ -1,6 +1,6 @@
 import type { ChartState, TriggerKind } from './chart.ts';
 
-/** The colour of a state, named by what it means to a person who looks at the picture. */
+/** The colour of a state, named by its meaning. */
 export type StateColour = 'resting' | 'working' | 'good' | 'waiting' | 'alarm' | 'operator' | 'end';
 
 export interface Palette {
@@ -8,7 +8,7 @@ export interface Palette {
   readonly stroke: string;
 }
 
-/** One of these colours, in words and as drawn. */
+/** A state colour, with its name and meaning for the legend. */
 interface StatePalette extends Palette {
   readonly colour: string;
   readonly meaning: string;
@@ -17,10 +17,10 @@ interface StatePalette extends Palette {
 /** The colour of text. */
 export const INK = '#0f172a';
 
-/** The colour of things that are only hinted at. */
+/** The colour of de-emphasised elements. */
 export const QUIET = '#64748b';
 
-/** The colours of a state that is active at the moment that is shown. */
+/** The colours of an active state. */
 export const ACTIVE: Palette = { fill: '#fde047', stroke: '#a16207' };
 
 export const palettes: Readonly<Record<StateColour, StatePalette>> = {
@@ -43,7 +43,7 @@ export const palettes: Readonly<Record<StateColour, StatePalette>> = {
   end: { colour: 'dark', fill: '#e2e8f0', stroke: '#334155', meaning: 'the end' },
 };
 
-/** Colours by tag. When a state has several of the tags, the first one here decides. */
+/** Colours by tag. If a state has several of these tags, the first one listed wins. */
 const COLOUR_OF_TAG: readonly (readonly [string, StateColour])[] = [
   ['ended', 'end'],
   ['waitsForOperator', 'operator'],
@@ -52,7 +52,7 @@ const COLOUR_OF_TAG: readonly (readonly [string, StateColour])[] = [
   ['deciding', 'waiting'],
 ];
 
-/** Returns the colour that a tag gives, or else the one for the kind of the state. */
+/** Returns the colour for the state's tags, or else for its kind. */
 export function colourOf(state: ChartState): StateColour {
   if (state.kind === 'final') {
     return 'end';
@@ -61,10 +61,7 @@ export function colourOf(state: ChartState): StateColour {
   return tagged ?? (state.invokes.length > 0 ? 'working' : 'resting');
 }
 
-/**
- * The colour inside an active state that is drawn with its inner states: not all of them are
- * active.
- */
+/** The fill of an active state that contains other states, not all of which are active. */
 export const ACTIVE_AROUND = '#fefce8';
 
 /** Returns the colour of an arrow, by the kind of its trigger. */

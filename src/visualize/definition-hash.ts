@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import type { Chart } from './chart.ts';
 
 /**
- * SHA-256, in hexadecimal, of everything that the charts say: states, transitions, names, words.
- * Two builds with the same hash decide alike, as long as the named guards and actions are the same.
+ * Returns the hexadecimal SHA-256 of the charts' states, transitions, names and descriptions.
+ * Builds with the same hash make the same decisions, if their named guards and actions also match.
  */
 export function definitionHash(charts: Chart | readonly Chart[]): string {
   return createHash('sha256')
@@ -11,7 +11,7 @@ export function definitionHash(charts: Chart | readonly Chart[]): string {
     .digest('hex');
 }
 
-/** The same value with the keys of every object in order: equal values give equal JSON. */
+/** Sorts the keys of every object, so that equal values give equal JSON. */
 function canonical(value: unknown): unknown {
   if (Array.isArray(value)) {
     return value.map(canonical);

@@ -12,14 +12,14 @@ import {
 import { arrowText, bodyLines, stayingTransitions, transitionText, wrapped } from './labels.ts';
 import { type Arrow, type Box, drawPicture, type Picture, type View } from './picture.ts';
 
-/** Writes a chart in the language of Graphviz: `dot -Tsvg` draws it. */
+/** Renders a chart in Graphviz's DOT language, for `dot -Tsvg`. */
 export function renderDot(chart: Chart, view: View = {}): string {
   return writeDot(drawPicture(chart, view), view.opened !== undefined);
 }
 
 /**
- * Writes a picture that is laid out already. A brief one leaves details to the tooltips. Arrow
- * number n has the id `arrow-n`, and a state's box has `state-<id of the state>`.
+ * Renders a `Picture` as DOT. With `brief`, details are left to the tooltips. Arrow number n has
+ * the id `arrow-n`, and a state's box has `state-<state id>`.
  */
 export function writeDot({ boxes, arrows }: Picture, brief: boolean): string {
   const lines = [
@@ -32,14 +32,14 @@ export function writeDot({ boxes, arrows }: Picture, brief: boolean): string {
 
 const FONT = 'Helvetica,Arial,sans-serif';
 
-/** Sizes in points. Words are given more room than they take, as no two machines have one font. */
+/** Sizes are in points. Text gets extra space, because fonts differ between machines. */
 const GRAPH = [
   `graph [bgcolor=white, compound=true, nodesep=0.42, ranksep=0.36, pad=0.1, fontname="${FONT}", fontsize=11]`,
   `node [shape=box, style="rounded,filled", fontname="${FONT}", fontsize=11, height=0.4]`,
   `edge [fontname="${FONT}", fontsize=10.5, arrowsize=0.75]`,
 ];
 
-/** Keeps a distance between the text and its arrow. */
+/** Pads a label away from its arrow. */
 const NO_BREAK = '\u00a0';
 
 const ARROW_COLUMNS = 36;
@@ -89,7 +89,7 @@ function describe({ state }: Box): readonly string[] {
   return state?.description ? wrapped(state.description, BODY_COLUMNS) : [];
 }
 
-/** Returns the child charts or effects that a state runs: all that a brief box says. */
+/** Returns the child charts or effects that a state runs. A brief box shows nothing else. */
 function runs({ invokes }: ChartState): readonly string[] {
   const names = invokes.map(({ src }) => src).join(', ');
   return names === '' ? [] : wrapped(names, BODY_COLUMNS + 8);
@@ -148,8 +148,8 @@ function writeArrow({ arrow, index, boxes, brief }: ArrowPlace): string {
 }
 
 /**
- * Tells whether the target is declared before the source. Such an arrow does not decide which box
- * comes first.
+ * Checks whether the target is declared before the source. Such an arrow must not affect the order
+ * of the boxes.
  */
 function leadsBack(start: Path, end: Path, boxes: readonly Box[]): boolean {
   let siblings = boxes;
@@ -171,7 +171,7 @@ function briefText({ kind, trigger }: ChartTransition): readonly string[] {
   return kind === 'event' ? [trigger] : [];
 }
 
-/** The boxes from the outermost one down to the one that is looked for. */
+/** The boxes from the outermost one down to a given box. */
 type Path = readonly Box[];
 
 function pathTo(id: string, boxes: readonly Box[]): Path {
@@ -184,17 +184,14 @@ function pathTo(id: string, boxes: readonly Box[]): Path {
   return [];
 }
 
-/** Cuts an arrow off at the edge of a box with inner ones, unless it stays inside that box. */
+/** Clips an arrow at the edge of a compound box, unless the arrow stays inside that box. */
 function edgeOf(name: 'ltail' | 'lhead', path: Path, other: Path): Attributes {
   const box = path.at(-1);
   const isCut = box !== undefined && box.boxes.length > 0 && !other.includes(box);
   return isCut ? { [name]: clusterOf(box.id) } : {};
 }
 
-/**
- * Returns the innermost box at the end of an arrow: Graphviz draws arrows only between boxes
- * without inner ones.
- */
+/** Returns the innermost box at one end of an arrow, because Graphviz connects only leaf boxes. */
 function leafOf(path: Path, which: 'first' | 'last'): string {
   let box = path.at(-1);
   while (box !== undefined && box.boxes.length > 0) {
@@ -212,7 +209,7 @@ function attributes(values: Attributes): string {
 }
 
 /**
- * Quotes a text for Graphviz. Text that ends with a line break is set to the left; other text is
+ * Quotes text for Graphviz. Text that ends with a line break is left-aligned, and other text is
  * centred.
  */
 function quoted(text: string): string {

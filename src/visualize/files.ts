@@ -5,7 +5,7 @@ import { readChart } from './read-chart.ts';
 import { renderSvg } from './svg.ts';
 import { subjectsOf } from './views.ts';
 
-/** Everything that belongs into `visualizations/`: the text of each file by its name. */
+/** Generates the contents of `visualizations/`, keyed by file name. */
 export async function generateFiles(
   machines: Readonly<Record<string, AnyStateMachine>>,
 ): Promise<ReadonlyMap<string, string>> {

@@ -2,14 +2,14 @@ import { wrapped } from './labels.ts';
 import { escapeXml } from './xml.ts';
 
 export interface HighlightOptions {
-  /** The text below the picture, e.g. the instant and why the node is in that state. */
+  /** The text below the picture, such as the time and the reason for the node's state. */
   readonly caption?: string;
 }
 
 /**
- * Marks the active states in a picture of `visualizations/`: the same SVG with the class `active`
- * on the group of each state that is in `active` (ids such as `node.active.running`), and on no
- * other. Marking a marked picture again replaces the marks, but adds its caption below.
+ * Highlights states in a picture from `visualizations/`. Exactly the groups of the states in
+ * `active` (ids such as `node.active.running`) get the class `active`. Highlighting a picture again
+ * replaces the highlights, but adds another caption.
  */
 export function highlightSvg(
   svg: string,
@@ -36,10 +36,10 @@ const MARGIN = 20;
 const FONT_SIZE = 13;
 const LINE_HEIGHT = 18;
 
-/** The average width of a letter, at most, as a fraction of its size. */
+/** An upper bound on the average letter width, as a fraction of the font size. */
 const LETTER_WIDTH = 0.57;
 
-/** Makes room below the picture and writes the caption there, in as many lines as it needs. */
+/** Extends the picture at the bottom, and writes the wrapped caption there. */
 function withCaption(svg: string, caption: string): string {
   const [, before = '', widthText = '', heightText = ''] = SIZE.exec(svg) ?? [];
   const [width, height] = [Number(widthText), Number(heightText)];

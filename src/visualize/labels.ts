@@ -1,6 +1,6 @@
 import type { ChartState, ChartTransition } from './chart.ts';
 
-/** `event [guard] (S11)`: what is written on an arrow; a guard alone when it needs no event. */
+/** Returns an arrow's label, `event [guard] (S11)`. A guarded `always` shows no event. */
 export function arrowText({ kind, trigger, guard, rules }: ChartTransition): string {
   const parts = [
     ...(kind === 'always' && guard !== null ? [] : [trigger]),
@@ -10,15 +10,13 @@ export function arrowText({ kind, trigger, guard, rules }: ChartTransition): str
   return parts.join(' ');
 }
 
-/** `event [guard] (S11) / action, action`: everything short that a transition says of itself. */
+/** Returns a transition's full label: `event [guard] (S11) / action, action`. */
 export function transitionText(transition: ChartTransition): string {
   const actions = transition.actions.length === 0 ? '' : ` / ${transition.actions.join(', ')}`;
   return `${arrowText(transition)}${actions}`;
 }
 
-/**
- * The lines inside a state's box: what it does on the way in, while it lasts, and on the way out.
- */
+/** Returns the lines in a state's box: entry actions, invoked actors and exit actions. */
 export function bodyLines(state: ChartState): readonly string[] {
   return [
     ...state.entry.map((action) => `entry / ${action}`),
@@ -27,12 +25,12 @@ export function bodyLines(state: ChartState): readonly string[] {
   ];
 }
 
-/** The events that a state takes without leaving it. */
+/** Returns the transitions that have no target, and so do not leave the state. */
 export function stayingTransitions(state: ChartState): readonly ChartTransition[] {
   return state.transitions.filter(({ targets }) => targets.length === 0);
 }
 
-/** Breaks a text at spaces into lines of at most `columns`, as far as its words allow. */
+/** Wraps text at spaces to at most `columns`. A longer word is not broken. */
 export function wrapped(text: string, columns: number): readonly string[] {
   const lines: string[] = [];
   for (const word of text.split(' ')) {

@@ -6,7 +6,7 @@ const ROW_HEIGHT = 20;
 const SIGN_WIDTH = 28;
 const POINTS_PER_LETTER = 5.6;
 
-/** Draws the legend: the meaning of colours, lines and signs, in rows of at most `width`. */
+/** Draws the legend of colours, lines and symbols, in rows of at most `width`. */
 export function writeLegend(colours: ReadonlySet<StateColour>, width: number): Drawing {
   const entries = [...ofColours(colours), ...SIGNS];
   let [x, y, widest] = [0, 0, 0];

@@ -24,7 +24,7 @@ const TOP = '';
 
 interface Inside {
   readonly boxes: readonly Box[];
-  /** Arrow lines by the id of the box in which both ends are. */
+  /** Arrow lines, keyed by the id of the box that contains both ends. */
   readonly lines: ReadonlyMap<string, readonly string[]>;
   readonly container: string;
   readonly isParallel: boolean;
@@ -50,8 +50,8 @@ function writeBoxes({ boxes, lines, container, isParallel }: Inside): readonly s
 }
 
 /**
- * Mermaid draws arrows between neighbours only. An arrow that crosses the edge of a box starts or
- * ends at that box, and its text says where it really starts or ends.
+ * Mermaid draws arrows only between siblings. An arrow that would cross the edge of a box starts or
+ * ends at that box, and its label names the real source or target.
  */
 function placeArrow(
   { from, to, transitions }: Arrow,
@@ -78,7 +78,7 @@ function placeArrow(
   return { container, texts: transitions.map((one) => `${arrow}: ${plain(text(one))}`) };
 }
 
-/** The ids of the boxes from the outermost one down to the one that is looked for. */
+/** Returns the box ids from the outermost box down to the given one. */
 function pathTo(id: string, boxes: readonly Box[]): readonly string[] | null {
   for (const box of boxes) {
     if (box.id === id) {
@@ -92,7 +92,7 @@ function pathTo(id: string, boxes: readonly Box[]): readonly string[] | null {
   return null;
 }
 
-/** Colours: that of the state for boxes without inner ones, the active one for any. */
+/** Leaf boxes get the colour of their state. Any active box gets the active colour instead. */
 function writeClasses(boxes: readonly Box[]): readonly string[] {
   const members = new Map<string, string[]>();
   const visit = (box: Box): void => {
@@ -120,7 +120,7 @@ function keyOf(id: string): string {
   return id.slice(id.lastIndexOf('.') + 1);
 }
 
-/** Removes colons, semicolons and quotes: they have a meaning of their own in Mermaid. */
+/** Removes colons, semicolons and quotes, which are special in Mermaid. */
 function plain(text: string): string {
   return text.replace(/[:;"]/g, '').replace(/ +/g, ' ');
 }

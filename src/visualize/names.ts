@@ -1,9 +1,9 @@
-/** The name shown for an action or guard that was written into the chart without a name. */
+/** The name shown for an inline action or guard. */
 export const ANONYMOUS = '(anonymous)';
 
 /**
- * The name of a guard as XState keeps it: a name, a name with parameters, or a combination of
- * guards, which reads `a and not b`.
+ * Returns the name of an XState guard: a plain name, a name with parameters, or a combination such
+ * as `a and not b`.
  */
 export function nameOfGuard(guard: unknown): string {
   if (typeof guard !== 'function') {
@@ -23,8 +23,8 @@ export function nameOfGuard(guard: unknown): string {
 }
 
 /**
- * Of computed parameters, those that do not depend on the event or the context are part of the
- * name: `exitIs(corrupt-data)`.
+ * Evaluates dynamic parameters, so that those that depend on neither the event nor the context
+ * become part of the name, as in `exitIs(corrupt-data)`.
  */
 function withKnownParameters(guard: unknown): unknown {
   if (typeof guard !== 'object' || guard === null || !('params' in guard)) {
@@ -41,10 +41,10 @@ function withKnownParameters(guard: unknown): unknown {
   }
 }
 
-/** Stands for a value that is not known. It has every property, and each is unknown too. */
+/** A placeholder for an unknown value. Every property of it is the same placeholder. */
 const UNKNOWN: unknown = new Proxy(() => UNKNOWN, { get: () => UNKNOWN });
 
-/** The name of an action; a raised event reads `raise event.name`, an effect `start name`. */
+/** Names an action. A raised event gives `raise event.name`, and an effect `start name`. */
 export function nameOfAction(action: unknown): string {
   if (typeof action !== 'function') {
     return nameOf(action);
@@ -78,8 +78,8 @@ function nameOf(named: unknown): string {
 }
 
 /**
- * Parameters that are plain values are part of the name, a single one without its own name;
- * computed ones are not shown.
+ * Formats primitive parameters, omitting the key if there is only one. Computed parameters are not
+ * shown.
  */
 function parametersText(parameters: unknown): string {
   if (isPlain(parameters)) {

@@ -4,7 +4,7 @@ import { readChart } from './read-chart.ts';
 
 let read: readonly Chart[] | undefined;
 
-/** Returns all charts of this e2d as plain data, the supervisor first. */
+/** Returns all of e2d's charts as plain data, the supervisor first. */
 export function ownCharts(): readonly Chart[] {
   read ??= Object.entries(charts).map(([name, machine]) => readChart(name, machine));
   return read;

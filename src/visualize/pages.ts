@@ -8,7 +8,7 @@ import { subjectsOf } from './views.ts';
 const GENERATED =
   '<!-- Written by `npm run visualize` from the charts in machines/. Do not edit. -->';
 
-/** The page of one chart: what its states mean, and every transition. */
+/** Renders a chart's page, with its states and transitions. */
 export function renderChartPage(chart: Chart): string {
   const hash = definitionHash(chart);
   return [
@@ -29,13 +29,12 @@ task (\`done\`, \`error\`) included. Where several of one state take the same ev
 guard holds is taken. The effects are what it notes down, and then what runs because of it.
 `;
 
-/** The Mermaid file of one chart. */
 export function renderMermaidFile(chart: Chart): string {
   const diagram = renderMermaid(chart, { scope: subjectsOf(chart)[0]?.state.id ?? chart.root.id });
   return `%% ${chart.name}, definition ${definitionHash(chart)}\n${diagram}`;
 }
 
-/** The front page of `visualizations/`: every picture, with what it shows. */
+/** Renders the index page of `visualizations/`, with every picture and its description. */
 export function renderIndex(charts: readonly Chart[]): string {
   return [
     GENERATED,

@@ -7,7 +7,7 @@ import {
   withDescendants,
 } from './chart.ts';
 
-/** The content of a diagram of a chart: boxes in boxes, and arrows between them. */
+/** A diagram of a chart: nested boxes and the arrows between them. */
 export interface Picture {
   readonly boxes: readonly Box[];
   readonly arrows: readonly Arrow[];
@@ -15,9 +15,9 @@ export interface Picture {
 
 /**
  * - `state`: a state of the chart.
- * - `initial`: the dot from which an arrow leads to the state that is entered first.
- * - `any`: stands for every state inside the box it is in.
- * - `elsewhere`: a state outside the picture, to which or from which an arrow leads.
+ * - `initial`: the dot that points to the initial state.
+ * - `any`: stands for every state inside its parent box.
+ * - `elsewhere`: a state outside the picture that an arrow connects to.
  */
 type BoxKind = 'state' | 'initial' | 'any' | 'elsewhere';
 
@@ -25,7 +25,7 @@ export interface Box {
   readonly id: string;
   readonly kind: BoxKind;
   readonly label: string;
-  /** Null for what stands for other states. */
+  /** Null for a placeholder box. */
   readonly state: ChartState | null;
   readonly active: boolean;
   readonly boxes: readonly Box[];
@@ -35,22 +35,20 @@ export interface Arrow {
   readonly from: string;
   readonly to: string;
   readonly kind: TriggerKind;
-  /**
-   * The transitions it stands for, in the order of the chart; none when it leaves an initial dot.
-   */
+  /** The transitions that it represents, in chart order. Empty for an arrow from an initial dot. */
   readonly transitions: readonly ChartTransition[];
 }
 
 export interface View {
-  /** Id of the state whose inside is shown; the whole chart when absent. */
+  /** The id of the state whose children are shown. If absent, the whole chart is shown. */
   readonly scope?: string;
-  /** Ids of the states whose inside is shown besides the scope's; all when absent. */
+  /** The ids of the other states to expand. If absent, all are expanded. */
   readonly opened?: ReadonlySet<string>;
   /** Ids of the states that are active, parents included. */
   readonly active?: ReadonlySet<string>;
 }
 
-/** The end of the id of the dot before the state that is entered first. */
+/** The id suffix of the dot that points to an initial state. */
 const INITIAL = '.(initial)';
 
 /** Lays out the boxes and arrows that one view of a chart shows. */
@@ -76,7 +74,7 @@ function anyInside(stateId: string): string {
 
 interface Drawing {
   readonly opened: ReadonlySet<string>;
-  /** Ids of the boxes that arrows need. */
+  /** The ids of the boxes that arrows connect to. */
   readonly used: ReadonlySet<string>;
   readonly active: ReadonlySet<string>;
 }
@@ -139,9 +137,7 @@ interface Frame {
   readonly opened: ReadonlySet<string>;
 }
 
-/**
- * Returns the boxes between which a transition is drawn; null when this picture does not show it.
- */
+/** Returns the boxes that a transition connects, or null if this picture does not show it. */
 function endsOf(
   transition: ChartTransition,
   target: string,
@@ -174,7 +170,7 @@ function isFinal(state: ChartState): boolean {
   return state.kind === 'final';
 }
 
-/** Returns the box that shows a state: its own, or the outermost closed one around it. */
+/** Returns the box that shows a state: its own, or its outermost collapsed ancestor. */
 function boxOf(id: string, { scope, opened }: Frame): string {
   const prefix = `${scope.id}.`;
   if (!id.startsWith(prefix)) {

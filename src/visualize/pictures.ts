@@ -5,9 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { E2dError } from '../errors/e2d-error.ts';
 
 /**
- * Reads a picture that e2d was delivered with: SVG text, by a name such as `node` or
- * `backup`. Nothing is drawn at run time.
- * @throws E2dError `E2D_NO_PICTURE` when there is none of that name.
+ * Reads the SVG of a picture that ships with e2d, by a name such as `node` or `backup`. Nothing is
+ * drawn at run time.
+ * @throws E2dError `E2D_NO_PICTURE` if there is no such picture.
  */
 export async function readPicture(name: string): Promise<string> {
   const file = join(picturesFolder(), `${name}.svg`);
@@ -22,8 +22,8 @@ export async function readPicture(name: string): Promise<string> {
 }
 
 /**
- * Finds the folder of the pictures. It is beside e2d's own package.json, which is above both the
- * sources and the build.
+ * Finds the pictures directory next to e2d's package.json, which is above both the sources and the
+ * build.
  */
 function picturesFolder(): string {
   let folder = dirname(fileURLToPath(import.meta.url));

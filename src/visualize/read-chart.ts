@@ -2,7 +2,7 @@ import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import type { Chart, ChartState, ChartTransition, TriggerKind } from './chart.ts';
 import { nameOfAction, nameOfGuard } from './names.ts';
 
-/** Reads an XState machine into plain data. The machine is only looked at, never started. */
+/** Converts an XState machine to plain data, without starting it. */
 export function readChart(name: string, machine: AnyStateMachine): Chart {
   return { name, root: readState(machine.root) };
 }
@@ -28,8 +28,8 @@ function readState(node: AnyStateNode): ChartState {
 }
 
 /**
- * Tells whether the chart's author wrote an action: XState also keeps the timers of `after` among
- * entry and exit actions.
+ * Checks whether the chart's author wrote an action. XState also adds entry and exit actions for
+ * `after` timers.
  */
 function isOfTheChart(action: unknown): boolean {
   if (typeof action !== 'function' || !('type' in action)) {
@@ -39,10 +39,7 @@ function isOfTheChart(action: unknown): boolean {
   return typeof id !== 'string' || !id.startsWith('xstate.after.');
 }
 
-/**
- * Returns the id of a state by its place in the chart, whatever id it was given:
- * `node.running.etcd`.
- */
+/** Returns a state's path, such as `node.running.etcd`, ignoring any custom id. */
 function idOf(node: AnyStateNode): string {
   return [node.machine.root.key, ...node.path].join('.');
 }
@@ -52,7 +49,7 @@ function firstTarget(node: AnyStateNode): string | null {
   return target === undefined ? null : idOf(target);
 }
 
-/** A transition as XState resolves it. The content of `meta` is not known. */
+/** A transition as XState resolves it. `meta` is untyped. */
 interface ResolvedTransition {
   readonly eventType: string;
   readonly guard?: unknown;
@@ -88,7 +85,7 @@ interface Trigger {
   readonly trigger: string;
 }
 
-/** Turns XState's internal event names into words; any other event keeps its name. */
+/** Turns XState's internal event names into labels. Other events keep their name. */
 function triggerOf(
   eventType: string,
   stateId: string,
@@ -114,7 +111,7 @@ function triggerOf(
   }
 }
 
-/** `<delay>.<state id>`: the delay is a name, or a number of milliseconds. */
+/** Parses `<delay>.<state id>`, where the delay is a name or a number of milliseconds. */
 function delayName(subject: string, stateId: string): string {
   const delay = subject.endsWith(`.${stateId}`) ? subject.slice(0, -stateId.length - 1) : subject;
   return /^\d+$/.test(delay) ? `${delay} ms` : delay;

@@ -1,6 +1,6 @@
 import { ACTIVE, ACTIVE_AROUND, INK, QUIET } from './colours.ts';
 
-/** The style sheet of every picture. Colours of states are on the states themselves. */
+/** The style sheet of every picture. State colours are set on the elements themselves. */
 export const STYLE = `text { font-family: Helvetica, Arial, "Liberation Sans", sans-serif; fill: ${INK} }
 .paper { fill: #ffffff }
 .heading { font-size: 16px; font-weight: 700 }

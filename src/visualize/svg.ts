@@ -7,8 +7,8 @@ import { drawPicture, type Picture } from './picture.ts';
 import type { Subject } from './views.ts';
 
 /**
- * Draws a picture as SVG. The same chart gives the same bytes on every machine, because Graphviz is
- * compiled to WebAssembly and is never the installed one.
+ * Draws a picture as SVG. The output is identical on every machine, because it uses a WebAssembly
+ * build of Graphviz instead of an installed one.
  */
 export async function renderSvg(subject: Subject): Promise<string> {
   const graphviz = await Graphviz.load();
@@ -44,10 +44,7 @@ function inRows(drawings: readonly Drawing[]): Drawing {
   return { width, height, body: bodies.join('') };
 }
 
-/**
- * A picture is drawn from top to bottom, unless it would be more than this many times as wide as
- * high.
- */
+/** A picture is drawn from top to bottom, unless its width-to-height ratio would exceed this. */
 const FLAT = 3;
 
 function layOut(graphviz: Graphviz, picture: Picture, brief: boolean): Drawing {
@@ -60,7 +57,7 @@ function layOut(graphviz: Graphviz, picture: Picture, brief: boolean): Drawing {
   return { ...layout, body: annotate(layout.body, picture) };
 }
 
-/** Takes the drawing out of the SVG that Graphviz has written, without its paper. */
+/** Extracts the drawing from Graphviz's SVG, without the background. */
 function readLayout(svg: string): Drawing {
   const [, width, height] = /<svg width="([\d.]+)pt" height="([\d.]+)pt"/.exec(svg) ?? [];
   const [, x, y] = /translate\(([\d.]+) ([\d.]+)\)/.exec(svg) ?? [];

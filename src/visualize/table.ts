@@ -40,10 +40,7 @@ function rowOf(chart: Chart, transition: ChartTransition): readonly string[] {
   ];
 }
 
-/**
- * Returns the actions of a transition, then those of the states that it enters, then the actors
- * that these run.
- */
+/** Lists a transition's actions, then the entry actions and actors of the states that it enters. */
 function effectsOf(chart: Chart, transition: ChartTransition): string {
   const entered = transition.targets.flatMap((target) => enteredBy(chart, transition, target));
   const actions = [...transition.actions, ...entered.flatMap(({ entry }) => entry)];
@@ -55,9 +52,9 @@ function effectsOf(chart: Chart, transition: ChartTransition): string {
 }
 
 /**
- * Returns the states that a transition enters, by XState's rules: those from where the paths of
- * source and target part down to the target, and the states that are entered with them. A
- * transition to the source or into it does not leave it, unless it says so.
+ * Returns the states that a transition enters, by XState's rules: those below the common ancestor
+ * of source and target, down to the target, plus the states entered with them. A transition to the
+ * source or one of its descendants does not exit the source, unless `reenter` is set.
  */
 function enteredBy(
   chart: Chart,
@@ -82,7 +79,7 @@ function isWithin(id: string, state: string): boolean {
   return id === state || id.startsWith(`${state}.`);
 }
 
-/** Returns the regions of a state that are not on the path: they are entered too. */
+/** Returns a parallel state's regions that are not on the path, because they are entered too. */
 function besides({ kind, states }: ChartState, path: readonly ChartState[]): readonly ChartState[] {
   return kind === 'parallel' ? states.filter((state) => !path.includes(state)) : [];
 }
@@ -92,7 +89,7 @@ function withEntered(state: ChartState): readonly ChartState[] {
   return [state, ...inner.flatMap(withEntered)];
 }
 
-/** A Markdown table of cells that are Markdown already. */
+/** Builds a Markdown table from cells that are already Markdown. */
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
   return [line(header), line(header.map(() => '---')), ...rows.map(line), ''].join('\n');

@@ -6,7 +6,7 @@ export interface Subject {
   /** The value of `--chart`, and the name of the file in `visualizations/` without `.svg`. */
   readonly name: string;
   readonly chart: Chart;
-  /** The state whose inside is drawn. */
+  /** The state whose children are drawn. */
   readonly state: ChartState;
   readonly description: string;
   readonly view: View;

@@ -1,4 +1,4 @@
-/** Writes `visualizations/` anew from the registry of charts: run it with `npm run visualize`. */
+/** Regenerates `visualizations/` from the chart registry. Run it with `npm run visualize`. */
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { charts } from '../../machines/index.ts';
 import { generateFiles } from './files.ts';

@@ -1,4 +1,4 @@
-/** Writes a text so that it stands for itself in XML, between tags or in a quoted attribute. */
+/** Escapes text for XML content or a quoted attribute. */
 export function escapeXml(text: string): string {
   return text
     .replaceAll('&', '&amp;')
@@ -7,7 +7,7 @@ export function escapeXml(text: string): string {
     .replaceAll('"', '&quot;');
 }
 
-/** Reads what `escapeXml`, or Graphviz, has written. */
+/** Reverses the escaping of `escapeXml` and of Graphviz. */
 export function unescapeXml(text: string): string {
   return text
     .replace(/&#(\d+);/g, (_, code: string) => String.fromCodePoint(Number(code)))

@@ -1,7 +1,7 @@
 import { line, paragraph, type Screen } from '../inspect/screen.ts';
 import type { Topic } from './topics.ts';
 
-/** A topic in full. */
+/** Renders a topic with all its details. */
 export function renderTopic({ kind, id, sentence, details }: Topic, screen: Screen): string[] {
   return [
     line(screen, [
@@ -22,7 +22,7 @@ function indented(text: string, screen: Screen): readonly string[] {
   return paragraph(inner, text, { hang: 2 }).map((one) => `  ${one}`);
 }
 
-/** All topics, a line for each, under the names of their kinds. */
+/** Renders one line per topic, grouped by kind. */
 export function renderTopicList(topics: readonly Topic[], screen: Screen): string[] {
   const kinds = [...new Set(topics.map(({ kind }) => kind))];
   return kinds.flatMap((kind, index) => {

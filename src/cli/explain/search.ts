@@ -4,9 +4,9 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { Topic } from './topics.ts';
 
 /**
- * Finds the topics that a word names, in upper or lower case. A state is found by its id, by its
- * public name, or by the last parts of either. Returns several topics if they share the name.
- * Throws `E2D_UNKNOWN_WORD`.
+ * Finds the topics that match a word, ignoring case. A state matches by its id, its public name, or
+ * the last parts of either. Returns several topics if they share the name. Throws
+ * `E2D_UNKNOWN_WORD`.
  */
 export function findTopics(word: string, topics: readonly Topic[]): readonly Topic[] {
   const wanted = word.toLowerCase();

@@ -28,16 +28,16 @@ const kinds = [
 ] as const;
 export type TopicKind = (typeof kinds)[number];
 
-/** Something that can be explained. */
+/** One entry of `e2d explain`. */
 export interface Topic {
   readonly kind: TopicKind;
   readonly id: string;
   readonly sentence: string;
-  /** Details under their headings; a heading without details is left out. */
+  /** Lines of detail by heading. Empty headings are omitted. */
   readonly details: Readonly<Record<string, readonly string[]>>;
 }
 
-/** All topics, in the order of their lists. */
+/** Returns all topics, in display order. */
 export function topicsOf(charts: readonly Chart[]): readonly Topic[] {
   const book = readBook(charts);
   const topics = [
@@ -159,7 +159,7 @@ function delayTopics(book: Book): readonly Topic[] {
   );
 }
 
-/** `node.active.deciding: [decisionRefuses] (S7) → node.failed`. */
+/** Formats a transition as `node.active.deciding: [decisionRefuses] (S7) → node.failed`. */
 function sentenceOf(transition: ChartTransition): string {
   return `${transition.source}: ${arrowText(transition)} ${targetsOf(transition)}`;
 }
@@ -168,7 +168,7 @@ function targetsOf({ targets }: ChartTransition): string {
   return targets.length === 0 ? '(stays)' : `→ ${targets.join(', ')}`;
 }
 
-/** `changeIsDone` as `change is done`. */
+/** Turns `changeIsDone` into `change is done`. */
 function inWords(name: string): string {
   return name.replace(/([a-z])([A-Z])/g, (_, end, start) => `${end} ${start.toLowerCase()}`);
 }

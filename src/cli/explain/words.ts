@@ -1,9 +1,7 @@
 import type { LifecyclePath } from '../../../machines/lifecycle/decision.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 
-/**
- * The meaning of each lifecycle path: like the other words here, it has no sentence in the chart.
- */
+/** Describes each lifecycle path. Like the other terms here, paths have no text in the charts. */
 
 export const pathSentences: Readonly<Record<LifecyclePath, string>> = {
   'restart-existing': 'The node has its data: etcd restarts from it, or is adopted while it runs.',
@@ -41,7 +39,7 @@ export const eventSentences: Readonly<Record<NodeEvent['type'], string>> = {
   'operator.hurry.requested': 'A second signal: the node is to end at once.',
 };
 
-/** The meaning of each tag for the states that have it. */
+/** Describes each state tag. */
 export const tagSentences: Readonly<Record<string, string>> = {
   deciding: 'the node has not chosen a path yet',
   seeksAdmission: 'the node asks the cluster to be made a member',
@@ -51,7 +49,7 @@ export const tagSentences: Readonly<Record<string, string>> = {
   ended: 'the end of this life of the node',
 };
 
-/** The meaning of the words on the screens of "e2d status", "e2d snapshot list" and the page. */
+/** Describes the terms shown by "e2d status", "e2d snapshot list" and the web page. */
 export const statusSentences: Readonly<Record<string, string>> = {
   degraded: 'The cluster serves, but lacks a voter, or one of them is not well.',
   'without quorum': 'No majority of the voters reach one another: the cluster takes no writes.',

@@ -9,10 +9,7 @@ import { leavesOf } from '../../../machines/state-path.ts';
 import { backupSentence, snapshotSentences } from '../snapshot/outlook.ts';
 import { ageText } from './screen.ts';
 
-/**
- * A paragraph; or, with `head` and `tail`, a single line that is cut off at the edge instead of
- * being wrapped, and whose tail is dimmed.
- */
+/** A wrapped paragraph, or one truncated line that consists of `head` and a dimmed `tail`. */
 export type Text = string | { readonly head: string; readonly tail: string };
 
 /** A heading and the paragraphs under it. */
@@ -23,7 +20,7 @@ export interface Block {
 
 const stepsShown = 4;
 
-/** Returns the blocks below the tree, in their order; blocks without a text are left out. */
+/** Returns the blocks shown below the tree, in order. Empty blocks are omitted. */
 export function blocksOf(report: InspectReport): readonly Block[] {
   const backup = report.snapshots && backupSentence(report);
   const blocks: readonly Block[] = [
@@ -75,8 +72,8 @@ function isNews({ from, to, effects, decision }: InspectedStep): boolean {
 }
 
 /**
- * Describes a step in a few words. Observers begin with the states that listen to them: they are
- * named only when nothing else happened.
+ * Describes a step briefly. Observers start whenever their state does, so they are named only if
+ * nothing else happened.
  */
 function happened({ from, to, effects, decision }: InspectedStep): string {
   const entered = enteredStates(from, to);
@@ -92,7 +89,7 @@ function happened({ from, to, effects, decision }: InspectedStep): string {
   return effects.length === 0 ? `→ ${to}` : `begins ${effects.map(({ id }) => id).join(', ')}`;
 }
 
-/** The innermost states that a step entered, without the parents that nearly all have. */
+/** Returns the innermost states that a step entered, without the usual `active.running` prefix. */
 export function enteredStates(from: string, to: string): readonly string[] {
   const before = new Set(leavesOf(from));
   return leavesOf(to)

@@ -55,8 +55,8 @@ async function serve(invocation: Invocation, ask: AskInspection): Promise<number
 }
 
 /**
- * Asks for the live chart: for everything, or only for what happened after the step `since`. Gives
- * up when the signal aborts.
+ * Gets the live statechart report: all of it, or only what happened after step `since`. The signal
+ * cancels the request.
  */
 export type AskInspection = (options?: {
   readonly since?: number;
@@ -126,11 +126,11 @@ const ctrlC = 3;
 
 interface KeysEnd {
   readonly quit: () => void;
-  /** Also aborted when standard input has ended: nobody can press keys any more. */
+  /** Also aborted when standard input closes. */
   readonly hangUp: AbortController;
 }
 
-/** Reads keys, so that they do not show on the screen. q and Ctrl-C end the command. */
+/** Reads key presses so that they are not echoed. q and Ctrl-C end the command. */
 function takeKeys({ quit, hangUp }: KeysEnd): { readonly release: () => void } {
   const { stdin } = process;
   if (stdin.isTTY !== true) return { release: () => undefined };

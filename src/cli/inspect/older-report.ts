@@ -2,8 +2,8 @@ import type { ActiveState, InspectReport } from '../../../machines/inspect-repor
 import { statesImpliedBy, statesNamed } from '../../../machines/state-names.ts';
 
 /**
- * A daemon of an older release has one chart, and reports its states under their public names. This
- * gives them the ids that they have in today's charts. An unknown state keeps its id.
+ * An older daemon has one chart, and reports its states under their public names. This maps them to
+ * the ids in the current charts. An unknown state keeps its id.
  */
 export function withCurrentIds(report: InspectReport): InspectReport {
   if (report.charts !== undefined) return report;

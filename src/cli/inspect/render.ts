@@ -8,11 +8,11 @@ import { type Block, blocksOf, recordingText, type Text } from './blocks.ts';
 import { line, paragraph, type Screen } from './screen.ts';
 import { actorTreeLines, chartTreeLines } from './tree.ts';
 
-/** On a screen that is narrower than this, a heading has a line of its own. */
+/** On a narrower screen, each heading gets its own line. */
 const columnsForHeadings = 60;
 const headingColumns = 11;
 
-/** Returns lines that fit the screen. With `only`, that chart takes the place of the actor tree. */
+/** Returns lines that fit the screen. With `only`, that chart replaces the actor tree. */
 export function renderInspect(
   report: InspectReport,
   screen: Screen,

@@ -69,10 +69,7 @@ const inspectedCharts: Shape<readonly InspectedChart[]> = {
   },
 };
 
-/**
- * Tells whether an answer from the socket can be shown. A newer e2d may send more fields than are
- * known here.
- */
+/** Checks whether an answer is an inspect report. A newer e2d may send extra fields. */
 export function isInspectReport(value: unknown): value is InspectReport {
   return fits<InspectReport>(value, inspectReport) && hasKnownRules(value) && hasValidCharts(value);
 }
@@ -81,7 +78,7 @@ function hasValidCharts({ charts }: InspectReport): boolean {
   return charts === undefined || fits<readonly InspectedChart[]>(charts, inspectedCharts);
 }
 
-/** A rule of another version has no sentence here. */
+/** This version has no text for a rule that only another version knows. */
 function hasKnownRules({ decision: made }: InspectReport): boolean {
   return made === null || Object.hasOwn(rules, made.rule);
 }

@@ -23,7 +23,7 @@ const codes: Readonly<Record<Style, string>> = {
   violet: '35',
 };
 
-/** The smallest width that anything is drawn for. */
+/** The minimum width for rendering. */
 const leastColumns = 20;
 const columnsWithoutTerminal = 100;
 
@@ -32,7 +32,7 @@ export interface ScreenInputs {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** Colours are for terminals that know them, and for readers who did not set NO_COLOR. */
+/** Uses colours only on a terminal that supports them, and only if NO_COLOR is not set. */
 export function screenOf({ stream, env }: ScreenInputs): Screen {
   const isTerminal = stream.isTTY === true;
   const told = /^\d+$/.test(env['COLUMNS'] ?? '') ? Number(env['COLUMNS']) : 0;
@@ -41,13 +41,13 @@ export function screenOf({ stream, env }: ScreenInputs): Screen {
   return { columns: Math.max(leastColumns, columns), colour };
 }
 
-/** One line, cut off at the edge of the screen. */
+/** Renders one line, truncated at the edge of the screen. */
 export function line(screen: Screen, spans: readonly Span[]): string {
   const parts = spans.map(([text, style]) => ({ text: harmless(text), sgr: sgrOf(style) }));
   return styledLine(parts, screen).trimEnd();
 }
 
-/** A text over as many lines as it needs; all but the first are indented by `hang` columns. */
+/** Wraps text to the screen. Every line after the first is indented by `hang` columns. */
 export function paragraph(
   screen: Screen,
   text: string,
@@ -77,7 +77,7 @@ export function paragraph(
   return lines;
 }
 
-/** Writes how long something has lasted: from ten minutes on, without seconds. */
+/** Formats a duration. From ten minutes on, seconds are omitted. */
 export function ageText(durationMs: number): string {
   const unitMs = durationMs < 600_000 ? 1_000 : 60_000;
   return formatDuration(Math.floor(durationMs / unitMs) * unitMs);

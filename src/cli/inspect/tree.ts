@@ -91,7 +91,7 @@ function stateSpans(
   return leaves.map(({ id, sinceMs }) => {
     const state = known.find((one) => one.id === id);
     const name = nameInChart(id);
-    // The end of a long name says the most.
+    // Truncate the start of a long name, because its end is the most specific part.
     const room = Math.max(1, columns - ageColumns - 3);
     const label = `● ${name.length > room ? `…${name.slice(-room)}` : name}`;
     const padding = Math.max(0, Math.min(stateColumns, columns - ageColumns) - label.length);
@@ -140,7 +140,7 @@ function chartOf(stateId: string): string {
   return stateId.split('.', 1)[0] ?? '';
 }
 
-/** Leaves out the chart's name, and the `active` that all states of a child chart are inside. */
+/** Strips the chart's name, and the `active` state that contains all states of a child chart. */
 function nameInChart(stateId: string): string {
   return stateId.replace(/^node\.|^[^.]+\.(active\.)?/, '');
 }

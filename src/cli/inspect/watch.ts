@@ -4,7 +4,7 @@ import { Screen as LiveScreen } from '../../terminal/screen.ts';
 import { mayAnswerLater } from '../client/control-client.ts';
 import { ageText, line, paragraph, type Screen } from './screen.ts';
 
-/** The terminal. Its size may change at any time, and is 0 when it is not known. */
+/** The terminal. Its size can change at any time, and is 0 if unknown. */
 interface Output {
   readonly columns: number;
   readonly rows: number;
@@ -27,9 +27,9 @@ const redrawEveryMs = 250;
 const usualSize = { columns: 80, rows: 24 };
 
 /**
- * Shows a node live on a terminal's alternate screen until the signal aborts, also while the node
- * does not answer for a time. The terminal is restored however the watch ends. Throws errors that
- * do not pass by themselves.
+ * Shows a live view of a node on the terminal's alternate screen until the signal aborts. It keeps
+ * running while the node is temporarily unreachable, and throws on other errors. The terminal is
+ * always restored.
  */
 export async function watchNode(watch: Watch): Promise<void> {
   const { ask, output, nowMs, signal } = watch;
@@ -67,7 +67,7 @@ interface Silence {
   readonly forMs: number;
 }
 
-/** Returns exactly as many lines as the terminal has rows: with fewer, old lines would stay. */
+/** Returns exactly one line per terminal row, so that no old lines remain. */
 function frame(
   { render, output, colour }: Watch,
   report: InspectReport,

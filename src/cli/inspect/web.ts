@@ -20,15 +20,15 @@ export interface Inspection {
   readonly ask: (...options: Parameters<AskReport>) => Promise<InspectReport>;
   /** An incident bundle to show instead of a running node. */
   readonly bundle?: { readonly name: string; readonly content: Uint8Array };
-  /** 0 lets the system choose one. */
+  /** 0 lets the system choose a free port. */
   readonly port: number;
   readonly terminal: Terminal;
-  /** Ends the server. */
+  /** Stops the server. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Serves the page of `e2d inspect --web` until the signal aborts, and gives the exit code. Throws
+ * Serves the page of `e2d inspect --web` until the signal aborts, and returns the exit code. Throws
  * `E2D_PORT_TAKEN` and `E2D_PAGE_SERVER`.
  */
 export async function serveInspection(inspection: Inspection): Promise<number> {

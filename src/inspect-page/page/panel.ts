@@ -73,7 +73,8 @@ export class Panel {
   }
 
   #summary({ ids, path, next, warnings, errors, leader }: View): Content {
-    // On a path, its chart says more than the supervisor. A member has too many states to list.
+    // A path's own chart is more specific than the supervisor. A member has too many states to
+    // list.
     const leaves = leavesOf(ids);
     const state = (leaves.length === 2 ? leaves[1] : leaves[0]) ?? supervisor;
     return [
