@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { readLoggedAddresses } from '../../../src/etcd/data-dir/logged-addresses.ts';
 import { startEtcdCluster } from '../../support/etcd-launcher.ts';
 
-test('S22: the log has the latest address of a member, whatever the database still says', async () => {
+test('S22: the WAL has a member’s latest peer address right after an update', async () => {
   const cluster = await startEtcdCluster(1);
   onTestFinished(() => cluster.stop());
   const { clientUrl, dataDir } = cluster.member(0);

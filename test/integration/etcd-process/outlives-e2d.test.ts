@@ -21,7 +21,7 @@ afterEach(async () => {
   await place.clear();
 });
 
-/** A process of its own launches etcd, as e2d does. */
+/** Launches etcd from a separate process, as e2d does. */
 async function launchElsewhere(options: LaunchOptions): Promise<number> {
   const launcher = spawn(
     process.execPath,
@@ -42,7 +42,7 @@ async function adopted(options: LaunchOptions): Promise<RunningEtcd> {
   return adoption.etcd;
 }
 
-test('kill -9 of the launcher interrupts nothing; the next one adopts, serves on and stops it', async () => {
+test('etcd keeps serving after kill -9 of its launcher, and the next one adopts and stops it', async () => {
   const options = await launchOptions(place);
   const launcherPid = await launchElsewhere(options);
   await serving(options.clientUrl);
@@ -53,7 +53,7 @@ test('kill -9 of the launcher interrupts nothing; the next one adopts, serves on
   const etcd = await adopted(options);
   expect(etcd.adopted).toBe(true);
   expect(place.etcdPids()).toEqual([etcd.pid]);
-  // A session of its own: session id (field 6 of stat) is its own number.
+  // etcd leads its own session, so the session ID (field 6 of stat) equals its process ID.
   const stat = readFileSync(`/proc/${etcd.pid}/stat`, 'utf8');
   expect(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[3]).toBe(String(etcd.pid));
 
@@ -64,7 +64,7 @@ test('kill -9 of the launcher interrupts nothing; the next one adopts, serves on
   expect(await adoptEtcd(options)).toMatchObject({ kind: 'not-running' });
 });
 
-test('an adopted etcd that is killed is seen to end', async () => {
+test('the death of an adopted etcd is detected', async () => {
   const options = await launchOptions(place);
   const launcherPid = await launchElsewhere(options);
   await serving(options.clientUrl);
@@ -74,7 +74,7 @@ test('an adopted etcd that is killed is seen to end', async () => {
   expect((await etcd.exited).reason.kind).toBe('killed');
 });
 
-test('an etcd whose launcher died before it wrote the pid file is found and adopted', async () => {
+test('an etcd without a pid file is found and adopted', async () => {
   const options = await launchOptions(place);
   await killAndWait(await launchElsewhere(options));
   await serving(options.clientUrl);
@@ -89,7 +89,7 @@ test('an etcd whose launcher died before it wrote the pid file is found and adop
   await etcd.stop({ graceMs: 20_000 });
 });
 
-test('released, etcd runs on and another can adopt it', async () => {
+test('a released etcd keeps running and can be adopted again', async () => {
   const options = await launchOptions(place);
   const first = await launchEtcd(options);
   await serving(options.clientUrl);
@@ -100,7 +100,7 @@ test('released, etcd runs on and another can adopt it', async () => {
   expect((await second.stop({ graceMs: 20_000 })).reason.kind).toBe('stopped');
 });
 
-describe('is not adopted', () => {
+describe('adoption', () => {
   async function withPidFile(change: (record: Record<string, unknown>) => void): Promise<void> {
     const record: Record<string, unknown> = JSON.parse(
       readFileSync(pidFilePath(place.stateDir), 'utf8'),
@@ -109,14 +109,15 @@ describe('is not adopted', () => {
     writeFileSync(pidFilePath(place.stateDir), JSON.stringify(record));
   }
 
-  test('another program that got its number, or the same number of another boot', async () => {
+  test('ignores a process ID that another program has reused, or that is from another boot', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
     const startTime = etcd.record.startTime;
     await killAndWait(etcd.pid);
     await etcd.exited;
-    // This very test process stands for the other program: alive, with a wrong start time or boot.
+    // This test process plays the other program. It is alive, but its start time or boot ID
+    // differs.
     for (const wrong of [{ startTime }, { bootId: 'another-boot' }]) {
       const record = { ...etcd.record, pid: process.pid, ...wrong };
       writeFileSync(pidFilePath(place.stateDir), JSON.stringify(record));
@@ -128,7 +129,7 @@ describe('is not adopted', () => {
     }
   });
 
-  test('one that runs under another name on our data dir: a conflict, and it is left alone', async () => {
+  test('reports a conflict for an etcd with another name on our data directory, and leaves it running', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
@@ -141,7 +142,7 @@ describe('is not adopted', () => {
     await etcd.stop({ graceMs: 20_000 });
   });
 
-  test('one on our data dir that somebody else launched', async () => {
+  test('reports a conflict for an etcd on our data directory that e2d did not launch', async () => {
     const options = await launchOptions(place);
     const stranger = spawn(options.exe, options.args, { stdio: 'ignore' });
     await serving(options.clientUrl);
@@ -149,7 +150,7 @@ describe('is not adopted', () => {
     stranger.kill('SIGKILL');
   });
 
-  test('one on another data dir', async () => {
+  test('ignores an etcd on another data directory', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
@@ -158,7 +159,7 @@ describe('is not adopted', () => {
     await etcd.stop({ graceMs: 20_000 });
   });
 
-  test('a wrong start time is corrected from the process itself, never trusted', async () => {
+  test('corrects a wrong start time in the pid file from the process itself', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await serving(options.clientUrl);
@@ -171,7 +172,7 @@ describe('is not adopted', () => {
     await second.stop({ graceMs: 20_000 });
   });
 
-  test('nothing runs and the pid file is rubbish', async () => {
+  test('finds nothing if etcd is stopped and the pid file is corrupt', async () => {
     const options = await launchOptions(place);
     const etcd = await launchEtcd(options);
     await etcd.stop({ graceMs: 20_000 });
@@ -180,7 +181,7 @@ describe('is not adopted', () => {
   });
 });
 
-test('directories and files are for their owner only', async () => {
+test('directories and files are accessible only to their owner', async () => {
   const options = await launchOptions(place);
   const etcd = await launchEtcd(options);
   await serving(options.clientUrl);
@@ -191,7 +192,7 @@ test('directories and files are for their owner only', async () => {
   await etcd.stop({ graceMs: 20_000 });
 });
 
-test('a paused etcd does not end by SIGTERM, and does by SIGKILL after the grace', async () => {
+test('a paused etcd ignores SIGTERM and gets SIGKILL after the grace period', async () => {
   const options = await launchOptions(place);
   const etcd = await launchEtcd(options);
   await serving(options.clientUrl);
@@ -203,7 +204,7 @@ test('a paused etcd does not end by SIGTERM, and does by SIGKILL after the grace
   expect(performance.now() - startedAt).toBeLessThan(5000);
 });
 
-test('a person in a hurry does not wait for the grace', async () => {
+test('the hurry signal skips the grace period', async () => {
   const options = await launchOptions(place);
   const etcd = await launchEtcd(options);
   await serving(options.clientUrl);

@@ -21,7 +21,7 @@ function versionOf(output: string): EtcdVersion {
   return version;
 }
 
-/** A directory for one test, and an end to every etcd whose data lies in it. */
+/** A temporary directory for one test. `clear` kills every etcd whose data is in it. */
 export class Place {
   readonly dir = mkdtempSync(join(tmpdir(), 'e2d-process-'));
   readonly dataDir = join(this.dir, 'data');
@@ -46,7 +46,7 @@ export interface Overrides {
   readonly peerPort?: number;
 }
 
-/** Options for one member that forms a cluster by itself on free ports. */
+/** Returns the launch options of a single-member cluster on free ports. */
 export async function launchOptions(place: Place, over: Overrides = {}): Promise<LaunchOptions> {
   const name = over.name ?? 'n1';
   const peerUrl = `http://127.0.0.1:${over.peerPort ?? (await freePort())}`;
@@ -77,7 +77,7 @@ export async function launchOptions(place: Place, over: Overrides = {}): Promise
   };
 }
 
-/** Writes and reads back by etcd's own client; throws while that does not work. */
+/** Writes a key and reads it back with etcdctl. Throws if that fails. */
 export function putAndGet(clientUrl: string, key: string, value: string): string {
   etcdctl(clientUrl, ['put', key, value]);
   return etcdctl(clientUrl, ['get', '--print-value-only', key]).trim();

@@ -34,14 +34,14 @@ async function hostWith(flags: Readonly<Record<string, string>> = {}) {
   return { config, host };
 }
 
-test('S23: each look at a host tells which etcd is there now, and which ran last', async () => {
+test('S23: each check of the host reports the installed and the last used etcd version', async () => {
   const { config, host } = await hostWith();
   expect((await host.surveyData()).etcd).toEqual({ version: etcdVersion, last: null });
   await writeLastEtcd(config.stateDir, '3.5.16');
   expect((await host.surveyData()).etcd).toEqual({ version: etcdVersion, last: '3.5.16' });
 });
 
-test('S23: data without a record counts as of the version that its cluster works by', async () => {
+test('S23: data without a version record is assumed to have its cluster version', async () => {
   const [client, peer] = [await freePort(), await freePort()];
   const { config, host } = await hostWith({
     host: '127.0.0.1',
@@ -56,7 +56,7 @@ test('S23: data without a record counts as of the version that its cluster works
   await expect.poll(async () => (await host.surveyData()).etcd?.last).toBe(ofMinor);
 });
 
-test('a stop waits for a launch that was called off, whatever was done since', async () => {
+test('a stop waits for a cancelled launch, even if other effects ran in between', async () => {
   const [client, peer] = [await freePort(), await freePort()];
   const { config, host } = await hostWith({
     host: '127.0.0.1',
@@ -76,7 +76,7 @@ test('a stop waits for a launch that was called off, whatever was done since', a
   expect(place.etcdPids()).toEqual([]);
 });
 
-test('an etcd whose launch was called off is nobody else’s, and makes way for the next', async () => {
+test('an etcd from a cancelled launch does not count as foreign, and the next launch replaces it', async () => {
   const [client, peer] = [await freePort(), await freePort()];
   const { config, host } = await hostWith({
     host: '127.0.0.1',
@@ -92,7 +92,8 @@ test('an etcd whose launch was called off is nobody else’s, and makes way for 
       { launch, name: 'n1', premise, reason: { rule: 'S9', sentence: 'a test' } },
       new AbortController().signal,
     );
-  // The chart had left its state when this came about, and nobody looks after the etcd.
+  // The chart had already left its state when this launch finished, so nothing supervises this
+  // etcd.
   const first = await start('no-data');
   await expect.poll(async () => (await host.surveyData()).data.kind).toBe('readable');
   expect((await host.surveyData()).occupied).toBeUndefined();

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { conditionOf, respondsAt } from '../../../src/etcd/process/vital-signs.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('a process that was stopped is told from one that runs', async () => {
+test('a process stopped by SIGSTOP is distinguished from a running one', async () => {
   const child = spawn('sleep', ['60']);
   onTestFinished(() => void child.kill('SIGKILL'));
   const pid = child.pid ?? 0;
@@ -23,7 +23,7 @@ async function listening(server: Server): Promise<string> {
   return `http://127.0.0.1:${typeof address === 'object' ? address?.port : 0}`;
 }
 
-test('an answer and a hang-up are signs of life, and a connection alone is none', async () => {
+test('a response or a reset shows that etcd is alive, but an accepted connection alone does not', async () => {
   const answering = createServer((socket) => socket.end('HTTP/1.0 200 OK\r\n\r\n'));
   const hangingUp = createServer((socket) => socket.once('data', () => socket.resetAndDestroy()));
   const defragmenting = createServer((socket) =>

@@ -13,7 +13,7 @@ async function watch(flood: Flood): Promise<PoolHealth> {
   return pool.watch(flood, watchMs);
 }
 
-/** Other programs may take the processor meanwhile: the best of a few looks counts. */
+/** Other programs may compete for the CPU, so the best of three measurements counts. */
 async function watchUntil(flood: Flood, isWell: (health: PoolHealth) => boolean) {
   const seen: PoolHealth[] = [];
   for (let look = 0; look < 3; look += 1) {
@@ -23,13 +23,13 @@ async function watchUntil(flood: Flood, isWell: (health: PoolHealth) => boolean)
   return seen;
 }
 
-describe('a flood from outside the key at full speed', () => {
+describe('a full-speed flood without the gossip key', () => {
   test.each<{ flood: Flood; leastFlood: number; answered: number }>([
-    // What a node does not get to read the kernel drops, whoever sent it.
+    // The kernel drops the packets that a node cannot read in time, regardless of the sender.
     { flood: 'packets', leastFlood: 20_000, answered: 0.4 },
     { flood: 'largePackets', leastFlood: 5_000, answered: 0.4 },
     { flood: 'streams', leastFlood: 500, answered: 0.95 },
-  ])('of $flood accuses nobody, and leaves room for members', async (kind) => {
+  ])('of $flood causes no suspicion, and members still get responses', async (kind) => {
     const { flood, leastFlood, answered } = kind;
     const seen = await watchUntil(
       flood,
@@ -45,7 +45,7 @@ describe('a flood from outside the key at full speed', () => {
     expect(best?.answeredShare).toBeGreaterThanOrEqual(answered);
     expect(best?.roundTripP50Ms).toBeLessThan(200);
     expect(best?.loopDelayP99Ms).toBeLessThan(250);
-    // Thousands of packets a second are a few lines, not one each.
+    // Thousands of packets per second must produce a few log lines, not one line each.
     expect(Math.max(...seen.map(({ problems }) => problems.length))).toBeLessThan(20);
   });
 });

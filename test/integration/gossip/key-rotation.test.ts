@@ -20,7 +20,7 @@ const settings = {
   bootstrapMaxDelayMs: 200,
   mergeMaxDelayMs: 500,
 };
-/** Files are looked at that much more often than in life. */
+/** Key files are polled this many times faster than in production. */
 const hurry = 50;
 const scheduler = schedulerOn({
   nowMs: () => performance.now() * hurry,
@@ -114,8 +114,8 @@ const allIsWell = () => {
   }
 };
 
-describe('the keys of three nodes that gossip', () => {
-  test('are changed without one failed probe: added, put first, the old one removed', async () => {
+describe('the gossip keys of three nodes', () => {
+  test('rotate without a failed probe: add the new key, make it primary, remove the old one', async () => {
     await formed();
     for (const keys of [[oldKey, newKey], [newKey, oldKey], [newKey]]) {
       for (const node of nodes) {
@@ -123,7 +123,7 @@ describe('the keys of three nodes that gossip', () => {
         await staysTrue(allIsWell, { forMs: 700, everyMs: 50 });
       }
     }
-    // Whoever has only the new key gets in now.
+    // A node that has only the new key can now join.
     const fourth = await start([newKey]);
     await waitUntil(() => fourth.gossip.view().members.size === 4, {
       what: 'a node with the new key is taken in',
@@ -133,7 +133,7 @@ describe('the keys of three nodes that gossip', () => {
     allIsWell();
   });
 
-  test('are named as wrong on both sides where a step is left out', async () => {
+  test('are reported as wrong on both sides if a rotation step is skipped', async () => {
     await formed();
     const [first, second] = nodes as [KeyedNode, KeyedNode, KeyedNode];
     await give(first, [newKey]);
@@ -143,7 +143,7 @@ describe('the keys of three nodes that gossip', () => {
       withinMs: 10_000,
       everyMs: 5,
     });
-    // On loopback a stream comes from 127.0.0.1 wherever it starts, a packet from its node.
+    // On loopback, every stream comes from 127.0.0.1, but a packet has its node's address.
     const fromFirst = ({ subject }: { subject: string }) =>
       [first.address.split(':')[0], '127.0.0.1'].includes(subject);
     for (const { subject, message } of wrong(second)) {

@@ -11,10 +11,10 @@ import { sendDatagram } from '../../support/send-datagram.ts';
 import { SERF_PORT, SerfAgent, type SerfAgentOptions } from '../../support/serf-agent.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** The versions that a node must announce in a pool of serf agents. */
+/** The protocol versions that a node must announce to join serf agents. */
 const serfVersions = { min: 2, max: 5, current: 5 };
 
-/** Everything a test started, ended after it whatever happened. */
+/** Stops everything that a test started, even if the test failed. */
 const cleanups: (() => Promise<unknown>)[] = [];
 
 afterEach(async () => {
@@ -67,7 +67,7 @@ describe.each([
   const keyring = () => (keyBytes === 0 ? undefined : new Keyring([key]));
   const serfKey = keyBytes === 0 ? {} : { key: key.toString('base64') };
 
-  test('each sees the other alive with its metadata, and its leave', async () => {
+  test('each side sees the other join with its metadata, and leave', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, secondAddr] = [block.next(), block.next()];
     const first = await agent({ name: 'serf1', addr: firstAddr, tags: { dc: 'x' }, ...serfKey });
@@ -100,12 +100,11 @@ describe.each([
     await waitForState(node, 'serf2', 'left');
     expect(await node.gossip.leave(60_000)).toBe(true);
     await node.gossip.stop();
-    // Without serf's own message of intent, serf shows a leave as a failure: at once, not in
-    // seconds.
+    // We do not send serf's leave intent, so serf shows our leave as a failure, but immediately.
     await first.waitForStatus('ours', 'failed', 2000);
   });
 
-  test('each finds out that the other was killed, and sees it come back', async () => {
+  test('each side detects that the other was killed, and sees it return', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, secondAddr, ourAddr] = [block.next(), block.next(), block.next()];
     const first = await agent({ name: 'serf1', addr: firstAddr, ...serfKey });
@@ -136,7 +135,7 @@ describe.each([
     await first.waitForStatus('ours', 'alive', 5000);
   });
 
-  test('an agent that was stopped for a while refutes, and so do we', async () => {
+  test('a paused agent refutes its suspicion, and so does our node', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, ourAddr] = [block.next(), block.next()];
     const first = await agent({ name: 'serf1', addr: firstAddr, ...serfKey });
@@ -152,7 +151,7 @@ describe.each([
     expect(node.gossip.view().members.get('serf1')?.incarnation).toBeGreaterThan(before);
     expect(node.events.map(({ type }) => type)).not.toContain('failed');
 
-    // Somebody accuses us wrongly, at serf: we must hear of it and contradict.
+    // Send serf a false suspicion about our node, which must learn of it and refute it.
     const { incarnation } = node.gossip.view().self;
     const accusation = { type: 'suspect', node: 'ours', from: 'nobody', incarnation } as const;
     await sendDatagram(
@@ -170,8 +169,8 @@ describe.each([
   });
 });
 
-describe('a pool that we do not fit into', () => {
-  test('a wrong key is named once, and nobody is taken in', async () => {
+describe('an incompatible serf pool', () => {
+  test('a wrong key is reported once, and neither side admits the other', async () => {
     const block = new LoopbackBlock();
     const firstAddr = block.next();
     const first = await agent({
@@ -200,7 +199,7 @@ describe('a pool that we do not fit into', () => {
     expect((await first.members()).map(({ name }) => name)).toEqual(['serf1']);
   });
 
-  test('without the versions of serf we are refused, with the reason', async () => {
+  test('wrong protocol versions are refused with the reason', async () => {
     const block = new LoopbackBlock();
     const firstAddr = block.next();
     const first = await agent({ name: 'serf1', addr: firstAddr });

@@ -20,7 +20,7 @@ import { sendDatagram } from '../../support/send-datagram.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { load } from '../../unit/config/machine.ts';
 
-/** Everything ten times as fast as in a real network. */
+/** Timings that are ten times faster than in production. */
 const FAST: Partial<GossipSettings> = {
   probeIntervalMs: 100,
   probeTimeoutMs: 50,
@@ -68,7 +68,7 @@ async function waitForAlive(nodes: readonly Running[], count: number, withinMs =
   });
 }
 
-/** Everything that a node sends and reads, as somebody on its network sees it. */
+/** Records the packets that a node sends and counts those it receives, like a network tap. */
 class TappedTransport extends SocketTransport {
   readonly sent: { readonly to: SocketAddress; readonly bytes: Uint8Array }[] = [];
   received = 0;
@@ -87,7 +87,7 @@ class TappedTransport extends SocketTransport {
   }
 }
 
-test('a dead node does not come alive by its own packets, sent again without the key', async () => {
+test('replaying the encrypted packets of a dead node does not revive it', async () => {
   const block = new LoopbackBlock();
   const begin = async (name: string, bootstrap?: readonly string[]) => {
     const bind = { addr: block.next(), port: 0 };
@@ -126,7 +126,7 @@ describe.each([
 ])('nodes on real sockets, $kind', ({ key }) => {
   const keyring = () => (key === undefined ? undefined : new Keyring([key]));
 
-  test('meet, tell each other, miss the one that dies, and take it back', async () => {
+  test('join, share metadata, detect a failure, and accept a rejoin and a leave', async () => {
     const block = new LoopbackBlock();
     const first = await start({
       name: 'n1',
@@ -177,7 +177,7 @@ describe.each([
     );
   });
 
-  test('hear only those of their own --gossip-label', async () => {
+  test('accept only nodes with the same --gossip-label', async () => {
     const block = new LoopbackBlock();
     const begin = async (name: string, cluster: string | null, bootstrap?: readonly string[]) => {
       const flags = cluster === null ? {} : { 'gossip-label': cluster };
@@ -212,7 +212,7 @@ describe.each([
     expect([...strangers[2]!.gossip.view().members.keys()]).toEqual(['z1']);
   });
 
-  test('answer one that tells many kilobytes', async () => {
+  test('answer a push/pull message of 500 kB', async () => {
     const block = new LoopbackBlock();
     const addr = block.next();
     const { port } = await start({ name: 'n1', bind: { addr, port: 0 }, keyring: keyring() });
@@ -234,8 +234,8 @@ describe.each([
   });
 });
 
-describe('addresses', () => {
-  test('of IPv6 work', async () => {
+describe('gossip addresses', () => {
+  test('can be IPv6', async () => {
     const first = await start({ name: 'n1', bind: { addr: '::1', port: 0 } });
     const bind = { addr: '::1', port: 0 };
     const second = await start({ name: 'n2', bind, bootstrap: [first.address] });
@@ -245,7 +245,7 @@ describe('addresses', () => {
     await waitForAlive([first], 1);
   });
 
-  test('of both kinds are served by ::, with an address to advertise', async () => {
+  test('can be :: for both IPv4 and IPv6, with an advertised address', async () => {
     const first = await start({
       name: 'n1',
       bind: { addr: '::', port: 0 },
@@ -262,7 +262,7 @@ describe('addresses', () => {
     await waitForAlive([first, second], 2);
   });
 
-  test('that are taken are refused with a sentence', async () => {
+  test('are refused with a clear message if in use', async () => {
     const addr = new LoopbackBlock().next();
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, addr, resolve));
@@ -283,7 +283,7 @@ describe('addresses', () => {
     }
   });
 
-  test('of other machines are refused with a sentence', async () => {
+  test('are refused if they belong to another machine', async () => {
     await expect(start({ name: 'n1', bind: { addr: '192.0.2.1', port: 0 } })).rejects.toMatchObject(
       {
         code: 'GOSSIP_CANNOT_LISTEN',
@@ -292,7 +292,7 @@ describe('addresses', () => {
   });
 });
 
-test('garbage on the socket harms nobody', async () => {
+test('a malformed packet is reported and does no harm', async () => {
   const block = new LoopbackBlock();
   const first = await start({ name: 'n1', bind: { addr: block.next(), port: 0 } });
   const bind = { addr: block.next(), port: 0 };

@@ -1,8 +1,8 @@
 import type { Page } from 'playwright-core';
 
 /**
- * Texts that stand out too little from what is behind them: less than 4.5 to 1, or 3 to 1 where
- * they are large (WCAG 2.2, AA). What cannot be used at the moment is excused.
+ * Finds text with too little contrast: less than 4.5:1, or 3:1 for large text (WCAG 2.2, AA).
+ * Disabled controls are exempt.
  */
 export async function findContrastProblems(page: Page): Promise<readonly string[]> {
   return (await page.evaluate(`(${inPage})()`)) as readonly string[];

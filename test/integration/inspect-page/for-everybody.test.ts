@@ -8,7 +8,7 @@ const { nodeAt, open } = pageOfNodes(async () => [
   (await ScriptedNode.start()).prepare().becomeHealthy(),
 ]);
 
-test('everything is reached with the Tab key, in order, and shows that it has the focus', async () => {
+test('every control is reachable with the Tab key and shows a focus outline', async () => {
   const page = await open();
   const wanted = Number(
     await page.evaluate(`document.querySelectorAll(
@@ -30,7 +30,7 @@ test('everything is reached with the Tab key, in order, and shows that it has th
   expect([...reached].filter((path) => !path.startsWith('BODY'))).toHaveLength(wanted);
 });
 
-test('the past is reached by keys alone', async () => {
+test('the history can be navigated with the keyboard alone', async () => {
   const page = await open();
   await page.keyboard.press('ArrowLeft');
   await page.getByText('Looking back').waitFor();
@@ -44,7 +44,7 @@ test('the past is reached by keys alone', async () => {
   expect(await page.locator('figure:visible').count()).toBe(1);
 });
 
-test('has landmarks, headings and names for what can be used', async () => {
+test('has landmarks, headings and accessible names for its controls', async () => {
   const page = await open();
   const spoken = await page.locator('body').ariaSnapshot();
   for (const part of [
@@ -84,7 +84,7 @@ test('has landmarks, headings and names for what can be used', async () => {
   expect(await page.getAttribute('html', 'lang')).toBe('en');
 });
 
-test.each(['light', 'dark'])('can be read in %s colours', async (colorScheme) => {
+test.each(['light', 'dark'])('has enough contrast in the %s theme', async (colorScheme) => {
   const page = await open({ colorScheme });
   await page.evaluate('Promise.all(document.getAnimations().map(({ finished }) => finished))');
   expect(await findContrastProblems(page)).toEqual([]);
@@ -92,7 +92,7 @@ test.each(['light', 'dark'])('can be read in %s colours', async (colorScheme) =>
   expect(background).toBe(colorScheme === 'light' ? 'rgb(245, 246, 248)' : 'rgb(14, 17, 22)');
 });
 
-test('moves nothing for those who want no motion', async () => {
+test('has no animations with prefers-reduced-motion', async () => {
   const page = await open({ reducedMotion: 'reduce' });
   await pauseTimers(page);
   nodeAt(0).loseQuorum();
@@ -100,17 +100,17 @@ test('moves nothing for those who want no motion', async () => {
   expect(await page.evaluate('document.getAnimations().length')).toBe(0);
 });
 
-test.each([375, 320, 768, 1_920])('fits a window %i wide', async (width) => {
+test.each([375, 320, 768, 1_920])('fits a window that is %i pixels wide', async (width) => {
   const page = await open({ viewport: { width, height: 740 } });
   const widest = await page.evaluate('document.documentElement.scrollWidth');
   expect(widest).toBeLessThanOrEqual(width);
   expect(await page.locator('g.node.active').first().isVisible()).toBe(true);
 });
 
-test('draws the active state in its colour', async () => {
+test('highlights the active state in colour', async () => {
   const page = await open();
   const box = page.locator('figure[data-picture="node"] g.node.active');
-  // Colours fade in: the end of it is what counts.
+  // Colours fade in, so the screenshot must show the end of the animation.
   const drawn = (await box.screenshot({ animations: 'disabled' })).toString('base64');
   const share = await page.evaluate(`(async () => {
     const bytes = Uint8Array.from(atob('${drawn}'), (letter) => letter.charCodeAt(0));

@@ -3,14 +3,14 @@ import { serveInspection } from '../../../src/cli/inspect/web.ts';
 import type { AskReport } from '../../../src/inspect-page/live-reports.ts';
 import { provideChromium } from '../../support/chromium.ts';
 
-/** A browser for all tests of a file. */
+/** Launches one browser for all tests of a file. */
 export async function launchBrowser(): Promise<Browser | { readonly reason: string }> {
   const provided = provideChromium();
   if ('reason' in provided) return provided;
   return chromium.launch({
     executablePath: provided.path,
     args: [
-      // Root has no sandbox in containers, whose shared memory is small too.
+      // In containers, root cannot use the sandbox, and shared memory is small.
       ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
       '--disable-dev-shm-usage',
       // Emulating a GPU takes seconds of CPU for each page.
@@ -19,14 +19,14 @@ export async function launchBrowser(): Promise<Browser | { readonly reason: stri
   });
 }
 
-/** `e2d inspect --web` in this process. */
+/** An `e2d inspect --web` server that runs in this process. */
 export interface Served {
-  /** Where the page is, for a browser that came in. */
+  /** The URL of the page, for a browser that has logged in. */
   readonly url: string;
-  /** What lets one in, once. */
+  /** The single-use login URL. */
   readonly entrance: string;
   readonly told: () => string;
-  /** As Ctrl-C does. Gives the exit code. */
+  /** Stops the server as Ctrl-C does, and returns the exit code. */
   end(): Promise<number>;
 }
 
@@ -57,10 +57,10 @@ export async function serve(ask: AskReport, port = 0): Promise<Served> {
   };
 }
 
-/** A page, and everything that must not have happened in it. */
+/** An open page and the problems recorded in it. */
 export interface Opened {
   readonly page: Page;
-  /** Messages on the console, errors, and requests to elsewhere. */
+  /** Console messages, page errors, and requests to other origins. */
   readonly complaints: readonly string[];
   close(): Promise<void>;
 }
@@ -90,7 +90,7 @@ export async function pauseTimers(page: Page): Promise<void> {
   await page.clock.pauseAt(3_600_000);
 }
 
-/** The text of an element as it is laid out. */
+/** Returns the rendered text of the matching elements. */
 export async function readText(page: Page, selector: string): Promise<string> {
   return (await page.locator(selector).allInnerTexts()).join('\n');
 }

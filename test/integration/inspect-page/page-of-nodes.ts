@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
 import { launchBrowser, type Opened, openPage, type Served, serve } from './open-page.ts';
 import type { ScriptedNode } from './scripted-node.ts';
 
-/** What one test has: its nodes, and the page of the first of them once it is opened. */
+/** The state of one test: its nodes, and the first node's page once it is opened. */
 interface Staged {
   nodes: readonly ScriptedNode[];
   served: Served | null;
@@ -11,8 +11,8 @@ interface Staged {
 }
 
 /**
- * Gives every test of a file nodes of its own and serves the page of the first one, to one browser
- * for the whole file. The tests are skipped where no browser can be had.
+ * Gives each test its own nodes and serves the page of the first one. All tests of a file share one
+ * browser, and are skipped if no browser is available.
  */
 export function pageOfNodes(start: () => Promise<readonly ScriptedNode[]>) {
   let browser: Browser | null = null;

@@ -15,7 +15,7 @@ async function start(port = 0): Promise<Served> {
   return served;
 }
 
-/** A browser that came in by the entrance. */
+/** Starts a server and logs in through its single-use URL. */
 async function visit(): Promise<Visit> {
   const served = await start();
   const answer = await get(served.entrance);
@@ -62,8 +62,8 @@ function get(
   });
 }
 
-describe('the server of the page', () => {
-  test('prints where it is, on this machine alone', async () => {
+describe('the page server', () => {
+  test('prints its URL and listens only on 127.0.0.1', async () => {
     const { entrance, url, told } = await start();
     expect(entrance).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/enter\/[\w-]{32}$/);
     expect(told()).toContain('Ctrl-C');
@@ -71,7 +71,7 @@ describe('the server of the page', () => {
     await expect(get(`http://127.0.0.2:${port}/`)).rejects.toThrow('ECONNREFUSED');
   });
 
-  test('serves the page, its chart and its pictures, and lets them load nothing else', async () => {
+  test('serves the page, chart and diagrams with a strict content security policy', async () => {
     const { look } = await visit();
     const page = await look('/');
     expect(page.status).toBe(200);
@@ -91,7 +91,7 @@ describe('the server of the page', () => {
     }
   });
 
-  test('refuses names that are not its own, writing, and paths that it does not have', async () => {
+  test('refuses foreign Host headers, POST requests and unknown paths', async () => {
     const { Cookie, look, url } = await visit();
     const { host, port } = new URL(url);
     const status = async (headers: Record<string, string>) => (await look('/', headers)).status;
@@ -107,7 +107,7 @@ describe('the server of the page', () => {
     }
   });
 
-  test('lets in the one browser that came first by the entrance', async () => {
+  test('admits only the first browser that uses the login URL', async () => {
     const { url, entrance } = await start();
     const outside = [
       '',
@@ -135,7 +135,7 @@ describe('the server of the page', () => {
     expect((await get(url, { headers: { Cookie: Cookie.replace(/.$/, '') } })).status).toBe(403);
   });
 
-  test('says so in one sentence when the port is taken', async () => {
+  test('reports a port that is in use', async () => {
     const { url } = await start();
     const port = Number(new URL(url).port);
     await expect(serve(silent, port)).rejects.toMatchObject({
@@ -146,7 +146,7 @@ describe('the server of the page', () => {
     });
   });
 
-  test('tells trouble while nobody answers, and ends at once with streams open', async () => {
+  test('streams an error while the node is unreachable, and stops despite open streams', async () => {
     const served = await visit();
     const { Cookie } = served;
     const ended = new Promise<string>((resolve, reject) => {

@@ -12,7 +12,7 @@ const activeIn = (picture: string, inside = picture) =>
     .evaluateAll((groups) => groups.map((group) => group.getAttribute('data-state')));
 
 describe('the live node', () => {
-  test('is drawn, and told in words', async () => {
+  test('is shown as a diagram and as text', async () => {
     const page = await open();
     expect(await page.title()).toBe('a · e2d inspect');
     expect(await activeIn('node')).toEqual(['node.active', 'node.active.running']);
@@ -26,7 +26,7 @@ describe('the live node', () => {
     expect(opened().complaints).toEqual([]);
   });
 
-  test('shows any one chart, also one that is not running', async () => {
+  test('lets the user select a single chart, including an inactive one', async () => {
     const page = await open();
     const shown = () =>
       page
@@ -38,7 +38,7 @@ describe('the live node', () => {
     expect(await shown()).toEqual(['join']);
   });
 
-  test('moves: the arrow taken and the state entered light up, and it is said', async () => {
+  test('highlights and announces each transition', async () => {
     const page = await open();
     await pauseTimers(page);
     nodeAt(0).becomeHealthy();
@@ -61,7 +61,7 @@ describe('the live node', () => {
     expect(opened().complaints).toEqual([]);
   });
 
-  test('says first how the cluster stands, and whether one more machine may stop', async () => {
+  test('starts with the cluster’s health and whether another machine can be stopped', async () => {
     nodeAt(0).becomeHealthy();
     const page = await open();
     const health = () => page.locator('#glance').getAttribute('data-health');
@@ -77,7 +77,7 @@ describe('the live node', () => {
     expect(opened().complaints).toEqual([]);
   });
 
-  test('says what it waits for, and what a person can do', async () => {
+  test('shows what it is waiting for and what the operator can do', async () => {
     nodeAt(0)
       .becomeHealthy()
       .send({ type: 'etcd.exited', reason: { kind: 'bad-flags', sentence: 'a flag is unknown' } });
@@ -86,7 +86,7 @@ describe('the live node', () => {
     expect(await page.getByRole('button', { name: 'Copy the command' }).isVisible()).toBe(true);
   });
 
-  test('shows a timer that runs down', async () => {
+  test('shows a timer counting down', async () => {
     nodeAt(0)
       .becomeHealthy()
       .send({
@@ -101,7 +101,7 @@ describe('the live node', () => {
     await expect.poll(left).toBeLessThan(before);
   });
 
-  test('falls silent and comes back', async () => {
+  test('is shown as unreachable and then recovers', async () => {
     const page = await open();
     await nodeAt(0).fallSilent();
     await page.getByText('No answer', { exact: true }).waitFor();
@@ -114,8 +114,8 @@ describe('the live node', () => {
   });
 });
 
-describe('the recent past', () => {
-  test('is gone through with the slider, and left for the present', async () => {
+describe('the recent history', () => {
+  test('can be browsed with the slider, and left with "Back to live"', async () => {
     nodeAt(0).becomeHealthy();
     const page = await open();
     const line = page.getByRole('slider', { name: 'Time line' });
@@ -138,7 +138,7 @@ describe('the recent past', () => {
     expect(await activeIn('member', 'member.active.quorum')).toEqual(['member.active.quorum.lost']);
   });
 
-  test('lists steps that can be gone to', async () => {
+  test('lists steps that the user can jump to', async () => {
     nodeAt(0).becomeHealthy();
     const page = await open();
     await page.getByRole('button', { name: /done: prepare/ }).click();

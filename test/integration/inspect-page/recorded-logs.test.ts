@@ -21,7 +21,7 @@ interface Dropped {
   readonly content: Buffer;
 }
 
-/** What a reader does who drags files from the desktop onto the page. */
+/** Simulates dragging files from the desktop onto the page. */
 async function drop(...files: readonly Dropped[]): Promise<void> {
   const given = files.map(({ name, content }) => ({ name, base64: content.toString('base64') }));
   const dataTransfer = await opened().page.evaluateHandle(`(() => {
@@ -43,7 +43,7 @@ async function logOf(index: number): Promise<Dropped> {
 
 const text = (selector: string) => readText(opened().page, selector);
 
-test('a dropped log is gone through, with what the node knew', async () => {
+test('a dropped log can be browsed, with the node’s view at each step', async () => {
   const { page } = opened();
   await drop(await logOf(1));
   await page.getByText('Recorded log', { exact: true }).waitFor();
@@ -60,7 +60,7 @@ test('a dropped log is gone through, with what the node knew', async () => {
   expect(opened().complaints).toEqual([]);
 });
 
-test('a bundle is one time line, with the warnings and the etcd log of each node', async () => {
+test('a bundle is shown as one timeline, with the warnings and etcd log of each node', async () => {
   const { page } = opened();
   const nodes = await Promise.all(
     ['a', 'b'].map(async (name, index) => ({
@@ -92,7 +92,7 @@ test('a bundle is one time line, with the warnings and the etcd log of each node
   expect(opened().complaints).toEqual([]);
 });
 
-test('logs of several nodes are one time line, of which one node can be chosen', async () => {
+test('logs of several nodes form one timeline that can be filtered by node', async () => {
   const { page } = opened();
   const packed = await logOf(0);
   const files = [
@@ -118,7 +118,7 @@ test.each([
   ['that are no text', 'x.jsonl', '\u0000\u0001\u0002', /not an event log of e2d/],
   ['that are empty', 'x.jsonl', '', /x\.jsonl is empty/],
   ['of a later version', 'x.jsonl', '{"format":"e2d-events","version":9}\n', /format version 9/],
-])('files %s are refused in a sentence', async (_, name, content, sentence) => {
+])('files %s are refused with a clear message', async (_, name, content, sentence) => {
   await drop({ name, content: Buffer.from(content) });
   await opened().page.getByRole('alert').getByText(sentence).waitFor();
   expect(await text('#source')).toBe('Live');
@@ -126,7 +126,7 @@ test.each([
   expect((await text('#problem')).trim()).toBe('');
 });
 
-test('a log that is cut off is shown as far as it goes; a damaged one is refused', async () => {
+test('a truncated log is shown up to the cut, and a corrupt one is refused', async () => {
   const { content } = await logOf(0);
   await drop({ name: 'torn.jsonl', content: content.subarray(0, content.length - 20) });
   await opened().page.getByRole('alert').getByText('last line of torn.jsonl is cut off').waitFor();

@@ -14,10 +14,7 @@ import { statusReport } from '../../../src/node/reports/status.ts';
 import { member, peer, settings, status, statuses } from '../../support/builders.ts';
 import { healthyProbe, looked, prepared } from '../../support/chart-run.ts';
 
-/**
- * The real chart behind a real control socket, with a real event log; what happens around it is
- * told by the test, step by step.
- */
+/** Runs the real chart with a real control socket and event log. The test supplies each event. */
 export class ScriptedNode {
   readonly folder: string;
   readonly #name: string;
@@ -54,7 +51,7 @@ export class ScriptedNode {
     this.#note(firstEvent);
   }
 
-  /** The file that the steps are recorded in. */
+  /** The path of the event log. */
   get logFile(): string {
     return this.#journal.report().file ?? '';
   }
@@ -68,7 +65,7 @@ export class ScriptedNode {
     return answer as Awaited<ReturnType<AskReport>>;
   };
 
-  /** Lets the node answer at its control socket. */
+  /** Starts serving the control socket. */
   async answer(): Promise<void> {
     this.#control = await serveControl(join(this.folder, 'e2d.sock'), {
       inspect: ({ since }) =>
@@ -92,7 +89,7 @@ export class ScriptedNode {
     });
   }
 
-  /** Lets nobody reach the node. */
+  /** Closes the control socket, which makes the node unreachable. */
   async fallSilent(): Promise<void> {
     await this.#control?.close();
     this.#control = null;
@@ -109,7 +106,7 @@ export class ScriptedNode {
     return this.send({ type: `xstate.done.actor.${id}`, output, actorId: id });
   }
 
-  /** The machine is read: this node is a member of a cluster, and its data is here. */
+  /** Completes the `prepare` step for a cluster member that has its data. */
   prepare(): this {
     const identity = {
       nodeId: `id-${this.#name}`,
@@ -124,7 +121,7 @@ export class ScriptedNode {
     return this.done('prepare', prepared({ identity, data: { kind: 'readable', member: null } }));
   }
 
-  /** etcd is started, answers, and sees its members and peers. */
+  /** Simulates an etcd that starts, responds, and sees its members and peers. */
   becomeHealthy(): this {
     return this.done('launchEtcd', { pid: 77 })
       .send({ type: 'etcd.probed', atMs: systemClock.nowMs(), probe: healthyProbe })
@@ -143,7 +140,7 @@ export class ScriptedNode {
     return this.send({ type: 'members.observed', atMs: systemClock.nowMs(), observation });
   }
 
-  /** All members vote, and are well. */
+  /** Reports three healthy voters. */
   seeThreeVoters(): this {
     const members = [member('a'), member('b'), member('c')];
     const observation = { members, statuses: statuses('a', 'b', 'c'), progress: null };
@@ -158,7 +155,7 @@ export class ScriptedNode {
     return this.send({ type: 'gossip.changed', atMs: systemClock.nowMs(), peers });
   }
 
-  /** Reads do not come back any more. */
+  /** Makes linearizable reads fail. */
   loseQuorum(): this {
     const fault = { code: 'unavailable', message: 'no leader' };
     const probe = { ...healthyProbe, linearizable: fault };

@@ -6,7 +6,7 @@ import { expectNoMembershipChange, expectNothingLost } from '../../support/clust
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-describe('data dirs and peers that do not belong', () => {
+describe('corrupt or foreign data directories, and foreign peers', () => {
   const clusters: TestCluster[] = [];
 
   afterEach(async () => {
@@ -19,7 +19,7 @@ describe('data dirs and peers that do not belong', () => {
     return cluster;
   }
 
-  /** Overwrites etcd's log and database with what is neither. */
+  /** Overwrites etcd's WAL and database with garbage. */
   async function spoil(node: TestNode): Promise<void> {
     const member = join(node.dataDir, 'member');
     for (const folder of ['wal', 'snap']) {
@@ -61,7 +61,7 @@ describe('data dirs and peers that do not belong', () => {
     expect(await node.movedAside()).toHaveLength(1);
   });
 
-  test('a node with the data of another cluster changes neither, and keeps its data', async () => {
+  test('a node with another cluster’s data leaves the cluster unchanged and keeps its data', async () => {
     const other = create({ size: 1 });
     await other.startHealthy();
     await other.node(0).gateway.put('of the other', 'cluster');
@@ -103,7 +103,7 @@ describe('data dirs and peers that do not belong', () => {
     for (const one of rest) await witnesses.writer.assertAllAcknowledged(one.gateway);
   });
 
-  test('a peer that belongs to another cluster is left alone, and leaves alone', async () => {
+  test('a peer from another cluster changes the membership of neither cluster', async () => {
     const ours = create({ size: 3, flags: ['--health-check-timeout', '5s'] });
     const before = await ours.startHealthy();
     const witnesses = { writer: ours.writer(), recorder: ours.recorder() };

@@ -23,7 +23,7 @@ describe('bootstrap', () => {
     await expectEqualData(cluster.nodes);
   }
 
-  test('three copies of a machine on which e2d ran once form one cluster', async () => {
+  test('three clones of a machine on which e2d already ran form one cluster', async () => {
     cluster = new TestCluster({ size: 3 });
     const [first, ...copies] = cluster.nodes as [TestNode, ...TestNode[]];
     first.start();
@@ -35,7 +35,7 @@ describe('bootstrap', () => {
     await expectOneCluster();
   });
 
-  test('three nodes that start one after the other, last address first, wait for the third', async () => {
+  test('two nodes started out of order wait for the third, then form one cluster', async () => {
     cluster = new TestCluster({ size: 3 });
     const recorder = cluster.recorder();
     for (const node of [cluster.node(2), cluster.node(0)]) {
@@ -64,7 +64,7 @@ describe('bootstrap', () => {
     });
   });
 
-  test('a node that dies while the plan is made and comes back takes part', async () => {
+  test('a node that dies during bootstrap takes part after its restart', async () => {
     cluster = new TestCluster({ size: 3 });
     const recorder = cluster.recorder();
     cluster.start();
@@ -81,7 +81,7 @@ describe('bootstrap', () => {
     expect(recorder.clusterIds.size).toBe(1);
   });
 
-  test('a fourth node that arrives during planning does not derail the three', async () => {
+  test('a fourth node that arrives during planning does not disturb a cluster of three', async () => {
     cluster = new TestCluster({ size: 3 });
     const recorder = cluster.recorder();
     const fourth = cluster.addNode();

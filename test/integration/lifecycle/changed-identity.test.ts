@@ -7,7 +7,7 @@ import { IsolatedNetwork } from '../../support/isolated-network.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-describe('a node that is started otherwise than its data dir knows it', () => {
+describe('a node whose flags differ from what its data directory records', () => {
   let cluster: TestCluster;
   let node: TestNode;
 
@@ -21,7 +21,7 @@ describe('a node that is started otherwise than its data dir knows it', () => {
 
   afterAll(() => cluster.destroy());
 
-  test('another name is refused with a sentence that says which', async () => {
+  test('refuses another name and says which one it was given', async () => {
     const { code, stderr } = await runE2d(
       'run',
       ...['--data-dir', node.dataDir, '--host', node.host, '--log-format', 'json'],
@@ -32,7 +32,7 @@ describe('a node that is started otherwise than its data dir knows it', () => {
     expect(node.etcdPids).toEqual([]);
   });
 
-  test('another size is not heeded, and that is said', async () => {
+  test('ignores another size and logs that', async () => {
     node.start('-n', '3', '--bootstrap-addrs', '127.0.0.1');
     await node.isSettled();
     expect((await node.report()).cluster.requiredSize).toBe(1);
@@ -40,7 +40,7 @@ describe('a node that is started otherwise than its data dir knows it', () => {
     await node.stop();
   });
 
-  test('another peer address is taken, and the member listed there', async () => {
+  test('accepts another peer address and updates the member list', async () => {
     const peerUrl = `http://${node.host}:22380`;
     node.start('--peer-addr', `${node.host}:22380`);
     await node.isSettled();
@@ -49,7 +49,7 @@ describe('a node that is started otherwise than its data dir knows it', () => {
     await node.stop();
   });
 
-  test('another client address is taken', async () => {
+  test('accepts another client address', async () => {
     node.start('--client-addr', `${node.host}:22379`);
     await node.isSettled();
     const isSeen = async () => {
@@ -60,7 +60,7 @@ describe('a node that is started otherwise than its data dir knows it', () => {
   });
 });
 
-describe('a node that was first started with a peer address that is no machineâ€™s', () => {
+describe('a node that was first started with a peer address that no machine has', () => {
   async function comesHome(cluster: TestCluster): Promise<void> {
     const [node, ...others] = cluster.nodes;
     for (const other of others) other.start();
@@ -71,13 +71,13 @@ describe('a node that was first started with a peer address that is no machineâ€
     await cluster.isHealthy();
   }
 
-  test('forms its cluster of one at the right address', async () => {
+  test('forms a single-member cluster once the address is corrected', async () => {
     const alone = new TestCluster({ size: 1 });
     onTestFinished(() => alone.destroy());
     await comesHome(alone);
   });
 
-  test('takes its place among three at the right address', async () => {
+  test('joins a cluster of three once the address is corrected', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'e2d-identity-'));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
     const network = await IsolatedNetwork.create({ size: 3, folder });

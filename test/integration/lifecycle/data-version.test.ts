@@ -7,7 +7,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('S23: data is of the newer version until all of it was taken down', async () => {
+test('S23: data keeps the newer version until both its cluster and storage versions are downgraded', async () => {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   onTestFinished(() => void vi.unstubAllEnvs());
   const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', '3.6.14'];
@@ -22,7 +22,9 @@ test('S23: data is of the newer version until all of it was taken down', async (
   await waitUntil(isOwn, { what: 'the data is of etcd 3.6', withinMs: 30_000 });
   await node.stop();
   const file = join(node.dataDir, 'member', 'snap', 'db');
-  /** As etcd leaves it between two steps: bbolt keeps a value right behind its key. */
+  /**
+   * Recreates the state between two downgrade steps. bbolt stores a value directly after its key.
+   */
   const lower = async (key: string) => {
     const text = await readFile(file, 'latin1');
     await writeFile(file, text.replaceAll(`${key}3.6.0`, `${key}3.5.0`), 'latin1');

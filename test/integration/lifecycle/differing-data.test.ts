@@ -4,7 +4,10 @@ import { expectNothingLost, type Witnesses } from '../../support/cluster-asserti
 import { precious, spoil } from '../../support/spoiled-data.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** The check at the start would keep a member from serving such data; the other one finds it. */
+/**
+ * The initial check would stop a member from serving corrupt data. The periodic check detects it
+ * instead.
+ */
 const checks = '--experimental-initial-corrupt-check=false --experimental-corrupt-check-time=5s';
 
 let cluster: TestCluster;
@@ -21,14 +24,14 @@ beforeEach(async () => {
 
 afterEach(() => cluster.destroy());
 
-test('the member whose data differs is named, and replaced by the word of a person', async () => {
+test('a member whose data differs is named, and an operator can replace it', async () => {
   const odd = await cluster.follower();
   const sound = cluster.nodes.find((node) => node !== odd)!;
   await odd.stop();
   await spoil(odd);
   odd.start();
 
-  // The status of every node names it, and so does its log.
+  // Another node names the member in its status and in its log.
   const named = new RegExp(`the data of ${odd.name} differs from that of most members`, 'i');
   await waitUntil(async () => (await sound.report()).warnings.some((one) => named.test(one)), {
     what: 'the member that differs is named',
@@ -40,7 +43,7 @@ test('the member whose data differs is named, and replaced by the word of a pers
   expect(check).toMatchObject({ code: 1, stdout: expect.stringMatching(/alarm corrupt stands/) });
   expect(check.stdout).toContain(`The data of ${odd.name} differs from that of most members`);
 
-  // One with the data of the majority stays.
+  // Replacing a member that agrees with the majority is refused.
   const refused = await odd.run('node', 'replace', sound.name ?? '', '--yes');
   expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('--despite-majority') });
 

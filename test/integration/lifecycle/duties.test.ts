@@ -4,7 +4,7 @@ import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { type FileShelf, fileShelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** No duty hangs on one process: what each of them would leave undone, another one does. */
+/** No duty depends on a single process. Another node takes over what one fails to do. */
 let store: FileShelf;
 let cluster: TestCluster;
 
@@ -20,7 +20,7 @@ afterAll(async () => {
   store.remove();
 });
 
-test('the e2d beside the leader is dead: another one takes the snapshots, and all name it', async () => {
+test('if the leader’s e2d is dead, another node takes the snapshots and the others report it', async () => {
   const leader = await cluster.leader();
   const others = cluster.nodes.filter((node) => node !== leader);
   await leader.killE2d();
@@ -42,7 +42,7 @@ test('the e2d beside the leader is dead: another one takes the snapshots, and al
   await cluster.isHealthy();
 });
 
-test('the leader’s way to the store is broken: another one takes the snapshots, and says so', async () => {
+test('if the leader cannot reach the backup store, another node takes the snapshots and warns', async () => {
   const leader = await cluster.leader();
   const deputy = cluster.nodes.find((node) => node !== leader) ?? leader;
   await leader.killE2d();
@@ -60,7 +60,7 @@ test('the leader’s way to the store is broken: another one takes the snapshots
   await leader.isSettled();
 });
 
-test('an etcd that was stopped in its tracks is ended and started anew, with all its data', async () => {
+test('a hung etcd is killed and restarted with all its data', async () => {
   const node = await cluster.follower();
   const { etcdPid } = node;
   const before = await cluster.node(0).gateway.put('/app/hang', 'seen', 5_000);

@@ -110,7 +110,7 @@ describe('S27: a single member whose binary was overwritten', () => {
     killSwitch.remove();
   });
 
-  test('falls back after a crash, although nothing was requested', async () => {
+  test('falls back to the kept copy after a crash, without any upgrade request', async () => {
     await node.killEtcd();
     await warns(node, /fell back to its copy of etcd 3\.5\.30.*the CPU is too old/);
     await serves(node, '3.5.30');
@@ -130,7 +130,7 @@ describe('S27: a single member whose binary was overwritten', () => {
     expect(node.etcdPid).toBe(pid);
   });
 
-  test('has the request withdrawn without another restart', async () => {
+  test('needs no further restart when the request is withdrawn', async () => {
     const pid = node.etcdPid;
     await withdraw();
     expect(node.etcdPid).toBe(pid);
@@ -181,7 +181,7 @@ test('S27: etcd 3.4 is started again if 3.5 exits without touching the data', as
   await serves(node, '3.4.23');
 });
 
-test('S27, S28: after the data was upgraded, the restore that e2d names works', async () => {
+test('S27, S28: the restore that e2d suggests after the data was upgraded works', async () => {
   const { shelf, remove } = fileShelf();
   onTestFinished(remove);
   const real = join(cacheDir, '3.6.14');

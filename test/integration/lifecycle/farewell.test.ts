@@ -21,7 +21,7 @@ async function memberIds(asked: TestNode): Promise<readonly string[]> {
   return (await asked.gateway.members({ linearizable: true })).members.map(({ id }) => id);
 }
 
-test('S25: a node that is to leave on exit does, and the cluster misses nobody', async () => {
+test('S25: a node with --on-exit leave removes its member without disrupting writes', async () => {
   const leaver = await cluster.leader();
   const others = cluster.nodes.filter((node) => node !== leaver);
   const [asked = leaver] = others;
@@ -30,13 +30,13 @@ test('S25: a node that is to leave on exit does, and the cluster misses nobody',
   expect(await memberIds(asked)).toHaveLength(2);
   await cluster.isHealthy(others);
   expect(writer.longestGapMs(from)).toBeLessThan(noElectionMs);
-  // Its data is there, and it joins again as a new member, for nobody sent it away.
+  // The node still has its old data. No operator removed it, so it rejoins as a new member.
   leaver.start();
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
 });
 
-test('a member that is replaced joins anew, with nothing of its old data', async () => {
+test('a replaced member rejoins as a new member and has all acknowledged writes', async () => {
   const [asked, replaced] = cluster.nodes as [TestNode, TestNode];
   const before = await memberIds(asked);
   const name = replaced.name;

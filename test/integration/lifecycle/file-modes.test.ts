@@ -8,7 +8,7 @@ import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { expectRestored, fillAndShelve, loseAll } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** `640 <path>` of all below a folder, itself included, that is not for its owner alone. */
+/** Lists the directory and everything below it that group or others can access, as `640 <path>`. */
 function open(folder: string): readonly string[] {
   const { mode } = lstatSync(folder);
   return [
@@ -33,8 +33,8 @@ function openUnlessGone(folder: string): readonly string[] {
   }
 }
 
-describe('what lies on disk is for its owner alone (S20)', () => {
-  test.each(['000', '022'])('after a full life, under a mask of %s', async (mask) => {
+describe('files on disk are accessible only to their owner (S20)', () => {
+  test.each(['000', '022'])('after backups, restores and restarts, with umask %s', async (mask) => {
     const { shelf, folder, remove } = fileShelf();
     onTestFinished(remove);
     const commandPrefix = ['/bin/sh', '-c', `umask ${mask}; exec "$@"`, 'sh'];

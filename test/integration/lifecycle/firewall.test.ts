@@ -28,18 +28,18 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('S11: a voter whose client and gossip ports are closed, but not raft’s, stays', async () => {
+test('S11: a voter is not removed if its client and gossip ports are blocked but its peer port is open', async () => {
   const before = await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const recorder = cluster.recorder();
   const leader = await cluster.leader();
   const closed = await cluster.follower();
   closePorts(closed, 2379, 7980);
-  // Without a node that waits for the place nobody would think of a removal.
+  // e2d considers a removal only if a spare node is waiting.
   const [place] = network.places.slice(3);
   if (place !== undefined) cluster.addNode({ place }).start();
-  // Nobody writes: its log stands still, and only the removal's own lock can tell that it
-  // follows.
+  // No client writes, so the Raft log is idle. Only the removal's own lock write can show that the
+  // member still follows.
   await waitUntil(() => eventsOf(leader).includes('still follows the leader'), {
     what: 'the removal is refused',
     withinMs: 40_000,
@@ -49,7 +49,7 @@ test('S11: a voter whose client and gossip ports are closed, but not raft’s, s
   expectNoMembershipChange(before, recorder);
 });
 
-test('a lost disk is replaced while the client port of the leader is closed', async () => {
+test('a lost disk is replaced while the leader’s client port is blocked', async () => {
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const closed = await cluster.leader();
@@ -61,13 +61,13 @@ test('a lost disk is replaced while the client port of the leader is closed', as
   await lost.isInState(/standing\.voting/, 60_000);
 });
 
-/** Puts a firewall in front of a node: it drops what comes for these ports, by TCP and by UDP. */
+/** Drops all incoming TCP and UDP packets for these ports of a node. */
 function closePorts({ host }: TestNode, ...ports: readonly number[]): void {
   const place = network.places.find((one) => one.host === host);
   const [command = '', ...prefix] = place?.commandPrefix ?? [];
   const rule = (...args: readonly string[]) =>
     execFileSync(command, [...prefix, 'ip', 'rule', ...args]);
-  // The rule that delivers what is addressed to the node itself comes first, unless it is moved.
+  // The rule for local delivery has the highest priority by default, so it must be moved down.
   rule('add', 'priority', '100', 'lookup', 'local');
   rule('del', 'priority', '0');
   for (const port of ports) {

@@ -24,7 +24,7 @@ describe('five nodes', () => {
 
   afterAll(() => cluster.destroy());
 
-  test('three are killed, the leader among them, and restarted', async () => {
+  test('recover after three, including the leader, are killed and restarted', async () => {
     const leader = await cluster.leader();
     const others = cluster.nodes.filter((node) => node !== leader);
     const killed = [leader, ...others.slice(0, 2)];
@@ -35,7 +35,7 @@ describe('five nodes', () => {
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
-  test('three are killed with their leader: with one of them back, all is there', async () => {
+  test('have all acknowledged writes once one of three killed nodes is back', async () => {
     const { writer } = witnesses;
     await writer.hasWritten(51);
     const leader = await cluster.leader();
@@ -53,7 +53,7 @@ describe('five nodes', () => {
     expect(view.members).toEqual(before.members);
   });
 
-  test('all lose power and come back', async () => {
+  test('recover after all lose power', async () => {
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     cluster.start();
     const view = await expectNothingLost(cluster, witnesses);
@@ -82,7 +82,7 @@ describe('five nodes', () => {
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
-  test('two lose their disks at once and are replaced one after the other', async () => {
+  test('replace two members that lose their disks at the same time', async () => {
     const leader = await cluster.leader();
     const lost = [leader, cluster.nodes.find((node) => node !== leader)!];
     await Promise.all(lost.map((node) => node.killBoth()));

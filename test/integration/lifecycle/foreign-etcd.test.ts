@@ -5,7 +5,9 @@ import { EtcdProcess, healthy } from '../../support/etcd-launcher.ts';
 const cluster = new TestCluster({ size: 1 });
 const node = cluster.node(0);
 
-/** As the distribution's service, or that of kubeadm: at our client address, and at no other. */
+/**
+ * Like a distribution's or kubeadm's etcd, it shares our client address but not our peer address.
+ */
 const foreign = new EtcdProcess(cluster.folder, 'default', {
   clientUrl: `http://${node.host}:2379`,
   peerUrl: `http://${node.host}:22380`,
@@ -16,7 +18,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-test('S22: another etcd at the address of ours is named, waited out, and never written to', async () => {
+test('S22: e2d reports another etcd on its address, waits for it to stop, and never writes to it', async () => {
   foreign.start('new', `default=${foreign.peerUrl}`);
   await healthy(foreign);
   node.start();

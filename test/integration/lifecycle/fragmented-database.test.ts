@@ -17,7 +17,7 @@ function clientOf({ endpoint }: { readonly endpoint: string }): EtcdEndpoint {
   return endpoints.at(`http://${endpoint}`);
 }
 
-test('S14: free space is given back one member at a time, the leader last, under writes', async () => {
+test('S14: members are defragmented one at a time, the leader last, while a client writes', async () => {
   const cluster = new TestCluster({ size: 3, flags: [stableLeader] });
   try {
     await cluster.startHealthy();
@@ -25,7 +25,7 @@ test('S14: free space is given back one member at a time, the leader last, under
     await writer.hasWritten(20);
     const leader = await cluster.leader();
     const etcd = clientOf(leader);
-    // While the cluster is paused nobody begins before all members have as much to give back.
+    // The pause keeps defragmentation from starting before all members are equally fragmented.
     const order = { by: 'ann', why: 'a test', at: new Date(), lastsMs: 600_000 };
     await beginPause(etcd, order, {});
     await fragment(etcd, 160);
@@ -65,7 +65,7 @@ describe('a database of 16 MiB', () => {
   });
   afterAll(() => cluster.destroy());
 
-  /** Writes until etcd refuses: the same keys again, or ever new ones. */
+  /** Writes until etcd runs out of space. `keyOf` decides whether keys repeat. */
   async function fill(keyOf: (written: number) => string): Promise<void> {
     const writeAll = async () => {
       for (let at = 0; ; at += 1) await etcd.put(keyOf(at), 'x'.repeat(100_000));
@@ -80,13 +80,13 @@ describe('a database of 16 MiB', () => {
       explain: () => cluster.explain(),
     });
 
-  test('that old versions fill takes writes again by itself', async () => {
+  test('accepts writes again automatically when it is full of old revisions', async () => {
     await fill((written) => `/again/${written % 3}`);
     await takesWrites();
     await cluster.node(0).hasLogged(/database\.freed/, 10_000);
   });
 
-  test('that live data fills says where it is, and takes writes once that is deleted', async () => {
+  test('names the largest prefix when it is full of live data, and accepts writes after deletion', async () => {
     const isFull = async () => {
       await fill((written) => `/tenants/blue/${written}-${performance.now()}`);
       const { waitingFor } = await cluster.node(0).isInState(/space\.(full|pausing)/);

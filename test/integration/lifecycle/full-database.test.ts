@@ -13,7 +13,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 const quotaBytes = 16 * 1024 * 1024;
 const quota = (bytes: number) => `--etcd-extra-args=--quota-backend-bytes=${bytes}`;
 
-/** Each test goes on where the one before has left the cluster. */
+/** The tests run in order on one cluster. */
 describe('three nodes whose database is full of live data', () => {
   let kept: FileShelf;
   let cluster: TestCluster;
@@ -31,7 +31,7 @@ describe('three nodes whose database is full of live data', () => {
     kept.remove();
   });
 
-  /** Writes new keys until not even e2d finds room any more; gives the last revision. */
+  /** Writes new keys until e2d cannot free any more space. Returns the last revision. */
   async function flood(): Promise<number> {
     const value = 'x'.repeat(60_000);
     let written = 0;
@@ -58,7 +58,7 @@ describe('three nodes whose database is full of live data', () => {
       explain: () => cluster.explain(),
     });
 
-  test('S11: for one that is gone nobody waits longer than the time-out: old versions make way', async () => {
+  test('S11: freeing space waits for a dead member only until the timeout', async () => {
     // Each e2d checks for the alarm every 2 seconds. To be seen by all, it must be raised while the
     // timeout still runs, so most of the quota is filled before the kill.
     const first = cluster.node(0).gateway;
@@ -86,7 +86,7 @@ describe('three nodes whose database is full of live data', () => {
     await cluster.isHealthy();
   });
 
-  test('S12: one that loses its disk is replaced all the same', async () => {
+  test('S12: a member that loses its disk is still replaced', async () => {
     await flood();
     const advice = async () => (await (await cluster.leader()).report()).waitingFor?.command ?? '';
     await expect.poll(advice).toContain(`--quota-backend-bytes=${2 * quotaBytes}`);
@@ -99,14 +99,14 @@ describe('three nodes whose database is full of live data', () => {
     await expect(lost.gateway.put('/after', 'x', 10_000)).rejects.toThrow(/space exceeded/);
   });
 
-  test('S2: they go back to before the flood', async () => {
+  test('S2: the cluster can be rolled back to before the flood', async () => {
     await flood();
     await giveOrderWhenReady(cluster.node(0), goBackTo(past));
     await hasLeft(cluster, past.lineage);
     await takesWrites();
   });
 
-  test('S5: a snapshot taken under the alarm comes back, and takes writes', async () => {
+  test('S5: a snapshot taken during the alarm is restored and accepts writes', async () => {
     await kept.shelf.hasSnapshot(await flood());
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     await Promise.all(cluster.nodes.map((node) => node.loseDisk()));

@@ -29,7 +29,7 @@ rootTest(
       execFileSync('umount', ['--lazy', node.dataDir]);
     });
     const ballast = join(node.dataDir, 'member.ballast');
-    /** Writes until not one block is left. */
+    /** Writes until no block is free. */
     const fill = async () => {
       const file = createWriteStream(ballast);
       const isFull = finished(file).catch((problem) => problem.code);
@@ -58,7 +58,7 @@ rootTest(
 );
 
 test.skipIf(process.getuid?.() !== 0)(
-  'S2: how far a log has come is remembered on a full disk, too',
+  'S2: the log index is recorded even on a full disk',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'e2d-full-mark-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
@@ -78,7 +78,7 @@ test.skipIf(process.getuid?.() !== 0)(
 );
 
 test.skipIf(process.getuid?.() !== 0)(
-  'S2: and elsewhere, where that disk takes no files or is read-only',
+  'S2: the log index is recorded elsewhere if that disk is full or read-only',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'e2d-closed-mark-'));
     const [disk, deputy] = [join(folder, 'disk'), join(folder, 'deputy')];

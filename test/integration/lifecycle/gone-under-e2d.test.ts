@@ -10,7 +10,7 @@ import { type FileShelf, fileShelf } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { expectSameKeys, fillAndShelve, newLineage } from '../../support/total-loss.ts';
 
-/** What e2d has seen once is looked at again. Each test goes on where the one before has ended. */
+/** e2d must recheck what it has seen before. The tests run in order on one cluster. */
 let store: FileShelf;
 let cluster: TestCluster;
 
@@ -30,7 +30,7 @@ afterAll(async () => {
 const preview = (id: string) =>
   callE2d('restore', id, '--dry-run', '--data-dir', cluster.node(0).dataDir);
 
-test('the preview of a restore asks etcd for what would be left behind', async () => {
+test('the restore preview asks etcd which revisions would be discarded', async () => {
   const { gateway } = cluster.node(0);
   const { id, revision } = await store.shelf.hasSnapshot(await fill(gateway, 10), { cluster });
   const last = await fill(gateway, 41);
@@ -41,7 +41,7 @@ test('the preview of a restore asks etcd for what would be left behind', async (
   expect(Number(to)).toBeGreaterThanOrEqual(last);
 });
 
-test('S6: a snapshot that is dated in the future makes no other one old', async () => {
+test('S6: a snapshot dated in the future does not cause others to be pruned', async () => {
   await store.shelf.hasSnapshot(await fill(cluster.node(0).gateway, 10), { cluster });
   const recent = await store.shelf.snapshots();
   const [first] = recent.slice(-1);
@@ -61,7 +61,7 @@ test('S6: a snapshot that is dated in the future makes no other one old', async 
   expect((await preview('latest')).out).not.toContain(id);
 });
 
-test('S8: a member whose data vanishes under its e2d does not begin anew', async () => {
+test('S8: a member whose data disappears while e2d runs does not bootstrap again', async () => {
   const [whole, robbed, away] = cluster.nodes as [TestNode, TestNode, TestNode];
   const witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
   await away.killBoth();
@@ -82,7 +82,7 @@ test('S8: a member whose data vanishes under its e2d does not begin anew', async
   await witnesses.writer.stop();
 });
 
-test('S5: all data vanishes under living e2ds: the newest snapshot is restored', async () => {
+test('S5: if all data disappears while e2d runs, the newest snapshot is restored', async () => {
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const lost = await fillAndShelve(cluster, store.shelf);
   await Promise.all(cluster.nodes.map((node) => node.loseMemberFolder()));

@@ -8,7 +8,7 @@ import {
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-describe('three nodes survive what kills processes', () => {
+describe('three nodes survive killed processes', () => {
   let cluster: TestCluster;
   let witnesses: Witnesses;
   let before: HealthyView;
@@ -35,7 +35,7 @@ describe('three nodes survive what kills processes', () => {
     return view;
   }
 
-  test('kill -9 of every e2d interrupts no client, and the next ones adopt the running etcds', async () => {
+  test('kill -9 of every e2d does not interrupt clients, and the new ones adopt the running etcds', async () => {
     const etcdPids = cluster.nodes.map((node) => node.etcdPid);
     const from = performance.now();
     await Promise.all(cluster.nodes.map((node) => node.killE2d()));
@@ -49,7 +49,7 @@ describe('three nodes survive what kills processes', () => {
   });
 
   test.each(['follower', 'leader'])(
-    'kill -9 of the etcd of the %s: e2d starts it again',
+    'after kill -9 of etcd on the %s, e2d restarts it',
     async (role) => {
       const node = await cluster[role]();
       const { etcdPid, e2dPid } = node;
@@ -66,7 +66,7 @@ describe('three nodes survive what kills processes', () => {
   );
 
   test.each(['leader', 'follower'] as const)(
-    'kill -9 of both on the %s, and a restart',
+    'the %s rejoins after kill -9 of both e2d and etcd',
     async (role) => {
       const node = await cluster[role]();
       await node.killBoth();
@@ -76,7 +76,7 @@ describe('three nodes survive what kills processes', () => {
     },
   );
 
-  test('a loss of power everywhere: the last acknowledged write is there', async () => {
+  test('a power loss on all nodes loses no acknowledged write', async () => {
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     const written = witnesses.writer.acknowledged.length;
     for (const node of [...cluster.nodes].reverse()) node.start();
@@ -85,7 +85,7 @@ describe('three nodes survive what kills processes', () => {
     for (const node of cluster.nodes) expect(await node.movedAside()).toEqual([]);
   });
 
-  test('a loss of power everywhere, and the nodes come back under a blank name', async () => {
+  test('the nodes recover from a power loss when restarted without a name', async () => {
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     for (const node of cluster.nodes) node.name = null;
     cluster.start();
@@ -97,7 +97,7 @@ describe('three nodes survive what kills processes', () => {
     await expectUnchanged();
   });
 
-  test('an orderly stop of the leader hands leadership over, stops etcd and exits with 0', async () => {
+  test('a graceful stop of the leader transfers leadership, stops etcd and exits with 0', async () => {
     const leader = await cluster.leader();
     const from = performance.now();
     expect(await leader.stop()).toEqual({ code: 0, signal: null });
@@ -109,7 +109,7 @@ describe('three nodes survive what kills processes', () => {
     await expectUnchanged();
   });
 
-  test('an orderly stop with --on-exit keep-etcd leaves etcd to the next e2d', async () => {
+  test('a graceful stop with --on-exit keep-etcd leaves etcd running for the next e2d', async () => {
     const leader = await cluster.leader();
     const { etcdPid } = leader;
     await leader.killE2d();
@@ -124,7 +124,7 @@ describe('three nodes survive what kills processes', () => {
     expect(view.leaderId).toBe(before.leaderId);
   });
 
-  test('without quorum an orderly stop still ends soon, and a second signal hurries it', async () => {
+  test('without quorum, a graceful stop with a second signal exits promptly', async () => {
     const [stopped, ...others] = cluster.nodes;
     await Promise.all(others.map((node) => node.killBoth()));
     process.kill(stopped!.e2dPid!, 'SIGTERM');

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
-/** Each test goes on where the one before has left the node. */
-describe.skipIf(process.getuid?.() !== 0)('a data dir on a disk of its own', () => {
+/** The tests run in order on one node. */
+describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk', () => {
   let cluster: TestCluster;
   let node: TestNode;
   let disk: string;
@@ -39,7 +39,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data dir on a disk of its own', () 
     await node.isSettled();
   }
 
-  test('turns read-only while etcd dies: etcd runs again once it can be written to', async () => {
+  test('restarts etcd once a read-only disk is writable again', async () => {
     const { e2dPid } = node;
     execFileSync('mount', ['-o', 'bind,ro', node.dataDir, node.dataDir]);
     await node.killEtcd();
@@ -49,7 +49,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data dir on a disk of its own', () 
     expect(node.e2dPid).toBe(e2dPid);
   });
 
-  test('S1: is mounted after e2d starts: nothing is begun in the bare mount point', async () => {
+  test('S1: creates nothing in the empty mount point while the disk is not mounted', async () => {
     await node.killBoth();
     unmount();
     node.start();
@@ -59,7 +59,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data dir on a disk of its own', () 
     await servesAgain();
   });
 
-  test('S1: and neither when only the data is there, and e2d’s state elsewhere', async () => {
+  test('S1: also waits for the mount if the state directory is elsewhere', async () => {
     await node.killBoth();
     const state = join(cluster.folder, 'state');
     renameSync(join(disk, 'e2d'), state);

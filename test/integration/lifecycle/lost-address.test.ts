@@ -6,7 +6,9 @@ import { expect, onTestFinished, test } from 'vitest';
 const told = '198.51.100.77';
 const natted = '203.0.113.9';
 
-/** Answers each line with the addresses that an etcd needs here, and the machine does not have. */
+/**
+ * A script that answers each input line with the addresses that etcd needs but the machine lacks.
+ */
 const asking = `
   import { lackFinder } from './src/config/missing-address.ts';
   import { createInterface } from 'node:readline';
@@ -19,7 +21,7 @@ const asking = `
   }
 `;
 
-test('S22: an etcd that listens everywhere needs the address that others are told', async () => {
+test('S22: an etcd that listens on all interfaces still needs its advertised address', async () => {
   const namespace = `e2d-lost-${process.pid}`;
   const ip = (...args: readonly string[]) => execFileSync('ip', args);
   ip('netns', 'add', namespace);

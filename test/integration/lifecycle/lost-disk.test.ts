@@ -10,7 +10,7 @@ import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { writeFakeEtcd } from '../etcd-binaries/fake-etcd.ts';
 
-/** No time-out can have a hand in this, nor is the hourly cap on removals reached. */
+/** These flags rule out the health check timeout and the hourly removal limit as causes. */
 const flags = ['--health-check-timeout', '5m', '--max-removals-per-hour', '100'];
 
 describe('three nodes, one of which loses its disk and comes back at the same address', () => {
@@ -32,7 +32,9 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   });
 
-  /** The lost member has a successor at its peer URL; the other two are the same as before. */
+  /**
+   * Checks that a new member has the lost member's peer URL, and that the other two are unchanged.
+   */
   async function expectReplaced(lost: TestNode): Promise<void> {
     const view = await expectNothingLost(cluster, witnesses);
     const others = (of: HealthyView) =>
@@ -67,7 +69,7 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
     lost.name = (await lost.report()).node.name;
   });
 
-  test('S23: with an etcd that is too old to join, it asks the others for nothing', async () => {
+  test('S23: does not change the membership if its etcd is too old to join', async () => {
     const recorder = cluster.recorder();
     const lost = await cluster.follower();
     await lost.killBoth();
@@ -82,7 +84,7 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
     await expectReplaced(lost);
   });
 
-  test('a follower whose disk went away while nobody else was there waits for them', async () => {
+  test('a follower that lost its disk while all nodes were down waits for the others', async () => {
     const lost = await cluster.follower();
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     await lost.loseDisk();

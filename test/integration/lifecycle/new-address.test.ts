@@ -29,7 +29,10 @@ beforeAll(async () => {
 
 afterAll(() => cluster.destroy());
 
-/** The lock names a process, and only on this one machine does that live for the copy too. */
+/**
+ * Excludes the lock from the copy. It names a process, which looks alive to the copy only because
+ * both share this machine.
+ */
 function isCopied(missing: readonly string[]): (path: string) => boolean {
   const left = ['e2d.lock', 'e2d.sock', ...missing];
   return (path) => !left.includes(basename(path));
@@ -39,7 +42,7 @@ test.each([
   ['was copied while its etcd ran', []],
   ['says that its etcd has ended', ['etcd.pid']],
   ['has no state dir', ['e2d']],
-])('S22: the disk of a living member is not started elsewhere: it %s', async (_, missing) => {
+])('S22: a copy of a running member’s disk is not started if it %s', async (_, missing) => {
   const copy = cluster.addNode({ name: nodes[1]?.name ?? null });
   cpSync(nodes[1]?.dataDir ?? '', copy.dataDir, { recursive: true, filter: isCopied(missing) });
   copy.start();
@@ -50,7 +53,7 @@ test.each([
   await expectNothingLost(cluster, witnesses, nodes);
 });
 
-test('S22: nor is that of the only member of a cluster, until that one has ended', async () => {
+test('S22: a copy of the only member’s disk is not started until the original stops', async () => {
   const alone = new TestCluster({ size: 1 });
   onTestFinished(() => alone.destroy());
   await alone.startHealthy();
@@ -73,7 +76,7 @@ test.each([
   ['with its state dir', false],
   ['without it', true],
 ] as const)(
-  'a member whose address has changed goes on as the same member, %s',
+  'a member whose address has changed continues as the same member, %s',
   async (_, isLost) => {
     const [first, second, old] = nodes as [TestNode, TestNode, TestNode];
     await old.killBoth();
@@ -82,7 +85,7 @@ test.each([
     const moved = cluster.moved(old);
     moved.start();
     nodes = [first, second, moved];
-    // Gossip may still show the old machine: then its etcd is ended once more before it stays.
+    // Gossip may still show the old machine. In that case e2d restarts etcd once more.
     await moved.isSettled();
     await expectNothingLost(cluster, witnesses, nodes);
     expectNoMembershipChange(before, witnesses.recorder);
@@ -91,7 +94,7 @@ test.each([
   },
 );
 
-test('two members that have exchanged their addresses go on as the same members', async () => {
+test('two members that swap their addresses continue as the same members', async () => {
   const [first, second, third] = nodes as [TestNode, TestNode, TestNode];
   await Promise.all([second.killBoth(), third.killBoth()]);
   const moved = [
@@ -115,7 +118,7 @@ test('two members that have exchanged their addresses go on as the same members'
   expect(hosts.sort()).toEqual(nodes.map(({ host }) => host).sort());
 });
 
-test('members that have all moved, one after the other, need no new bootstrap addresses', async () => {
+test('members that all moved one at a time need no new bootstrap addresses', async () => {
   for (const [index, old] of nodes.entries()) {
     await old.stop();
     const moved = cluster.moved(old);
@@ -137,7 +140,7 @@ test('members that have all moved, one after the other, need no new bootstrap ad
   }
 });
 
-test('where all addresses have changed, the old one of a single node brings all of them back', async () => {
+test('if all addresses changed, starting one node at its old address recovers the cluster', async () => {
   const [first] = nodes as [TestNode];
   await Promise.all(nodes.map((node) => node.stop()));
   const block = new LoopbackBlock();

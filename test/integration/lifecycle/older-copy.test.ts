@@ -5,8 +5,8 @@ import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** Each test goes on where the one before has left the cluster. */
-describe('a disk that was put back to an older copy', () => {
+/** The tests run in order on one cluster. */
+describe('a disk that was reverted to an older copy', () => {
   let cluster: TestCluster;
 
   beforeAll(async () => {
@@ -20,7 +20,7 @@ describe('a disk that was put back to an older copy', () => {
   const dataOf = ({ dataDir }: TestNode) => join(dataDir, 'member');
   const copyOf = ({ dataDir }: TestNode) => join(dirname(dataDir), 'copy');
 
-  /** Each alone, so that the others go on meanwhile. */
+  /** Copies one disk at a time, so that the other members keep serving. */
   async function copyDisks(nodes: readonly TestNode[]): Promise<void> {
     for (const node of nodes) {
       await rm(copyOf(node), { recursive: true, force: true });
@@ -39,7 +39,9 @@ describe('a disk that was put back to an older copy', () => {
 
   const keptOn = async ({ gateway }: TestNode) => (await gateway.list('/kept/')).length;
 
-  /** What was written since e2d last looked is not known to be missing from a copy. */
+  /**
+   * Waits until e2d has recorded the log index. It cannot detect that a copy lacks later writes.
+   */
   async function hasRemembered(node: TestNode): Promise<void> {
     const { raftIndex } = await node.gateway.status();
     await node.hasRecorded('its log index', ({ reach }) => (reach?.index ?? 0) >= raftIndex);
@@ -48,12 +50,12 @@ describe('a disk that was put back to an older copy', () => {
   async function write(from: number, to: number): Promise<void> {
     const { gateway } = cluster.node(1);
     const put = (at: number, timeoutMs = 2_000) => gateway.put(`/kept/${at}`, 'x', timeoutMs);
-    // Who was killed may have been the leader.
+    // The killed node may have been the leader.
     await waitUntil(() => put(from), { what: 'etcd takes writes', withinMs: 20_000 });
     for (let at = from + 1; at < to; at += 1) await put(at, 10_000);
   }
 
-  test('S2: has no vote in what others never had', async () => {
+  test('S2: does not form a quorum with a member that missed the later writes', async () => {
     const [old, whole, away] = [cluster.node(0), cluster.node(1), cluster.node(2)];
     await copyDisks([old]);
     await away.killBoth();
@@ -73,7 +75,7 @@ describe('a disk that was put back to an older copy', () => {
     expect(await old.movedAside()).toHaveLength(1);
   });
 
-  test('S9: is gone on with where the whole cluster was put back', async () => {
+  test('S9: is used if the whole cluster was reverted', async () => {
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     await copyDisks(cluster.nodes);
     await write(20, 40);

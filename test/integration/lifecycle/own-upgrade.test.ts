@@ -10,7 +10,7 @@ import { type TestNode, testedE2d } from '../../support/test-node.ts';
 
 type Program = TestNode['program'];
 
-/** A cluster of three whose nodes run another e2d than the one under test. */
+/** Starts a cluster of three that runs another version of e2d. */
 async function clusterOf(other: Program): Promise<TestCluster> {
   const flags = ['--health-check-timeout', '20s', stableLeader];
   const cluster = new TestCluster({ size: 3, flags });
@@ -21,7 +21,7 @@ async function clusterOf(other: Program): Promise<TestCluster> {
   return cluster;
 }
 
-/** Replaces e2d as the packages do: the old one is killed, and the new one takes etcd over. */
+/** Replaces e2d as the packages do: the old process is killed, and the new one adopts etcd. */
 async function replaceE2d(node: TestNode, program: Program): Promise<void> {
   const etcd = node.etcdPid;
   await node.killE2d();
@@ -31,13 +31,15 @@ async function replaceE2d(node: TestNode, program: Program): Promise<void> {
   expect(node.etcdPid).toBe(etcd);
 }
 
-/** Gives an order that changes the cluster's record, and no member while no other node is there. */
+/**
+ * Requests a size. That changes the cluster record, but no member because there is no spare node.
+ */
 async function order(node: TestNode, size: number): Promise<void> {
   const set = await node.run('cluster', 'set', '--size', String(size), '--yes');
   expect(set, set.stderr).toMatchObject({ code: 0 });
 }
 
-/** Replaces e2d on one node after the other while a client writes, and etcd runs on. */
+/** Replaces e2d on one node at a time, while etcd keeps running and a client writes. */
 async function replaceAll(cluster: TestCluster, program: Program): Promise<void> {
   const writer = cluster.writer();
   await writer.hasWritten(20);
@@ -52,7 +54,7 @@ async function replaceAll(cluster: TestCluster, program: Program): Promise<void>
   expect(writer.longestGapMs()).toBeLessThan(noElectionMs);
 }
 
-test('S16: e2d goes back from a later version and forth, and keeps what that has written', async () => {
+test('S16: e2d can be downgraded and upgraded again, and keeps the later version’s fields', async () => {
   const cluster = await clusterOf(laterE2d);
   await order(cluster.node(0), 5);
   await replaceAll(cluster, testedE2d);
@@ -67,7 +69,7 @@ test('S16: e2d goes back from a later version and forth, and keeps what that has
   await replaceAll(cluster, laterE2d);
 });
 
-test('S12, S16: e2d is replaced by a version of weeks ago and back, and both heal one cluster', async ({
+test('S12, S16: e2d can be swapped with an earlier version, and a mixed cluster replaces lost disks', async ({
   skip,
 }) => {
   skip(!isEarlierHere(), 'the history is not here');
@@ -77,7 +79,7 @@ test('S12, S16: e2d is replaced by a version of weeks ago and back, and both hea
   const cluster = await clusterOf(earlier);
   await replaceAll(cluster, testedE2d);
   await replaceAll(cluster, earlier);
-  // Where two versions look after one cluster, they heal it as one does.
+  // A cluster that runs two versions of e2d must recover like any other.
   await replaceE2d(cluster.node(0), testedE2d);
   for (const node of [cluster.node(1), cluster.node(0)]) {
     await node.killBoth();

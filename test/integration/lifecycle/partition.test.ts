@@ -13,7 +13,7 @@ import { IsolatedNetwork } from '../../support/isolated-network.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-describe('a partition of the network', () => {
+describe('a network partition', () => {
   let folder: string;
   let network: IsolatedNetwork;
   let cluster: TestCluster;
@@ -37,7 +37,7 @@ describe('a partition of the network', () => {
     await witnesses.writer.hasWritten(50);
   }
 
-  /** Neither do the nodes acknowledge a write, nor does their member list change. */
+  /** Checks that the nodes acknowledge no write and that their member list does not change. */
   async function expectNothingHappensAt(nodes: readonly TestNode[], forMs: number): Promise<void> {
     const ids = before.members.map((member) => member.id);
     await staysTrue(
@@ -53,7 +53,9 @@ describe('a partition of the network', () => {
     );
   }
 
-  /** The minority has the leader in it, and the majority chooses another. */
+  /**
+   * Cuts off a minority that includes the leader, and waits until the majority elects a new one.
+   */
   async function cutOff(count: number): Promise<{ minority: TestNode[]; majority: TestNode[] }> {
     const leader = await cluster.leader();
     const rest = cluster.nodes.filter((node) => node !== leader);
@@ -72,7 +74,7 @@ describe('a partition of the network', () => {
     return { minority, majority };
   }
 
-  test('shorter than the time-out: the minority of 5 changes nothing, and all goes on', async () => {
+  test('shorter than the timeout: a minority of five nodes changes nothing, and the cluster recovers', async () => {
     await startNodes(5, '60s');
     const { minority } = await cutOff(2);
     await witnesses.writer.hasWritten(50);
@@ -84,7 +86,7 @@ describe('a partition of the network', () => {
     expect(await cluster.node(0).gateway.list('minority')).toEqual([]);
   });
 
-  test('longer than it: the one of 3 is kept, changes nothing, and goes on', async () => {
+  test('longer than the timeout: the isolated node of three stays a member, and the cluster recovers', async () => {
     await startNodes(3, '5s');
     const { minority, majority } = await cutOff(1);
     await majority[0]!.hasLogged(/member\.kept/, 45_000);
@@ -96,7 +98,7 @@ describe('a partition of the network', () => {
     expect(await cluster.node(0).gateway.list('minority')).toEqual([]);
   });
 
-  test('every node alone: nobody changes anything, and all goes on', async () => {
+  test('that isolates every node: nothing changes, and the cluster recovers', async () => {
     await startNodes(3, '5s');
     network.cut(...cluster.nodes.map((node) => node.host));
     await expectNothingHappensAt(cluster.nodes, 15_000);

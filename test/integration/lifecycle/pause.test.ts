@@ -7,7 +7,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  // No time-out can have a hand in this.
+  // This flag rules out the health check timeout as a cause.
   cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '5m'] });
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
@@ -19,7 +19,7 @@ function order(node: TestNode, ...words: readonly string[]) {
   return runE2d('cluster', ...words, '--data-dir', node.dataDir);
 }
 
-/** Resolves when a node says whether the cluster is paused. */
+/** Waits until the node reports the expected pause state. */
 async function says(node: TestNode, isPaused: boolean): Promise<void> {
   await waitUntil(async () => ((await node.report()).pause !== null) === isPaused, {
     what: `${node.name} says that the cluster is ${isPaused ? '' : 'not '}paused`,
@@ -28,7 +28,7 @@ async function says(node: TestNode, isPaused: boolean): Promise<void> {
   });
 }
 
-test('a lost disk is replaced once the cluster is not paused any more, and not before', async () => {
+test('a lost disk is replaced only after the pause ends', async () => {
   const before = await cluster.isHealthy();
   const recorder = cluster.recorder();
   const lost = await cluster.follower();
@@ -49,7 +49,7 @@ test('a lost disk is replaced once the cluster is not paused any more, and not b
   await lost.loseDisk();
   lost.start();
   await lost.hasLogged(/The member list stays: the cluster is paused by/, 30_000);
-  // An etcd that ended is started again all the same.
+  // A dead etcd is restarted even during a pause.
   const killed = other.etcdPid;
   await other.killEtcd();
   await waitUntil(
@@ -59,7 +59,7 @@ test('a lost disk is replaced once the cluster is not paused any more, and not b
   await recorder.hasLooked();
   expectNoMembershipChange(before, recorder);
 
-  // The etcd of this very node does not run.
+  // The command must work on this node although its etcd is not running.
   const resumed = await order(lost, 'resume');
   expect(resumed).toMatchObject({ code: 0, stderr: '' });
   expect(resumed.stdout).toMatch(/^The pause by \S+@\S+ \(moving racks\) is over: /);
@@ -68,7 +68,7 @@ test('a lost disk is replaced once the cluster is not paused any more, and not b
   await other.hasLogged(/"news":"cluster.resumed"/, 10_000);
 });
 
-test('a short pause ends by itself, also after another took its place', async () => {
+test('a short pause that replaced a longer one expires automatically', async () => {
   const [node] = cluster.nodes as [TestNode];
   await order(node, 'pause', '--for', '1h', '--why', 'one');
   // The pause must outlast the command's exit and the node's next check on a busy machine.
@@ -80,7 +80,7 @@ test('a short pause ends by itself, also after another took its place', async ()
   await says(node, false);
 });
 
-test('without quorum the command says so', async () => {
+test('the pause command reports a lack of quorum', async () => {
   const [node, ...others] = cluster.nodes as [TestNode, ...TestNode[]];
   for (const other of others) await other.killBoth();
   const refused = await order(node, 'pause', '--for', '1h', '--why', 'it');

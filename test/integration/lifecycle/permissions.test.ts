@@ -9,13 +9,13 @@ const nobody = 65_534;
 const asNobody = ['setpriv', `--reuid=${nobody}`, `--regid=${nobody}`, '--clear-groups'];
 
 test.skipIf(process.getuid?.() !== 0)(
-  'S1: a database that belongs to root now is waited for, and named with the command that helps',
+  'S1: for files owned by root, e2d prints the chown command and leaves the data in place',
   async () => {
     const places = [{ host: new LoopbackBlock().next(), commandPrefix: asNobody }];
     const cluster = new TestCluster({ size: 1, places });
     onTestFinished(() => cluster.destroy());
     const node = cluster.node(0);
-    // Where the tests' etcd lies may be for root alone.
+    // The directory of the test etcd may be readable only by root.
     const programs = join(cluster.folder, 'bin');
     mkdirSync(programs);
     const installed = process.env['E2D_ETCD_BIN_DIR'] ?? '';
@@ -26,7 +26,8 @@ test.skipIf(process.getuid?.() !== 0)(
       chownSync(folder, nobody, nobody);
     }
     const flags = ['--etcd-bin-dir', programs];
-    // As a new file system is: e2d's own folder in it cannot be made, but that is not what to mend.
+    // A new file system belongs to root. e2d cannot create its state directory there, but the fix
+    // is to chown the data directory.
     mkdirSync(node.dataDir);
     const giveItAway = `chown -R ${nobody}:${nobody} ${node.dataDir}`;
     node.start(...flags);
@@ -39,7 +40,7 @@ test.skipIf(process.getuid?.() !== 0)(
     await node.isSettled();
     await node.stop();
 
-    // As "etcdutl defrag" leaves it when root runs it.
+    // Running "etcdutl defrag" as root leaves the database in this state.
     const database = join(node.dataDir, 'member', 'snap', 'db');
     chownSync(database, 0, 0);
     node.start(...flags);
@@ -52,7 +53,8 @@ test.skipIf(process.getuid?.() !== 0)(
     await cluster.isHealthy();
     expect(await node.gateway.list('key')).toMatchObject([{ value: 'kept' }]);
 
-    // As a restore by root leaves it: another folder would be an empty one.
+    // A restore by root leaves this state. e2d must suggest chown, because another directory would
+    // be empty.
     await node.stop();
     chownSync(node.dataDir, 0, 0);
     node.start(...flags);

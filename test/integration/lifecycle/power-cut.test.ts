@@ -5,12 +5,12 @@ import { precious, spoil } from '../../support/spoiled-data.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /**
- * Three nodes lose power, and the data of one is damaged; it and a second one serve again. The
- * third is still away: it has all that was written before, or is so far behind that it will be sent
- * the database of the leader.
+ * Cuts the power of three nodes, corrupts the data of one, and restarts it with a second node. The
+ * third stays down. It is either up to date or so far behind that it will receive the leader's
+ * database.
  */
 async function twoOfThree({ isThirdBehind }: { readonly isThirdBehind: boolean }) {
-  // Before its first snapshot of the log, etcd knows nobody yet with whom to compare its data.
+  // Before its first Raft snapshot, etcd knows no peers to compare its data with.
   const flags = ['--etcd-extra-args=--snapshot-count=20'];
   const cluster = new TestCluster({ size: 3, flags });
   onTestFinished(() => cluster.destroy());
@@ -22,7 +22,7 @@ async function twoOfThree({ isThirdBehind }: { readonly isThirdBehind: boolean }
   if (isThirdBehind) await third.stop();
   for (let count = 0; count < 50; count += 1) await odd.gateway.put('filler', `${count}`, 10_000);
   const running = isThirdBehind ? [odd, second] : cluster.nodes;
-  // Once it has answered by way of the quorum, a member is not behind.
+  // A member that has answered a linearizable read is up to date.
   await Promise.all(running.map(({ gateway }) => gateway.list('filler')));
   await Promise.all(running.map((node) => node.killBoth()));
   await spoil(odd);
@@ -37,9 +37,9 @@ async function twoOfThree({ isThirdBehind }: { readonly isThirdBehind: boolean }
   return { cluster, writer, odd, second, third };
 }
 
-test('S2: after a loss of power everywhere nobody waits for a member with damaged data', async () => {
+test('S2: after a power loss on all nodes, a member with corrupt data is replaced automatically', async () => {
   const { cluster, writer, odd, third } = await twoOfThree({ isThirdBehind: false });
-  // It differs from the damaged one before it has heard of anybody else.
+  // The third node sees that it differs from the corrupt member before it hears from any other.
   third.start();
   await waitUntil(async () => (await odd.movedAside()).length === 1, {
     what: 'the damaged data has made way',
@@ -54,7 +54,7 @@ test('S2: after a loss of power everywhere nobody waits for a member with damage
   }
 });
 
-test('S2: a damaged leader and its copy do not outvote the sound member', async () => {
+test('S2: a corrupt leader and its copy do not outvote the healthy member', async () => {
   const { odd, second, third } = await twoOfThree({ isThirdBehind: true });
   const leads = async () =>
     (await callE2d('switchover', '--to', odd.name ?? '', '--data-dir', odd.dataDir)).exit === 0;

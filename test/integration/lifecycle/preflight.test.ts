@@ -76,7 +76,7 @@ describe('S27: one member that serves the v2 API', () => {
     expect(node.etcdPid).toBe(pid);
   });
 
-  test('may be restarted, with a warning', async () => {
+  test('can be restarted, with a warning', async () => {
     const { code, stderr } = await node.run('restart', '--dry-run');
     expect(code, stderr).toBe(0);
     expect(stderr).toContain('Warning: The cluster has only one voter');

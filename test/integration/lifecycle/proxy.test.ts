@@ -15,7 +15,7 @@ const variables = ['HTTP_PROXY', 'HTTPS_PROXY', 'ALL_PROXY'].flatMap((name) => [
   name.toLowerCase(),
 ]);
 
-/** A proxy that forbids everything, or passes it on, and tells what it is asked. */
+/** A proxy that either forbids or forwards all requests, and records them. */
 class ForwardProxy {
   readonly url: string;
   readonly #prefix: readonly string[];
@@ -67,8 +67,11 @@ class ForwardProxy {
   }
 }
 
-/** One life of one cluster. Go sends nothing to loopback by a proxy: so each node has a network. */
-describe('three nodes whose environment names a proxy that forbids everything', () => {
+/**
+ * The tests run in order on one cluster. Go never uses a proxy for loopback, so each node gets its
+ * own network namespace.
+ */
+describe('three nodes with proxy variables for a proxy that forbids everything', () => {
   let folder: string;
   let network: IsolatedNetwork;
   let proxy: ForwardProxy;
@@ -101,7 +104,7 @@ describe('three nodes whose environment names a proxy that forbids everything', 
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test('go on as the same members after kills, and never ask it', async () => {
+  test('keep their membership after kills, and never use the proxy', async () => {
     const witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(5);
     const follower = await cluster.follower();
@@ -114,12 +117,12 @@ describe('three nodes whose environment names a proxy that forbids everything', 
     expect(proxy.asked).toBe('');
   });
 
-  test('start their data again though every etcd was told that it is removed', async () => {
+  test('restart from their data although every etcd was falsely told that it was removed', async () => {
     const { gateway } = cluster.node(0);
     await gateway.put('/app/kept', 'yes', 5_000);
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     const from = cluster.nodes.map(({ log }) => log.length);
-    // What the first e2d did by itself, and what an operator can still ask for.
+    // The first e2d always passed this variable on, and an operator can still request that.
     for (const node of cluster.nodes) node.start('--etcd-pass-env', 'HTTP_PROXY');
     await Promise.all(
       cluster.nodes.map((node, index) =>

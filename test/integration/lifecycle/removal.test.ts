@@ -11,7 +11,7 @@ import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 const timeoutMs = 5_000;
 
-describe('three nodes, one of which is away for longer than the time-out', () => {
+describe('three nodes, one of which is down for longer than the timeout', () => {
   let cluster: TestCluster;
   let witnesses: Witnesses;
   let before: HealthyView;
@@ -49,13 +49,13 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
       withinMs: 10_000,
     });
 
-  /** Resolves after more than the time-out, in which nobody was removed. */
+  /** Checks for longer than the timeout that no member is removed. */
   const isKept = () =>
     staysTrue(() => expectNoMembershipChange(before, witnesses.recorder), {
       forMs: 3 * timeoutMs,
     });
 
-  test('it is kept, and has quorum with the last of the others', async () => {
+  test('it stays a member, and later forms a quorum with the last survivor', async () => {
     await startCluster();
     const gone = await cluster.follower();
     const lost = cluster.nodes.find((node) => node !== gone)!;
@@ -71,7 +71,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     expect(await gone.movedAside()).toEqual([]);
   });
 
-  test('a node that waits takes its place, not before, and it takes the next one', async () => {
+  test('a spare node replaces it after the timeout, and it later replaces the spare', async () => {
     await startCluster();
     const gone = await cluster.follower();
     const successor = cluster.addNode();
@@ -91,7 +91,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     expect(await gone.movedAside()).toHaveLength(1);
   });
 
-  test('it is frozen, and is the same member once it is thawed', async () => {
+  test('it is frozen, and is the same member after it resumes', async () => {
     await startCluster();
     const gone = await cluster.leader();
     gone.freeze();
@@ -101,7 +101,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     expect(view.members).toEqual(before.members);
   });
 
-  test('only its e2d is frozen: etcd answers, so nobody is removed', async () => {
+  test('only its e2d is frozen: etcd responds, so no member is removed', async () => {
     await startCluster();
     const node = await cluster.follower();
     process.kill(node.e2dPid!, 'SIGSTOP');
@@ -114,7 +114,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     expect(view.members).toEqual(before.members);
   });
 
-  test('it never returns, and a node at a new address takes its place', async () => {
+  test('it never returns, and a node at a new address replaces it', async () => {
     await startCluster();
     const gone = await cluster.leader();
     const rest = cluster.nodes.filter((node) => node !== gone);
@@ -127,7 +127,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     for (const node of rest) expect(memberOf(view, node)).toEqual(memberOf(before, node));
   });
 
-  test('two of three are away: nothing is changed, and all goes on when they return', async () => {
+  test('two of three are down: nothing changes, and the cluster recovers when they return', async () => {
     await startCluster();
     const [stays, ...away] = cluster.nodes;
     await Promise.all(away.map((node) => node.killBoth()));
@@ -144,7 +144,7 @@ describe('three nodes, one of which is away for longer than the time-out', () =>
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
-  test('past the hourly cap nobody is removed any more', async () => {
+  test('no member is removed beyond the hourly limit', async () => {
     await startCluster('--max-removals-per-hour', '1');
     const first = await cluster.follower();
     await first.killBoth();

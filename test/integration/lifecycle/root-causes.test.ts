@@ -46,7 +46,7 @@ describe('status names the root cause', () => {
     vi.unstubAllEnvs();
   });
 
-  test('of a crash loop, also when etcd serves after each start', async () => {
+  test('of a crash loop, even if etcd serves after each start', async () => {
     const [node, other] = [cluster.node(0), cluster.node(1)];
     for (let crashes = 1; crashes <= 3; crashes += 1) {
       await node.killEtcd();

@@ -8,10 +8,10 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 let cluster: TestCluster;
 let witnesses: Witnesses;
-/** The first machine of a member, and the one that its disk was copied to. */
+/** A member's original machine, and the machine that its disk was copied to. */
 let old: TestNode;
 let copy: TestNode;
-/** Knows where the member lives since, and was off while the other two took writes. */
+/** This node knows the member's new address, and was down while the other two accepted writes. */
 let away: TestNode;
 let third: TestNode;
 
@@ -38,7 +38,7 @@ beforeEach(() => Promise.all([away.killBoth(), old.killBoth()]));
 
 afterAll(() => cluster.destroy());
 
-/** Tells whether the machine of a node has written down the address of another one. */
+/** Returns whether the node's machine has recorded the address of another node. */
 function remembers(node: TestNode, { peerUrl }: TestNode): boolean {
   const folder = join(node.dataDir, '../machine');
   return readdirSync(folder).some((file) =>
@@ -73,7 +73,7 @@ test.each<[string, () => Promise<unknown>]>([
       away.start();
     },
   ],
-])('S22: the old machine of a member that lives elsewhere comes back %s', async (_, start) => {
+])('S22: the old machine of a moved member is refused when it starts %s', async (_, start) => {
   await start();
   const { waitingFor } = await old.isInState(/awaitingOperator/);
   expect(waitingFor).toMatchObject({
@@ -86,7 +86,7 @@ test.each<[string, () => Promise<unknown>]>([
   await waitUntil(isTold, { what: 'the other node says so', withinMs: 20_000 });
 });
 
-test('and nothing is lost once the others are back', async () => {
+test('no write is lost once the other nodes are back', async () => {
   for (const node of [old, away, third]) node.start();
   await witnesses.writer.hasWritten(5, 40_000);
   await witnesses.writer.assertAllAcknowledged(away.gateway);

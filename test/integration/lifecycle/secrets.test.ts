@@ -28,10 +28,10 @@ import {
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 
 const well = /etcd\.up\.healthy quorum\.held standing\.voting/;
-/** Of one run alone: nothing else on the machine can show it. */
+/** Returns a secret that is unique to this run, so nothing else on the machine can contain it. */
 const drawn = (what: string) => `${what}+${randomBytes(9).toString('base64url')}/%é`;
 
-describe('secrets are nowhere that others may look (S20)', () => {
+describe('secrets do not leak (S20)', () => {
   let cluster: TestCluster;
   let folder: string;
 
@@ -44,20 +44,23 @@ describe('secrets are nowhere that others may look (S20)', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** Writes a file of the test's folder and returns its path. */
+  /** Writes a file in the test's directory and returns its path. */
   function file(name: string, text: string): string {
     const path = join(folder, name);
     writeFileSync(path, text, { mode: 0o600 });
     return path;
   }
 
-  /** In a configuration file: what a person puts on the command line is theirs to hide. */
+  /**
+   * The tests pass secrets in a config file, because e2d cannot hide what an operator puts on the
+   * command line.
+   */
   function configFile(name: string, options: Readonly<Record<string, string>>): string {
     const lines = Object.entries(options).map(([key, value]) => `${key}: ${JSON.stringify(value)}`);
     return file(name, `${lines.join('\n')}\n`);
   }
 
-  test('not one of them, in the life of three nodes with all of them', async () => {
+  test('into any output of three nodes that use every kind of secret', async () => {
     const watch = new ProcessWatch();
     const extra = 'Tr1cky-pa55word';
     const accessKey = { accessKeyId: 'AKIAEXAMPLE', secretAccessKey: drawn('s3') };
@@ -171,7 +174,7 @@ describe('secrets are nowhere that others may look (S20)', () => {
       true,
     );
     expect(processes.some((text) => text.includes('etcdutl'))).toBe(true);
-    // What etcd is told as an argument it tells in its own log, which its owner alone can read.
+    // etcd prints its arguments in its own log, which only its owner can read.
     const { 'the password in an argument': told, ...others } = secrets;
     const ofEtcd = texts.filter(([name]) => name.startsWith('etcd.log'));
     const ofE2d = texts.filter(([name]) => !name.startsWith('etcd.log'));
@@ -182,11 +185,11 @@ describe('secrets are nowhere that others may look (S20)', () => {
     expect(cluster.node(0).log).toContain('https://***@mirror.example');
   });
 
-  test('not the value that etcd refuses, though etcd says it', async () => {
+  test('from a flag value that etcd rejects and prints', async () => {
     cluster = new TestCluster({ size: 1 });
     const node = cluster.node(0);
     const config = configFile('n.yaml', { 'etcd-extra-args': '--max-txn-ops=Tr1cky-pa55word' });
-    // At level debug its configuration would name the flag before etcd does.
+    // At debug level, e2d would log the flag with its configuration before etcd rejects it.
     node.start('--config', config, '--log-level', 'info');
     await node.hasLogged(/max-txn-ops/, 20_000);
     const written = await everythingOf(node);
@@ -195,7 +198,7 @@ describe('secrets are nowhere that others may look (S20)', () => {
     expect(leaks(ours, { 'the refused value': ['Tr1cky-pa55word'] })).toEqual([]);
   });
 
-  /** What is told where a secret is wrong, or stands where it should not. */
+  /** Runs commands with a wrong or misplaced secret, and returns their output. */
   function failingRuns(
     { authority, caFile, client }: ClusterTls,
     secret: string,
@@ -315,7 +318,7 @@ async function bundlesOf(
   ];
 }
 
-/** What every command that looks at a node shows of it, from here and from afar. */
+/** Returns the output of every command that inspects a node, both locally and remotely. */
 async function everyViewOf(
   { dataDir }: TestNode,
   remote: readonly string[],
@@ -340,7 +343,7 @@ async function everyViewOf(
   );
 }
 
-/** The cluster goes back to its latest snapshot. */
+/** Rolls the cluster back to its latest snapshot. */
 async function restoreByHand(
   node: TestNode,
   config: string,
@@ -358,7 +361,7 @@ async function restoreByHand(
   ]);
 }
 
-/** Every text that e2d and its etcd have left about a node, by where it is. */
+/** Returns all text that e2d and its etcd have written for a node, labelled by location. */
 async function everythingOf(node: TestNode): Promise<readonly (readonly [string, string])[]> {
   const stateDir = join(node.dataDir, 'e2d');
   const texts: (readonly [string, string])[] = [['the log', node.log]];
@@ -378,7 +381,7 @@ async function everythingOf(node: TestNode): Promise<readonly (readonly [string,
   return texts;
 }
 
-/** Without the one argument of etcd that the operator wrote. */
+/** Removes the one etcd argument that the operator supplied. */
 function withoutExtraArgs(argumentLines: string): string {
   return argumentLines
     .split('\n')

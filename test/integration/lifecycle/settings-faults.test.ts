@@ -18,7 +18,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.destroy());
 
-/** Resolves once the etcd of each node was started with this flag, and nothing was lost. */
+/** Waits until every etcd runs with this flag, then checks that no write was lost. */
 async function allRunWith(flag: string, nodes: readonly TestNode[] = cluster.nodes) {
   const isSo = async () => {
     const lines = nodes.map((node) => readFile(`/proc/${node.etcdPid}/cmdline`, 'utf8'));
@@ -29,7 +29,7 @@ async function allRunWith(flag: string, nodes: readonly TestNode[] = cluster.nod
   await expectNothingLost(cluster, witnesses, nodes);
 }
 
-test('S14: settings that are requested while a member is down wait for it', async () => {
+test('S14: settings requested while a member is down are applied after it returns', async () => {
   const away = await cluster.follower();
   const asked = await cluster.leader();
   await away.killBoth();
@@ -42,7 +42,7 @@ test('S14: settings that are requested while a member is down wait for it', asyn
   await allRunWith('--max-txn-ops=200');
 });
 
-test('of two operators the second is told of the first, whose command ends with a sentence', async () => {
+test('a second operator is told about the first request, whose command then fails with the reason', async () => {
   const [ann, ben] = cluster.nodes as [TestNode, TestNode];
   const words = ['cluster', 'set', '--yes', '--etcd'];
   const first = ann.run(...words, 'max-txn-ops=300', '--wait');
@@ -63,7 +63,7 @@ test('of two operators the second is told of the first, whose command ends with 
   await allRunWith('--max-txn-ops=400');
 });
 
-test('of two sizes that are ordered at once the cluster gets one', async () => {
+test('of two concurrent size requests, exactly one takes effect', async () => {
   const flags = ['--bootstrap-addrs', `${cluster.node(0).host}:7980`];
   const others = [1, 2].map(() => cluster.addNode({ size: 5, flags }));
   for (const node of others) node.start();
@@ -83,7 +83,7 @@ test('of two sizes that are ordered at once the cluster gets one', async () => {
   expect(ended[0]?.stderr).toMatch(new RegExp(`(${refused}|${overruled})\\.`));
 });
 
-test('settings that are ordered while a node joins reach it, too', async () => {
+test('settings requested while a node joins also apply to that node', async () => {
   const [asked] = cluster.nodes as [TestNode];
   const order = (...words: readonly string[]) => asked.run('cluster', 'set', '--yes', ...words);
   expect(await order('--size', '5')).toMatchObject({ code: 0 });

@@ -28,7 +28,7 @@ async function commandLines(): Promise<readonly string[]> {
   return Promise.all(pids().map((pid) => readFile(`/proc/${pid}/cmdline`, 'utf8')));
 }
 
-test('S25: every etcd takes up the settings ordered, one at a time, under a client that writes', async () => {
+test('S25: requested settings are applied to one etcd at a time while a client writes', async () => {
   const from = performance.now();
   const set = await order('cluster', 'set', '--etcd', 'max-txn-ops=200', '--yes', '--wait');
   expect(set, set.stderr).toMatchObject({ code: 0 });
@@ -54,7 +54,7 @@ test('a flag that etcd does not know is refused before any member restarts', asy
   await writer.assertAllAcknowledged(cluster.node(0).gateway);
 });
 
-test('a quota that the databases are already above is refused before anything is ordered', async () => {
+test('a quota below the current database size is refused before any request is stored', async () => {
   const before = pids();
   const set = await order('cluster', 'set', '--etcd', 'quota-backend-bytes=4096', '--yes');
   expect(set).toMatchObject({
@@ -66,7 +66,7 @@ test('a quota that the databases are already above is refused before anything is
   expect(pids()).toEqual(before);
 });
 
-test('what the cluster is to be can be edited', async () => {
+test('the desired state can be changed with cluster edit', async () => {
   vi.stubEnv('EDITOR', '');
   vi.stubEnv('VISUAL', '');
   const nowhere = await order('cluster', 'edit', '--yes');
@@ -80,7 +80,7 @@ test('what the cluster is to be can be edited', async () => {
   expect(stdout).toMatch(/^\S+ {2}\S+: etcd with max-txn-ops=300; reached /);
 });
 
-test('all members restart by an order, each one once', async () => {
+test('restart --all restarts every member', async () => {
   const before = pids();
   const restart = await order('restart', '--all', '--wait');
   expect(restart, restart.stderr).toMatchObject({ code: 0 });

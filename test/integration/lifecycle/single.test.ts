@@ -8,7 +8,7 @@ import {
 import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
-/** Each test goes on where the one before has left the node. */
+/** The tests run in order on one node. */
 describe('a single node', () => {
   let cluster: TestCluster;
   let node: TestNode;
@@ -44,7 +44,7 @@ describe('a single node', () => {
     expect(witnesses.writer.longestGapMs(from)).toBeLessThan(900);
   });
 
-  test('restarts its etcd on a word, for nothing can be written meanwhile', async () => {
+  test('restarts its etcd only after confirmation, because that interrupts writes', async () => {
     const { etcdPid } = node;
     const asked = await node.run('restart');
     expect(asked.stderr).toContain('There is no terminal on which to ask for your word');
@@ -55,12 +55,12 @@ describe('a single node', () => {
     expect(node.etcdPid).not.toBe(etcdPid);
   });
 
-  test('gets its etcd back after kill -9 of etcd', async () => {
+  test('restarts etcd after kill -9 of etcd', async () => {
     await node.killEtcd();
     await expectUnchanged();
   });
 
-  test('keeps every acknowledged write through a loss of power', async () => {
+  test('keeps every acknowledged write through a power loss', async () => {
     for (const _round of [1, 2, 3]) {
       await node.killBoth();
       node.start();
@@ -68,7 +68,7 @@ describe('a single node', () => {
     }
   });
 
-  test('stops in order with 0 and starts again with its data', async () => {
+  test('stops gracefully with exit code 0, and restarts with its data', async () => {
     expect(await node.stop()).toEqual({ code: 0, signal: null });
     expect(node.etcdPids).toEqual([]);
     node.start();

@@ -10,13 +10,13 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const tenMinutesMs = 600_000;
 
-describe('S25: from one member to five and back, under a client that writes, while', () => {
+describe('S25: the cluster grows from one member to five and back without losing writes, while', () => {
   let cluster: TestCluster;
   let witnesses: Witnesses;
 
   afterEach(() => cluster.destroy());
 
-  /** One node serves, and four stand by. */
+  /** Starts one serving node and four spare nodes. */
   async function start([place, ...places]: readonly Place[] = []): Promise<void> {
     cluster = new TestCluster({ size: 1, ...(place && { places: [place] }) });
     const first = cluster.node(0);
@@ -80,7 +80,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
   }
 
   test(
-    'the e2d of the steward is killed at every third step',
+    'the leader’s e2d is killed at every third step',
     async () => {
       await start();
       let [steps, kills, before] = [0, 0, 2];
@@ -109,7 +109,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
   );
 
   test(
-    'a machine is lost for good, and another one comes',
+    'a machine is lost permanently and another one replaces it',
     async () => {
       await start();
       await becomes(3);
@@ -133,7 +133,7 @@ describe('S25: from one member to five and back, under a client that writes, whi
   );
 
   test(
-    'the leader is cut off for a while',
+    'the leader is temporarily cut off',
     async () => {
       const folder = mkdtempSync(join(tmpdir(), 'e2d-network-'));
       const network = await IsolatedNetwork.create({ size: 5, folder });

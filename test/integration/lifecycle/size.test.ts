@@ -27,7 +27,7 @@ function order(...words: readonly string[]) {
   return runE2d('cluster', ...words, '--data-dir', first.dataDir);
 }
 
-/** The nodes that are members, by the list that the quorum has. */
+/** Returns the nodes that are members according to a linearizable read. */
 async function memberNodes(): Promise<readonly TestNode[]> {
   const ask = () =>
     Promise.any(cluster.nodes.map((node) => node.gateway.members({ linearizable: true })));
@@ -48,7 +48,7 @@ async function becomes(size: number): Promise<void> {
   await expectEqualData(nodes);
 }
 
-test('S25: a node alone becomes a cluster of each size that is ordered, under a client that writes', async () => {
+test('S25: a single node grows and shrinks to each requested size while a client writes', async () => {
   const recorder = cluster.recorder([first]);
   const { stdout } = await order('set', '--size', '3', '--dry-run');
   expect(stdout).toMatch(/^The cluster has 1 member, and none of them may fail\.\n {2}1\. /);
@@ -67,7 +67,7 @@ test('S25: a node alone becomes a cluster of each size that is ordered, under a 
   expect(shown.stdout.match(/; reached /g)).toHaveLength(sizes.length);
 });
 
-test('S25: a member that is told to leave hands over, and stands by until it may return', async () => {
+test('S25: a leader that is asked to leave transfers leadership, and can be allowed to return', async () => {
   await becomes(3);
   const leaver = await cluster.leader();
   const from = performance.now();
@@ -87,7 +87,7 @@ test('S25: a member that is told to leave hands over, and stands by until it may
   expect(returned, returned?.stderr).toMatchObject({ code: 0 });
 });
 
-test('another node finishes what the killed steward began', async () => {
+test('another node completes a resize after the leader’s e2d is killed', async () => {
   await becomes(3);
   const killed = await cluster.leader();
   expect(await order('set', '--size', '5', '--yes')).toMatchObject({ code: 0 });

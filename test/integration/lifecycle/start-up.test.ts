@@ -5,7 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
-/** The files that the first of `size` nodes loads until it has done what `until` waits for. */
+/** Returns the files that the first of `size` nodes has loaded when `until` resolves. */
 async function filesLoaded(size: number, until: (node: TestNode) => Promise<unknown>) {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-loaded-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -27,7 +27,7 @@ async function filesLoaded(size: number, until: (node: TestNode) => Promise<unkn
   return { names: files.map(({ pathname }) => pathname).join(), count: files.length, bytes };
 }
 
-test('a node loads few files, and what talks to etcd only once there is one', async () => {
+test('a node loads few files, and loads the etcd client only once etcd runs', async () => {
   const waiting = await filesLoaded(3, (node) => node.isInState(/deciding/));
   expect(waiting.names).toContain('/node-');
   expect(waiting.names).not.toContain('/etcd-client-');

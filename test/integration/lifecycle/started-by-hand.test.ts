@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { EtcdProcess, healthy } from '../../support/etcd-launcher.ts';
 
-test('S13: an etcd that no other machine finds is listed anew before anybody joins it', async () => {
+test('S13: the peer URL of a manually started etcd is corrected, and other nodes join it', async () => {
   const cluster = new TestCluster({ size: 3 });
   onTestFinished(() => cluster.destroy());
   const first = cluster.node(0);

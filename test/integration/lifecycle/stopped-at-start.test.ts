@@ -8,10 +8,10 @@ import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { killPoints } from '../../support/samples.ts';
 
-/** After what e2d calls a resource that nobody ended, and ends by force. */
+/** The log message for a resource that outlives the node and is ended by force. */
 const lingering = 'Something did not end with the node';
 
-/** Starts the nodes at once, and stops each of them after its own time. */
+/** Starts all nodes at once, and stops each after its own delay. */
 async function startAndStop(cluster: TestCluster, momentsMs: readonly number[]): Promise<void> {
   onTestFinished(() => cluster.destroy());
   cluster.start();
@@ -19,7 +19,7 @@ async function startAndStop(cluster: TestCluster, momentsMs: readonly number[]):
     cluster.nodes.map(async (node, index) => {
       await pause(momentsMs[index]);
       const exit = await node.stop();
-      // Until it listens for signals, the system's own way is the right one.
+      // Before e2d has installed its signal handlers, dying from the signal is correct.
       expect([
         { code: 0, signal: null },
         { code: null, signal: 'SIGTERM' },
@@ -30,15 +30,15 @@ async function startAndStop(cluster: TestCluster, momentsMs: readonly number[]):
   );
 }
 
-test('a node that is told to stop while it starts leaves nothing running', async () => {
-  // Where in the start a moment falls is drawn by the load of the machine.
+test('a node that is stopped during startup leaves nothing running', async () => {
+  // The load of the machine determines which phase of startup each delay hits.
   const momentsMs = killPoints(Array.from({ length: 10 }, (_, index) => 300 + index * 150));
   const lone = new TestCluster({ size: 1 });
   while (lone.nodes.length < momentsMs.length) lone.addNode();
   await startAndStop(lone, momentsMs);
 });
 
-test('S16: nor does one that waits for an address, and had left its etcd running', async () => {
+test('S16: a node that is stopped while it waits for an address also stops its running etcd', async () => {
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
@@ -52,16 +52,16 @@ test('S16: nor does one that waits for an address, and had left its etcd running
   expect(node.etcdPids).toEqual([]);
 });
 
-test('nor do three, each at a moment of its own; and then they form one cluster', async () => {
+test('three nodes stopped at different points of startup later form one cluster', async () => {
   const cluster = new TestCluster({ size: 3 });
   await startAndStop(cluster, [400, 700, 1_000]);
   await cluster.startHealthy();
 });
 
-test('a call on a share that hangs does not keep the process of a node that has ended (S19)', async () => {
+test('a hung call on a network share does not keep a stopped node’s process alive (S19)', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-hung-call-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  // To open a pipe that nobody writes to blocks as such a share does.
+  // Opening a pipe without a writer blocks like a hung network share.
   const pipe = join(folder, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const hang = `import { open } from 'node:fs/promises'; open('${pipe}', 'r');`;

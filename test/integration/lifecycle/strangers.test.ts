@@ -29,7 +29,7 @@ describe('three nodes that share their gossip with another cluster', () => {
     await cluster.destroy();
   });
 
-  test('S22: one that loses its disk comes back to its own, whatever size the others want', async () => {
+  test('S22: a node that loses its disk rejoins its own cluster, despite the other cluster’s size', async () => {
     const lost = await cluster.follower();
     await lost.killBoth();
     await lost.loseDisk();
@@ -47,7 +47,7 @@ describe('three nodes that share their gossip with another cluster', () => {
     ['all keys were deleted', null],
     ['a client wrote something else there', '{"lineage":"somebody-else"}'],
     ['another cluster’s was copied there', '{"lineage":"l9","requiredSize":3}'],
-  ])('S22: the record of the cluster is written anew after %s', async (_, value) => {
+  ])('S22: the cluster record is rewritten after %s', async (_, value) => {
     const [node] = cluster.nodes;
     await node?.isSettled();
     const lineage = (await node?.report())?.cluster.lineage ?? '';

@@ -18,7 +18,7 @@ let writer: ContinuousWriter;
 let later: EtcdVersion;
 let broken: EtcdVersion;
 
-/** The real etcd as another patch level: it says so, and then runs, or ends. */
+/** Caches a wrapper script that reports another patch version and otherwise runs `end`. */
 async function admit(version: EtcdVersion, real: string, end: string): Promise<void> {
   await withWorkDir(cacheDir, async (workDir) => {
     const dir = join(workDir, 'programs');
@@ -64,7 +64,7 @@ function order(version: string) {
   return runE2d('cluster', 'set', ...words);
 }
 
-test('S23: a version that cannot run stops at the first member, which goes on with its own', async () => {
+test('S23: an upgrade to a broken version stops at the first member, and the cluster stays healthy', async () => {
   const set = await order(broken);
   expect(set.code).toBe(1);
   expect(set.stderr).toContain('etcd does not start with these settings on ');
@@ -72,7 +72,7 @@ test('S23: a version that cannot run stops at the first member, which goes on wi
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
 });
 
-test('S23: every member gets another version, one at a time, under a client that writes', async () => {
+test('S23: members are upgraded one at a time while a client writes', async () => {
   const from = performance.now();
   const { dataDir } = cluster.node(0);
   const set = await runE2d(

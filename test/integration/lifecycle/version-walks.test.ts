@@ -9,12 +9,12 @@ import { cacheDir } from '../../support/etcd-versions.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** A walk over several versions of etcd, with a mishap on the way. */
+/** An upgrade or downgrade across etcd versions, with a failure injected along the way. */
 interface Walk {
   readonly from: string;
-  /** All versions on the way, the one that is ordered last. */
+  /** All versions along the way. The last one is the requested version. */
   readonly by: readonly string[];
-  /** Returns the nodes that are members in the end. */
+  /** Injects the failure, and returns the nodes that are members at the end. */
   readonly mishap: (walk: Walking) => Promise<readonly TestNode[]>;
 }
 
@@ -46,7 +46,7 @@ const walks: readonly (readonly [string, Walk])[] = [
 ];
 
 test.for(walks)(
-  'S23: %s, under a client that writes',
+  'S23: version change %s, while a client writes',
   { timeout: 2 * walkWithinMs },
   async ([, walk]) => {
     vi.stubEnv('E2D_ETCD_BIN_DIR', '');
@@ -74,7 +74,7 @@ async function set(cluster: TestCluster, version: string): Promise<void> {
   expect(ordered, ordered.stderr).toMatchObject({ code: 0 });
 }
 
-/** The nodes whose etcd answers with this version. */
+/** Returns the nodes whose etcd reports this version. */
 async function running(cluster: TestCluster, version: string): Promise<readonly TestNode[]> {
   const versions = await Promise.all(
     cluster.nodes.map((node) => node.gateway.status().catch(() => null)),
@@ -105,7 +105,7 @@ async function restartsOf({ nodes }: TestCluster): Promise<string> {
   return (await Promise.all(lines)).join('\n');
 }
 
-/** The first member that has the next version loses its disk, twice at most. */
+/** The first member that runs the next version loses its disk. This happens at most twice. */
 async function losingDisks({
   cluster,
   walk: { by },
@@ -122,7 +122,7 @@ async function losingDisks({
   return someRun(cluster, by.at(-1) ?? '', 3);
 }
 
-/** The e2d beside the leader is killed whenever one more member has another version. */
+/** Kills the leader's e2d each time another member changes its version. */
 async function killingStewards({
   cluster,
   walk: { by },
@@ -140,7 +140,9 @@ async function killingStewards({
   return cluster.nodes;
 }
 
-/** One node is switched off, and replaced, before; afterwards it takes the place of another one. */
+/**
+ * One node is stopped and replaced before the version change. Afterwards it replaces another node.
+ */
 async function away({ cluster, walk: { by }, order }: Walking): Promise<readonly TestNode[]> {
   const absent = await cluster.follower();
   await absent.killBoth();
@@ -162,7 +164,7 @@ async function away({ cluster, walk: { by }, order }: Walking): Promise<readonly
   return cluster.nodes.filter((node) => node !== spare);
 }
 
-/** The third node to restart has a binary that exits: the change stops, and is taken back. */
+/** The new binary exits on the third node to restart. The change stops and is then reverted. */
 async function refusing({
   cluster,
   walk: { from, by },

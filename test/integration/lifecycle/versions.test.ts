@@ -4,7 +4,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { writeFakeEtcd } from '../etcd-binaries/fake-etcd.ts';
 
-test('S23: etcd 3.5.16 is not followed by 3.6, but goes on where it was', async () => {
+test('S23: an upgrade from etcd 3.5.16 to 3.6 is refused, and 3.5.16 still starts', async () => {
   const older = join(cacheDir, '3.5.16');
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
@@ -14,7 +14,7 @@ test('S23: etcd 3.5.16 is not followed by 3.6, but goes on where it was', async 
   await cluster.isHealthy();
   await node.isSettled();
   await node.stop();
-  // It is never launched, so it need not know more than its version.
+  // This binary is never launched, so it only has to print its version.
   start(await writeFakeEtcd(join(cluster.folder, 'newer'), { version: '3.6.14' }));
   const { decision, waitingFor } = await node.isInState(/awaitingOperator/);
   expect(decision).toMatchObject({ rule: 'S23', reason: expect.stringContaining('3.5.16') });

@@ -5,9 +5,9 @@ import { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { MembershipRecorder } from '../../support/membership-recorder.ts';
 
 /**
- * The other tests here are only as good as their witnesses, so these are shown what they must see.
+ * The other lifecycle tests rely on these checkers, so each is shown a fault that it must detect.
  */
-describe('the witnesses of the lifecycle tests', () => {
+describe('the checkers of the lifecycle tests', () => {
   let cluster: PlainCluster;
   const witnesses: { stop(): Promise<void> }[] = [];
 
@@ -20,7 +20,7 @@ describe('the witnesses of the lifecycle tests', () => {
     return cluster.nodes.map((node) => node.gateway.endpoint);
   }
 
-  test('the writer notices a changed and a missing write', async () => {
+  test('the writer detects a changed and a missing write', async () => {
     cluster = new PlainCluster(1, []);
     await cluster.startHealthy();
     const [node] = cluster.nodes;
@@ -38,7 +38,7 @@ describe('the witnesses of the lifecycle tests', () => {
     await expect(writer.assertAllAcknowledged(node!.gateway)).rejects.toThrow(/lost or changed/);
   });
 
-  test('the recorder notices another cluster at the same address', async () => {
+  test('the recorder detects another cluster at the same address', async () => {
     cluster = new PlainCluster(1, []);
     const before = await cluster.startHealthy();
     const recorder = new MembershipRecorder(endpoints(), 20);
@@ -54,7 +54,7 @@ describe('the witnesses of the lifecycle tests', () => {
     await expect.poll(() => recorder.memberIds).toContain(after.members[0]!.id);
   });
 
-  test('unequal data is noticed', async () => {
+  test('unequal data is detected', async () => {
     cluster = new PlainCluster(1, []);
     const other = new PlainCluster(1, []);
     witnesses.push({ stop: () => other.destroy() });

@@ -10,7 +10,7 @@ import { staysTrue } from '../../support/wait-until.ts';
 
 const hook = resolve(import.meta.dirname, '../../support/names-hook.mjs');
 
-test('S1: an etcd that serves is left alone when the name of its node leads elsewhere', async () => {
+test('S1: a serving etcd is not restarted when its host name resolves to another address', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-names-'));
   const leadTo = (address: string) => writeFileSync(join(folder, 'address'), address);
   const addresses = new LoopbackBlock();
@@ -21,7 +21,7 @@ test('S1: an etcd that serves is left alone when the name of its node leads else
     `NAMES_LEAD_TO_FILE=${join(folder, 'address')}`,
   ];
   const place = { host: 'localhost', reachableAt: `${own}:2379`, commandPrefix };
-  // The certificate holds no other host than the name.
+  // The certificate contains only the host name.
   const flags = ['--health-check-timeout', '8s'];
   const cluster = new TestCluster({ size: 1, places: [place], flags, tls: {} });
   onTestFinished(async () => {
@@ -33,7 +33,7 @@ test('S1: an etcd that serves is left alone when the name of its node leads else
   await node.isSettled();
   const { etcdPid } = node;
   leadTo(addresses.next());
-  // So long a silence has e2d connect anew.
+  // A pause this long makes e2d reconnect.
   signal(etcdPid, 'SIGSTOP');
   await pause(5_000);
   signal(etcdPid, 'SIGCONT');
