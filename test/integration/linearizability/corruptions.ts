@@ -53,7 +53,7 @@ export const corruptions: readonly Corruption[] = [
     name: 'a lost write',
     violation: 'not-linearizable',
     apply(history) {
-      // The write is acknowledged just before the read starts, but nobody ever sees it.
+      // The write is acknowledged just before the read starts, but no client ever sees it.
       const { newer, read } = readAfterOverwrite(history);
       const { client, endpoint, key } = newer;
       const time = read.start - 1;

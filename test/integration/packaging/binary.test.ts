@@ -8,7 +8,7 @@ import { minimalEnvironment } from '../../support/isolation.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { copyProject } from './project-copy.ts';
 
-/** All that the file asks of a machine. */
+/** The only commands that the single-file build needs on a machine. */
 const needed = ['sh', 'mkdir', 'tail', 'tar', 'gzip', 'sync', 'mv', 'rm'];
 
 let builds: string;
@@ -32,7 +32,7 @@ beforeAll(() => {
 
 afterAll(() => rmSync(builds, { recursive: true }));
 
-test('one file has the same bytes whenever it is built, and lists its engines', () => {
+test('the single-file build is reproducible, and its SBOM lists Node.js and etcd', () => {
   const sumOf = (path: string) => readFileSync(`${path}.sha256`, 'utf8').slice(0, 64);
   expect(sumOf(build('again'))).toBe(sumOf(file));
   const { components } = JSON.parse(readFileSync(`${file}.cdx.json`, 'utf8'));
@@ -43,7 +43,7 @@ test('one file has the same bytes whenever it is built, and lists its engines', 
   ]);
 });
 
-test('one file runs a node where there is neither Node.js nor etcd', () => {
+test('the single-file build runs a node on a machine without Node.js or etcd', () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
   onTestFinished(() => {
     killAllIn(folder);
@@ -64,7 +64,7 @@ test('one file runs a node where there is neither Node.js nor etcd', () => {
   const host = new LoopbackBlock().next();
   const node = spawn(file, ['run', '--host', host, ...data], { ...options, stdio: 'ignore' });
   onTestFinished(() => void node.kill('SIGKILL'));
-  // A first start, beside another one.
+  // This command and the node both start for the first time, concurrently.
   const until = ['--wait', '--timeout', '4m'];
   expect(execFileSync(file, ['status', ...until, ...data], options)).toContain('healthy (1 of 1');
   const [etcd] = processesIn(folder, 'etcd');

@@ -10,12 +10,15 @@ const obstacle = obstacleToBoot();
 const tsx = resolve(import.meta.dirname, '../../../node_modules/.bin/tsx');
 const builder = resolve(import.meta.dirname, '../../../src/packaging/deb.ts');
 
-/** One life of a machine: each test goes on from where the one before has left it. */
+/** The tests run in order on one machine. */
 describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'real'})`, () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-deb-'));
   let machine: BootedMachine;
 
-  /** Installs the package as that version. What this machine has as Node.js may be no package. */
+  /**
+   * Builds and installs this package version. Dependencies are forced because Node.js may not come
+   * from a package.
+   */
   const install = async (version: string) => {
     execFileSync(tsx, [builder, folder, version], { stdio: 'pipe' });
     await machine.copy(join(folder, `e2d_${version}_all.deb`), '/opt/e2d.deb');
@@ -25,8 +28,9 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
   const etcdPid = () => machine.run('pgrep --exact etcd');
 
   /**
-   * Returns the id of another e2d, once that is ready. One question asks for both: between two the
-   * old one may end, and then there is an active service whose process is 0.
+   * Waits for a new e2d to be ready, and returns its process ID. One query reads both properties.
+   * Between two queries the old e2d could exit, which would look like an active service with
+   * process ID 0.
    */
   const isFollowed = (pid: string) =>
     waitUntil(
@@ -52,7 +56,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     const note = () => {
       isReached = true;
     };
-    // One that harms nobody stands in for SIGSTOP.
+    // The harmless SIGURG stands in for SIGSTOP.
     process.on('SIGURG', note);
     await machine.run('kill -URG 0');
     await machine.run('true');
@@ -60,7 +64,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     expect(isReached).toBe(false);
   });
 
-  test('is installed, and starts nothing before its options are set', async () => {
+  test('installs without starting the service', async () => {
     await install('1.0');
     expect(await machine.run('e2d version')).toMatch(/^e2d 1\.0 /);
     expect(await property('ActiveState')).toBe('inactive');
@@ -68,7 +72,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     expect(await machine.run('man --where e2d')).toContain('e2d.1');
   });
 
-  test('starts a service that is ready once etcd serves, and says how it is', async () => {
+  test('starts a service that becomes ready once etcd serves, and reports its status to systemd', async () => {
     await machine.run('mkdir /opt/etcd; echo "etcd-bin-dir: /opt/etcd" >> /etc/e2d.yaml');
     for (const program of ['etcd', 'etcdctl', 'etcdutl']) {
       await machine.copy(
@@ -83,7 +87,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
       .toBe('healthy (1 of 1 voters healthy). Next: nothing: all is as it should be');
   });
 
-  test('has systemd wait for a node that waits for others, and knows what for', async () => {
+  test('stays activating while a node waits for peers, and tells systemd why', async () => {
     const options = [
       ...['data-dir: /var/lib/e2d/events/etcd', 'etcd-bin-dir: /opt/etcd', 'host: 127.0.0.2'],
       ...['client-addr: :2479', 'peer-addr: :2480', 'gossip-addr: :7990'],
@@ -121,9 +125,9 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     await machine.run('systemctl stop client e2d@events');
   });
 
-  test('S16: a crash of e2d, and a watchdog that ends it, leave etcd alone', async () => {
+  test('S16: etcd keeps running when e2d crashes or the watchdog kills it', async () => {
     const etcd = await etcdPid();
-    // What the page says of an upgrade by hand.
+    // The docs describe this command for a manual upgrade.
     const first = await property('MainPID');
     await machine.run('systemctl kill --kill-who=main --signal=KILL e2d');
     const second = await isFollowed(first);
@@ -139,7 +143,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     expect(await etcdPid()).toBe(etcd);
   });
 
-  test('S16: is upgraded under a running etcd', async () => {
+  test('S16: is upgraded while etcd keeps running', async () => {
     const [etcd, before] = [await etcdPid(), await property('MainPID')];
     await install('1.1');
     await isFollowed(before);
@@ -147,8 +151,8 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     expect(await etcdPid()).toBe(etcd);
   });
 
-  test('S9: starts by itself after a reboot, and goes on from its data', async () => {
-    // This machine boots no further than to the basic target.
+  test('S9: starts automatically after a reboot, with its data', async () => {
+    // This machine boots only up to basic.target.
     await machine.run('/opt/etcd/etcdctl put b 2; systemctl add-wants basic.target e2d');
     await machine.reboot();
     await waitUntil(async () => (await property('ActiveState')) === 'active', {
@@ -158,7 +162,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     expect(await machine.run('/opt/etcd/etcdctl get --print-value-only b')).toBe('2');
   });
 
-  test('is removed with its etcd, and even a purge leaves the data', async () => {
+  test('stops etcd on removal, and keeps the data even after a purge', async () => {
     await machine.run('dpkg --remove e2d; ! pgrep --exact etcd');
     const said = await machine.run('dpkg --purge e2d');
     expect(said).toContain('The data of etcd stays in /var/lib/e2d');

@@ -16,7 +16,7 @@ export async function nameOfFirst(etcd: string): Promise<string | undefined> {
 console.log(Object.keys(people.columns).join());
 `;
 
-test('an application finds e2db in the package, with its types', () => {
+test('an application can import e2db and its types from the package', () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-library-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const pack = ['pack', '--silent', '--pack-destination', folder];

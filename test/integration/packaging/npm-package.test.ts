@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 
 const project = resolve(import.meta.dirname, '../../..');
 
-test('the package installs without a network into an empty folder, and runs', () => {
+test('the package installs offline into an empty directory, and runs', () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-npm-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const builder = [join(project, 'src/packaging/npm.ts'), folder];
@@ -18,14 +18,14 @@ test('the package installs without a network into an empty folder, and runs', ()
   execFileSync('npm', ['install', ...options, join(folder, archive)], { stdio: 'pipe' });
   const e2d = join(place, 'node_modules/.bin/e2d');
   const files = readdirSync(join(place, 'node_modules/e2d/dist/src/cli'));
-  // On another kind of processor, V8 crashes with code that is not for it.
+  // V8 crashes on a code cache that was built for another CPU architecture.
   const code = files.filter((name) => name.endsWith('.code'));
   expect(code.every((name) => name.endsWith(`.${process.arch}.code`))).toBe(true);
   const call = (...args: string[]) => execFileSync(e2d, args, { cwd: place, encoding: 'utf8' });
   expect(call('version')).toMatch(/^e2d \d/);
-  // It loads most of what there is.
+  // This command loads most of the code.
   expect(call('simulate', '--seed', '7')).toContain('7');
-  // An application has the packages of e2db itself.
+  // An application installs the dependencies of e2db itself.
   const packages = join(place, 'node_modules');
   for (const name of ['@grpc', 'etcd3', 'rxjs']) {
     symlinkSync(join(project, 'node_modules', name), join(packages, name));
@@ -36,7 +36,7 @@ test('the package installs without a network into an empty folder, and runs', ()
   expect(existsSync(join(packages, 'e2d/dist/e2db/index.d.ts'))).toBe(true);
 });
 
-test('that of npm itself has all that runs, too', () => {
+test('the package from npm pack also contains all runtime files', () => {
   const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
   const [{ files }] = JSON.parse(execFileSync('npm', args, { cwd: project, encoding: 'utf8' }));
   const paths = files.map(({ path }: { path: string }) => path);

@@ -16,7 +16,10 @@ const dayMs = 86_400_000;
 const born = Date.now();
 const day = (count: number) => new Date(born + count * dayMs);
 
-/** A node whose peer certificate, which is its client's too, lives 30 days, and its server's 90. */
+/**
+ * A node with a 30-day peer certificate, which is also its client certificate, and a 90-day server
+ * certificate.
+ */
 async function node({ authorityDays = 400 } = {}) {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-renewal-'));
   onTestFinished(() => rm(folder, { recursive: true }));
@@ -42,14 +45,14 @@ async function node({ authorityDays = 400 } = {}) {
   return { files, on, file, caCertFile };
 }
 
-test('a certificate is due at two thirds of its life, each file once', async () => {
+test('a certificate is due at two thirds of its lifetime, and a shared file is listed once', async () => {
   const { on } = await node();
   expect(await dueForRenewal(on(19.9))).toEqual([]);
   expect(await dueForRenewal(on(20))).toEqual(['peer']);
   expect(await dueForRenewal(on(60))).toEqual(['server', 'peer']);
 });
 
-test('nothing is due without the key, with another key, or where the authority ends too', async () => {
+test('nothing is due without the CA key, with a wrong key, or if the CA expires just as soon', async () => {
   const { on, file } = await node();
   expect(await dueForRenewal({ ...on(25), caKeyFile: null })).toEqual([]);
   const another = await file('other.key', new CertificateAuthority('other').key);
@@ -60,7 +63,7 @@ test('nothing is due without the key, with another key, or where the authority e
   expect(await dueForRenewal((await node({ authorityDays: 30 })).on(25))).toEqual([]);
 });
 
-test('a renewed certificate says what the old one said, for the same key, and as long', async () => {
+test('a renewed certificate keeps its subject, names, key and lifetime', async () => {
   const { files, on } = await node();
   const { certFile, keyFile } = files.peer;
   await chmod(certFile, 0o640);
@@ -77,7 +80,7 @@ test('a renewed certificate says what the old one said, for the same key, and as
   expect(await dueForRenewal(on(25))).toEqual([]);
 });
 
-test('a file that holds its key and a chain, too, gets a new certificate and keeps the rest', async () => {
+test('in a file that also holds the key and chain, only the certificate is replaced', async () => {
   const { files, on, file, caCertFile } = await node();
   const { certFile, keyFile } = files.peer;
   const [old, key, chain] = await Promise.all(
@@ -94,7 +97,7 @@ test('a file that holds its key and a chain, too, gets a new certificate and kee
   expect(await dueForRenewal(parts)).toEqual([]);
 });
 
-test('a certificate whose key was replaced meanwhile is left to whoever did that', async () => {
+test('a certificate is not renewed if its key no longer matches', async () => {
   const { files, on } = await node();
   const { certFile, keyFile } = files.peer;
   const before = await readFile(certFile, 'utf8');
@@ -103,7 +106,7 @@ test('a certificate whose key was replaced meanwhile is left to whoever did that
   expect(await readFile(certFile, 'utf8')).toBe(before);
 });
 
-test('what ran out while the node was away is renewed at its start, and nothing else', async () => {
+test('at startup, only expired certificates are renewed', async () => {
   const { files, on } = await node();
   expect(await renewRunOut(on(25))).toEqual([]);
   const server = await readFile(files.server.certFile, 'utf8');
@@ -115,7 +118,7 @@ test('what ran out while the node was away is renewed at its start, and nothing 
   expect(await renewRunOut(on(200))).toEqual([]);
 });
 
-test('what was renewed while the clock was ahead is renewed again once it is right', async () => {
+test('a certificate renewed while the clock was ahead is renewed again once the clock is correct', async () => {
   const { files, on } = await node();
   await renewCertificates(['peer'], on(200));
   expect(await dueForRenewal(on(1))).toEqual(['peer']);
@@ -124,7 +127,7 @@ test('what was renewed while the clock was ahead is renewed again once it is rig
   expect(Date.parse(validFrom)).toBeLessThanOrEqual(day(1).getTime());
 });
 
-test('while the authority is changed, a certificate of the new one stays', async () => {
+test('during a CA rotation, a certificate from the new CA is left unchanged', async () => {
   const { files, on } = await node();
   const next = new CertificateAuthority('next');
   const { certificate } = next.issue('peer', ['127.0.0.1']);
@@ -133,7 +136,7 @@ test('while the authority is changed, a certificate of the new one stays', async
   expect(await readFile(files.peer.certFile, 'utf8')).toBe(certificate);
 });
 
-test('authorities are the same in any order, and others when one comes or goes', async () => {
+test('the digest of the trusted CAs ignores their order, and changes when one is added', async () => {
   const { files, file, caCertFile } = await node();
   const own = await readFile(caCertFile, 'utf8');
   const other = new CertificateAuthority('other').certificate;

@@ -38,9 +38,11 @@ async function watched(signedBy = authority) {
   return { files: files as TlsFiles, renew, first };
 }
 
-/** Its timers run when they are told to, its wall clock shows what it is set to. */
+/** A clock whose timers and wall time the test controls. */
 class HeldClock {
-  /** A little ahead: what is made in the meantime is no younger than it. */
+  /**
+   * The clock starts slightly ahead, so that certificates issued during the test are already valid.
+   */
   now = new Date(Date.now() + 600_000);
   due: (() => void) | null = null;
   wallTime() {
@@ -71,7 +73,7 @@ async function start(files: TlsFiles, caKeyFile: string | null = null) {
   return { clock, said, watch, look };
 }
 
-test('a renewed certificate is shown at the next look, and said once', async () => {
+test('a renewed certificate is used after the next check, and logged once', async () => {
   const { files, renew, first } = await watched();
   const { said, watch, look } = await start(files);
   expect(String(watch.shown().certificate)).toBe(first);
@@ -83,7 +85,7 @@ test('a renewed certificate is shown at the next look, and said once', async () 
   expect(said.slice(told)).toEqual(['The certificates were renewed; they are shown from now on.']);
 });
 
-test('every stage on the way to the end is said once, and stands in the warnings', async () => {
+test('each expiry stage is logged once and appears in the warnings', async () => {
   const { files } = await watched();
   const { clock, said, watch, look } = await start(files);
   const of = (path: string) => said.filter((line) => line.includes(path));
@@ -99,8 +101,8 @@ test('every stage on the way to the end is said once, and stands in the warnings
   expect(watch.report().find(({ role }) => role === 'ca')?.leftMs).toBeLessThan(0);
 });
 
-describe('what is to be done about a certificate that runs out', () => {
-  test('is a command that works as it is printed', async () => {
+describe('the remedy for an expiring certificate', () => {
+  test('is a command that works as printed', async () => {
     const { files, first } = await watched(lasting);
     const { watch } = await start(files);
     const [warning = ''] = watch.warnings();
@@ -112,7 +114,7 @@ describe('what is to be done about a certificate that runs out', () => {
     expect(await readFile(files.peer.certFile, 'utf8')).not.toBe(first);
   });
 
-  test('is nothing where it is renewed by itself, but once it ran out', async () => {
+  test('is not shown for an automatically renewed certificate until it has expired', async () => {
     const { files } = await watched(lasting);
     const caKey = join(dirname(files.caCertFile), 'ca.key');
     await writeFile(caKey, lasting.key);
@@ -131,7 +133,7 @@ describe('what is to be done about a certificate that runs out', () => {
     ]);
   });
 
-  test('is a new authority where the old one lasts no longer', async () => {
+  test('is a new CA if the old one expires just as soon', async () => {
     const { files } = await watched();
     const { watch } = await start(files);
     expect(watch.warnings()).toEqual([
@@ -141,7 +143,7 @@ describe('what is to be done about a certificate that runs out', () => {
   });
 });
 
-test('a file that is gone is a warning, and what was shown goes on being shown', async () => {
+test('a missing file causes a warning, and the previous certificate stays in use', async () => {
   const { files, first } = await watched();
   const { watch, look } = await start(files);
   await rm(files.peer.certFile);
@@ -150,7 +152,7 @@ test('a file that is gone is a warning, and what was shown goes on being shown',
   expect(String(watch.shown().certificate)).toBe(first);
 });
 
-test('an authority that signed none of the certificates is not taken up until they fit', async () => {
+test('a CA file that signed none of the certificates is not used until they match', async () => {
   const { files } = await watched();
   const { said, watch, look } = await start(files);
   const told = said.length;
@@ -166,7 +168,7 @@ test('an authority that signed none of the certificates is not taken up until th
   expect(watch.warnings().join()).not.toContain('are not used yet');
 });
 
-test('the certificate of another host is warned of until the right one is there', async () => {
+test('a certificate for another host causes a warning until it is replaced', async () => {
   const { files, renew } = await watched();
   const { said, watch, look } = await start(files);
   await renew('127.0.0.2');

@@ -8,7 +8,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const lifeMs = 18_000;
 
-/** The certificates of servers and members, by their files. */
+/** Reads the server and peer certificates of all nodes from their files. */
 function certificatesOf({ folder, nodes }: TestCluster): X509Certificate[] {
   return nodes.flatMap(({ host }) =>
     ['server', 'peer'].map(
@@ -17,7 +17,7 @@ function certificatesOf({ folder, nodes }: TestCluster): X509Certificate[] {
   );
 }
 
-test('a cluster outlives its certificates, and takes up another authority', async () => {
+test('a cluster outlives its first certificates, and starts trusting another CA', async () => {
   const cluster = new TestCluster({ size: 3, tls: { lifeMs } });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
@@ -43,7 +43,7 @@ test('a cluster outlives its certificates, and takes up another authority', asyn
     expect(one.publicKey.equals(first[at]!.publicKey)).toBe(true);
     expect(one.subjectAltName).toBe(first[at]?.subjectAltName);
   }
-  // Its connections to the others are made anew, and so shown certificates that live.
+  // The restart forces new peer connections, which must use the renewed certificates.
   await cluster.node(0).killEtcd();
   await cluster.isHealthy();
   await writer.hasWritten(20);

@@ -7,7 +7,10 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const life = { to: new Date(Date.now() + 90 * 86_400_000) };
 
-/** The files of one node, of this authority: written over, as an operator puts them right. */
+/**
+ * Writes one node's TLS files from this CA. A second call overwrites them, as an operator would to
+ * fix them.
+ */
 function filesOf(tls: ClusterTls, host: string, authority: CertificateAuthority) {
   const pair = (role: 'server' | 'peer' | 'client', names: readonly string[]) => {
     const issued = authority.issue('etcd client', names, life);
@@ -22,7 +25,7 @@ function filesOf(tls: ClusterTls, host: string, authority: CertificateAuthority)
   ];
 }
 
-test('S18: a node with certificates of before says so, and comes back once it has those of now', async () => {
+test('S18: a node with certificates from the old CA reports that, and recovers with current ones', async () => {
   const cluster = new TestCluster({
     size: 3,
     tls: {},

@@ -20,7 +20,7 @@ import {
 } from '../../support/etcd-launcher.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** One real etcd, whose node's part is done here: it is restarted as the chart would. */
+/** One real etcd. The test does the node's part, and restarts etcd as the chart would. */
 let folder: string;
 let cluster: EtcdCluster;
 let follower: RotationFollower;
@@ -103,7 +103,10 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Restarts etcd for other authorities than it was started with; the file may change meanwhile. */
+/**
+ * Restarts etcd whenever the trusted CAs differ from those it started with. The file may change
+ * during a restart.
+ */
 async function keepEtcd(own: { close(): void }): Promise<void> {
   while (!stop.signal.aborted) {
     const now = trustedNow();
@@ -134,7 +137,7 @@ const to = (name: keyof typeof authorities, from: keyof typeof authorities = 'ol
 const rotate = (...words: readonly string[]) => callE2d('pki', 'rotate', ...flags(), ...words);
 const status = () => askE2d('pki', 'rotate', ...flags(), '--status');
 
-/** The code with which etcd answers somebody who shows a certificate of an authority. */
+/** Returns how etcd responds to a client with a certificate from this CA: `ok` or an error code. */
 async function answerTo(name: keyof typeof authorities): Promise<string> {
   const pair = authorities[name].issue('somebody', [], { usages: ['client'] });
   const [certificate, key] = [Buffer.from(pair.certificate), Buffer.from(pair.key)];
@@ -154,7 +157,7 @@ async function answerTo(name: keyof typeof authorities): Promise<string> {
   }
 }
 
-test('nothing begins while a member is not heard of, or for an authority nobody knows', async () => {
+test('no rotation starts before every member has reported, or with a wrong CA or key', async () => {
   expect(await rotate(...to('next'))).toMatchObject({
     exit: 1,
     err: expect.stringContaining('Member m0 has not told whom it trusts'),
@@ -173,9 +176,9 @@ test('nothing begins while a member is not heard of, or for an authority nobody 
   expect(await status()).toMatchObject({ rotation: null, members: [{ name: 'm0', step: null }] });
 });
 
-test('two operators at once change it once; clients lose nothing before --drop-old', async () => {
+test('two concurrent commands rotate once, and old clients work until --drop-old', async () => {
   follower.run(ending.signal).catch(() => undefined);
-  // As the chart has it done.
+  // Run the requested work, as the chart does.
   follower.demand$.subscribe((demand) => {
     if (demand?.work) void follower.follow(demand.work).catch(() => undefined);
   });
@@ -199,7 +202,7 @@ test('two operators at once change it once; clients lose nothing before --drop-o
   expect((await rotate('--abort')).err).toContain('it can only be finished');
 });
 
-test('with --drop-old the old authority is gone, and what was done is done once', async () => {
+test('--drop-old removes the old CA, and repeating the command changes nothing', async () => {
   const { exit, err, out } = await rotate(...to('next'), '--drop-old');
   expect({ exit, err }).toEqual({ exit: 0, err: expect.stringContaining('phase 3 of 3') });
   expect(out).toContain('done: the new authority is the only one');
@@ -211,7 +214,7 @@ test('with --drop-old the old authority is gone, and what was done is done once'
   expect(restarts).toBe(2);
 });
 
-test('one that is called off leaves the authority of before', async () => {
+test('an aborted rotation keeps the previous CA', async () => {
   const begun = rotate(...to('third', 'next'));
   await waitUntil(async () => JSON.stringify(await status()).includes('trust-both'), {
     what: 'it has begun',

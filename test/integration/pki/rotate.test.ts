@@ -21,7 +21,7 @@ async function rotating() {
   if (files === null) throw new Error('the cluster has no certificates');
   const newCa = files.file('next-ca.crt', next.certificate);
   const newKey = files.file('next-ca.key', next.key);
-  /** As an operator calls it on a node; it may take its time. */
+  /** Starts the command on a node as an operator would. It has no deadline. */
   const rotate = (...words: readonly string[]) => {
     const { host } = cluster.node(0);
     const flags = ['--host', host, '-n', '3', ...files.flagsFor(host)];
@@ -31,7 +31,10 @@ async function rotating() {
     onTestFinished(() => void child.kill('SIGKILL'));
     return saying(child);
   };
-  /** Clients get certificates of the new authority; etcd's JSON gateway is one of them. */
+  /**
+   * Gives clients certificates from the new CA. The tests' client for etcd's JSON gateway is one of
+   * them.
+   */
   const renewClients = () => {
     const pair = next.issue('etcd client', [], { ...life, usages: ['client'] });
     const { certificate, key } = files.pairFiles('client', pair);
@@ -46,7 +49,7 @@ async function rotating() {
   return { cluster, rotate, renewClients, certificatesIn };
 }
 
-/** A running command, with what it has said so far. */
+/** Collects the output of a running command. */
 function saying(child: ChildProcess) {
   const said = { text: '' };
   for (const stream of [child.stdout, child.stderr]) {
@@ -58,7 +61,7 @@ function saying(child: ChildProcess) {
   return { child, said, ended };
 }
 
-test('a cluster changes its authority while it is written to, and the command is killed', async () => {
+test('a cluster rotates its CA under writes, although the command is killed midway', async () => {
   const { cluster, rotate, renewClients, certificatesIn } = await rotating();
   const before = await cluster.startHealthy();
   const pids = cluster.nodes.map(({ etcdPid }) => etcdPid);
@@ -68,7 +71,7 @@ test('a cluster changes its authority while it is written to, and the command is
   let first = rotate();
   await waitUntil(
     async () => {
-      // Every node has to have told of itself first, which it does within ten seconds.
+      // The command fails until every node has reported its state, which takes up to ten seconds.
       if (first.child.exitCode === 1) first = rotate();
       return cluster.nodes.some(({ etcdPid }, at) => etcdPid !== pids[at]);
     },

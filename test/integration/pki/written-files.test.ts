@@ -19,7 +19,10 @@ const root = resolve(import.meta.dirname, '../../..');
 const profiles = ['server', 'peer', 'client'] as const;
 type Profile = (typeof profiles)[number];
 
-/** As the first e2d made them: in PrintableString, for etcd compares names byte by byte. */
+/**
+ * The first e2d encoded names as PrintableString. That matters because etcd compares names byte by
+ * byte.
+ */
 const firstE2dRequest = `
 [req]
 distinguished_name = name
@@ -74,7 +77,7 @@ const authorityFlags = (dir: string) => [
 const init = (algorithm: string) => (dir: string) =>
   pki('init', ...authorityFlags(dir), '--algorithm', algorithm);
 
-/** With the key that the first e2d's own snapshots were encrypted with. */
+/** Creates a CA like the first e2d's, with the key that encrypted its fixture snapshots. */
 async function firstE2d(dir: string): Promise<void> {
   const der = await readFile(join(root, 'test/fixtures/e2d-go-snapshots/ca-key.der'));
   const [config, key] = [join(dir, 'request.conf'), join(dir, 'ca.key')];
@@ -88,7 +91,7 @@ describe.each([
   ['ecdsa-p256', init('ecdsa-p256')],
   ['rsa-2048', init('rsa-2048')],
   ['the first e2d', firstE2d],
-])('certificates of an authority of %s', (_, makeAuthority) => {
+])('certificates from a CA made with %s', (_, makeAuthority) => {
   let dir: string;
   let cluster: EtcdCluster;
   const at = (name: string) => join(dir, name);
@@ -110,7 +113,7 @@ describe.each([
     await rm(dir, { recursive: true, force: true });
   });
 
-  test('are good to openssl for their purposes, names and keys, and for no others', () => {
+  test('are valid in openssl only for their own purposes, names and keys', () => {
     const names = ['-verify_ip', 'fd00::5', '-verify_hostname', 'db1.example'];
     const verify = (name: Profile, purpose: string, ...more: readonly string[]) => {
       const trust = ['-x509_strict', '-CAfile', at('ca.crt'), '-purpose', purpose];
@@ -166,7 +169,7 @@ describe.each([
     );
   });
 
-  test('are listed by status as openssl has them', async () => {
+  test('are listed by pki status with the serial and expiry that openssl shows', async () => {
     const { files } = await askE2d('pki', 'status', '--dir', dir);
     const told = (files as readonly Listed[]).map(({ file, certificates, problems }) => ({
       file,
@@ -181,7 +184,7 @@ describe.each([
     expect(told).toEqual(expected);
   });
 
-  test('let etcd serve who shows one, and nobody else; renewed ones without a restart', async () => {
+  test('let etcd serve only clients that present one, and are renewed without a restart', async () => {
     const pair = (name: string) => ({ cert: at(`${name}.crt`), key: at(`${name}.key`) });
     const [server, peer] = [pair('server'), pair('peer')];
     const flags = [
@@ -222,7 +225,7 @@ describe.each([
   });
 });
 
-test('a certificate of the first e2d is renewed as it was, whatever its names are', async () => {
+test('a certificate of the first e2d keeps its subject and extensions when renewed', async () => {
   const dir = await temporaryFolder();
   await firstE2d(dir);
   const at = (name: string) => join(dir, name);
@@ -245,7 +248,7 @@ test('a certificate of the first e2d is renewed as it was, whatever its names ar
   openssled('verify', ...trust, '-verify_ip', '10.9.8.7', at('server.crt'));
 });
 
-test('files have their modes whatever the mask is, and stay as they are without --force', async () => {
+test('files get fixed modes regardless of umask, and are not overwritten without --force', async () => {
   const dir = await temporaryFolder();
   const e2d = (mask: string, ...words: readonly string[]) => {
     const line = [process.execPath, join(root, 'dist/src/cli/main.js'), 'pki', ...words];
@@ -283,7 +286,7 @@ test('files have their modes whatever the mask is, and stay as they are without 
   expect(changed).toHaveLength(6);
 });
 
-/** Has a process end between the key, which is moved into its place first, and the certificate. */
+/** Kills the process after it has renamed the key into place, but before the certificate. */
 const endsAfterOneFile = `data:text/javascript,${encodeURIComponent(`
   import files from 'node:fs/promises';
   import { syncBuiltinESMExports } from 'node:module';
@@ -295,7 +298,7 @@ const endsAfterOneFile = `data:text/javascript,${encodeURIComponent(`
   syncBuiltinESMExports();
 `)}`;
 
-test('a renewal that was killed half-way is mended by the next one, which leaves nothing', async () => {
+test('the next renewal repairs one that was killed midway, and leaves no temporary files', async () => {
   const dir = await temporaryFolder();
   await init('ecdsa-p256')(dir);
   await pki('gencerts', ...authorityFlags(dir), '--output-dir', dir, '--hosts', '10.9.8.7');
@@ -328,7 +331,7 @@ interface Listed {
   readonly certificates: readonly { readonly serial: string; readonly notAfter: string }[];
 }
 
-/** What it prints; null when it fails. */
+/** Runs etcdctl and returns its output, or null if it fails. */
 function etcdctl(
   url: string,
   dir: string,
@@ -351,7 +354,10 @@ interface Asked {
   readonly serial: string | null;
 }
 
-/** How a listener answers who shows this certificate, and which one it shows itself. */
+/**
+ * Requests /version with this client certificate. Returns the HTTP status and the server
+ * certificate's serial.
+ */
 async function version(url: string, dir: string, name: string | null): Promise<Asked> {
   const read = (file: string) => readFile(join(dir, file));
   const shown =

@@ -9,7 +9,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 const main = resolve(import.meta.dirname, '../../../dist/src/cli/main.js');
 const csi = '\u001b[';
 
-/** A playground in a folder for temporary files of its own, and what it has written. */
+/** A running playground with its own temporary directory, and its output. */
 class Run {
   output = '';
   readonly #child: ChildProcess;
@@ -60,7 +60,7 @@ function playground(...args: string[]): Run {
   return new Run([process.execPath, main, 'playground', ...args], folder);
 }
 
-/** The folders that a playground has made; their names are those of its namespaces too. */
+/** Lists the playgrounds' directories. Their names also identify the network namespaces. */
 function folders(): string[] {
   return readdirSync(folder).filter((name) => name.startsWith('e2d-playground-'));
 }
@@ -79,7 +79,7 @@ function expectNothingLeft(sandboxes: readonly string[]): void {
 }
 
 describe('e2d playground --script', () => {
-  test('tells a story that ends as expected, and leaves nothing behind', async () => {
+  test('runs a scenario that ends as expected, and leaves nothing behind', async () => {
     const run = playground('--script', 'kill-leader');
     await run.says(/ 2 Kill e2d and etcd of the leader/);
     const sandboxes = folders();
@@ -91,7 +91,7 @@ describe('e2d playground --script', () => {
     expectNothingLeft(sandboxes);
   });
 
-  test('clears away what one that was killed left, and itself at SIGTERM', async () => {
+  test('cleans up after a killed playground, and after itself on SIGTERM', async () => {
     const killed = playground('--script', 'pause');
     await killed.says(/n\d starts etcd/);
     await waitUntil(() => processesIn(folder, 'etcd').length === 3, {
@@ -117,17 +117,17 @@ describe('e2d playground --script', () => {
 });
 
 describe('e2d playground', () => {
-  test('says in one sentence that it needs a terminal', async () => {
+  test('reports that it needs a terminal', async () => {
     const run = playground();
     expect(await run.ended).toBe(2);
     expect(run.output).toMatch(/^e2d: The playground draws on a terminal and reads keys, and/);
     expect(folders()).toEqual([]);
   });
 
-  /** The program of util-linux that runs a command on a terminal of its own. */
+  /** The util-linux command that runs another command in a pseudo-terminal. */
   const typescript = 'script';
   const hasIt = spawnSync(typescript, ['--version'], { stdio: 'ignore' }).status === 0;
-  test.skipIf(!hasIt)('is played with keys, and gives the terminal back', async () => {
+  test.skipIf(!hasIt)('is controlled with keys, and restores the terminal on exit', async () => {
     const command = `stty cols 100 rows 30; "${process.execPath}" "${main}" playground -n 1`;
     const run = new Run([typescript, '-qec', command, '/dev/null'], folder);
     await run.says(/n1 leads/);
@@ -145,7 +145,7 @@ describe('e2d playground', () => {
   });
 
   test.skipIf(!hasIt)(
-    'leads a client to its cluster, and keeps that where it is told to',
+    'shows an address for external clients, and keeps its data with --keep',
     async () => {
       const kept = join(folder, 'kept');
       const play = `playground -n 1 --keep ${kept}`;

@@ -18,7 +18,7 @@ import {
 import { fileShelf } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** A stranger who may gossip, and not write to etcd. Comes first, by its node id. */
+/** A node that can gossip but cannot write to etcd. Its node ID sorts first. */
 function stranger(host: string, lineage: string): Announcement {
   return {
     nodeId: '000000000000',
@@ -37,7 +37,7 @@ function stranger(host: string, lineage: string): Announcement {
   };
 }
 
-/** What a coordinator announces that was told to have the cluster go back. */
+/** Returns what a coordinator announces after a rollback request. */
 function proposing(self: Announcement, peers: readonly Peer[], past: Past): Announcement {
   const choice: PinnedSnapshot = {
     id: past.snapshot.id,
@@ -57,7 +57,7 @@ function proposing(self: Announcement, peers: readonly Peer[], past: Past): Anno
   return { ...self, plan: { ...vote, proposal: proposalOf(step.plan) } };
 }
 
-test('who may only gossip cannot have the cluster go back', async () => {
+test('a node with only gossip access cannot roll back the cluster', async () => {
   const { shelf, remove } = fileShelf();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 3, flags: shelf.flags });
@@ -100,7 +100,7 @@ test('who may only gossip cannot have the cluster go back', async () => {
   }
   expect(cluster.nodes.map((node) => node.etcdPid)).toEqual(etcdPids);
 
-  // Everybody goes on with his duties: what dies is started again, and snapshots are taken.
+  // All nodes continue their duties: a dead etcd is restarted, and snapshots are taken.
   const claimed = cluster.nodes.filter((node) => refusal.test(node.log));
   for (const node of claimed) {
     const { warnings } = await node.isInState(/^active\.running/);

@@ -31,7 +31,7 @@ async function healthyCluster(size: number) {
 }
 
 test.each([3, 1])(
-  'a cluster of %i goes back, and no client is told of two clusters',
+  'a cluster of %i rolls back, and clients never see two clusters at once',
   async (size) => {
     const { cluster, shelf } = await healthyCluster(size);
     const past = await makePast(cluster, shelf);
@@ -61,7 +61,7 @@ test.each([3, 1])(
   },
 );
 
-test('what an operator gave up stays so, though all disks and the store are lost before the next snapshot', async () => {
+test('a rollback stays in effect if the disk is lost before the new lineage has a snapshot', async () => {
   const { cluster, shelf, folder } = await healthyCluster(1);
   const node = cluster.node(0);
   const past = await makePast(cluster, shelf);
@@ -79,7 +79,7 @@ test('what an operator gave up stays so, though all disks and the store are lost
   expect(await appPairs(node.endpoint)).toEqual(past.pairs);
 });
 
-test('with "e2d restore", to before the last time too; and then a lost disk is replaced', async () => {
+test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then replaced', async () => {
   const { cluster, shelf, folder } = await healthyCluster(3);
   const first = await makePast(cluster, shelf);
   const restored = await restore(first.snapshot.id, first.lineage);
@@ -88,7 +88,7 @@ test('with "e2d restore", to before the last time too; and then a lost disk is r
   await expectGoneBack(cluster, first, lineage);
   const fresh = await expectSecured(shelf, first);
   expect(restored.stdout).toContain(fresh.id);
-  // Each node has written its own receipt, whoever ordered it.
+  // Each node has written its own receipt, regardless of which one received the request.
   for (const [at, freshSnapshot] of [null, fresh.id, null].entries()) {
     const { dataDir } = cluster.node(at);
     expect(await readReceipt(join(dataDir, 'e2d'), lineage)).toMatchObject({

@@ -3,8 +3,8 @@ import { killPoints } from '../../support/samples.ts';
 import { goBackWithKill, openScene } from './kills.ts';
 
 /**
- * In the order in which they come. Until its data moves, the order dies with whom it was given to;
- * but others may have heard of the commit, and carry it out.
+ * The kill points, in order. Until the coordinator moves its data, the request dies with it.
+ * However, other nodes may have seen the commit and then complete the restore.
  */
 const moments = [
   ['securing', /"id":"secureBeforeRestore","src"/, 'as before'],
@@ -28,7 +28,7 @@ const moments = [
 ] as const;
 
 test.each(['gone back', 'one or the other', 'as before'])(
-  'its e2d is killed at a step that leaves all %s',
+  'killing the coordinator’s e2d during a rollback gives the outcome "%s"',
   async (outcome) => {
     const scene = await openScene();
     const tried = killPoints(moments.filter(([, , end]) => end === outcome));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { killPoints } from '../../support/samples.ts';
 import { goBackWithKill, openScene } from './kills.ts';
 
-/** In the order in which they come. The coordinator releases a plan of which one is not alive. */
+/** The kill points, in order. The coordinator abandons a plan if a participant is not alive. */
 const moments = [
   ['staging', /"id":"stageSnapshot","src"/],
   ['asking', /"id":"askForOrder","src"/],
@@ -16,7 +16,7 @@ const moments = [
   ['having installed', /"xstate.done.actor.installSnapshot"/],
 ] as const;
 
-test('its e2d is killed at a step: all is as before, or all have gone back', async () => {
+test('if a participant’s e2d is killed at any step, either all nodes roll back or none', async () => {
   const scene = await openScene();
   const came = new Map<string, string>();
   for (const [name, moment] of killPoints(moments)) {

@@ -12,7 +12,7 @@ import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isKilled, openScene, type Scene } from './kills.ts';
 
-/** Whoever has not moved any data yet forgets the order. */
+/** A node that has not moved any data yet forgets the request when it is killed. */
 const beforeItMoves = [
   /"id":"chooseSnapshot","src"/,
   /"id":"stageSnapshot","src"/,
@@ -29,7 +29,7 @@ const onceItMoves = [
   /"xstate.done.actor.installSnapshot"/,
 ];
 
-test('its e2d is killed at a step of a rebuild: nothing has changed, or it goes on', async () => {
+test('if e2d is killed at any step of a rebuild, either nothing changes or the rebuild continues', async () => {
   const scene = await openScene();
   const { cluster, shelf, switches } = scene;
   const survivor = cluster.node(0);
@@ -85,7 +85,7 @@ async function loseOthers({ cluster }: Scene): Promise<void> {
   await Promise.all(others.map((node) => node.loseDisk()));
 }
 
-/** It runs its etcd, waits for quorum, and no plan binds it. */
+/** Waits until the node runs etcd without quorum, and returns its identity. */
 async function isUnbound(node: TestNode) {
   await node.isInState(/active\.running.*quorum\.lost/, 30_000);
   return identityOf(node);

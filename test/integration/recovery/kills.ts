@@ -19,7 +19,7 @@ import { fileShelf, type Shelf } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** A cluster of which one node can be killed at an exact moment. */
+/** A cluster in which any node can be killed at an exact step. */
 export interface Scene {
   readonly cluster: TestCluster;
   readonly shelf: Shelf;
@@ -41,7 +41,7 @@ export async function openScene(size = 3): Promise<Scene> {
   return { cluster, shelf, switches };
 }
 
-/** Its e2d has died at the moment that its switch was armed for. */
+/** Waits until the node's kill switch has killed its e2d. */
 export async function isKilled(node: TestNode, armed: KillSwitch): Promise<void> {
   await waitUntil(() => !armed.isArmed && node.e2dPid === null, {
     what: `e2d of ${node.host} kills itself`,
@@ -51,8 +51,8 @@ export async function isKilled(node: TestNode, armed: KillSwitch): Promise<void>
 }
 
 /**
- * The first node coordinates; the e2d of `victim` dies at the moment, and is started again. Tells
- * what came of it: all is as before, or all nodes are of the new lineage. Anything else throws.
+ * Requests a rollback on the first node, kills the e2d of `victim` at `moment`, and restarts it.
+ * Returns whether all nodes are unchanged or all have the new lineage. Throws on any other outcome.
  */
 export async function goBackWithKill(
   { cluster, shelf, switches }: Scene,
@@ -75,12 +75,14 @@ export async function goBackWithKill(
   return 'gone back';
 }
 
-/** Who dies on hearing the order cannot say that it was taken. */
+/**
+ * Ignores a lost connection, because a node that dies on receiving a request cannot acknowledge it.
+ */
 export function unlessHungUp(problem: unknown): void {
   if (!(problem instanceof E2dError && problem.code === 'E2D_CONTROL_FAILED')) throw problem;
 }
 
-/** Until nobody is bound by a plan, and everybody votes in one and the same cluster. */
+/** Waits until no node has a plan and all vote in the same cluster. */
 export async function settles(
   cluster: TestCluster,
   past: Pick<Past, 'lineage'>,
@@ -104,7 +106,7 @@ export async function settles(
   );
 }
 
-/** Every write is there, and every etcd has run on. */
+/** Checks that the latest write is still there and that no etcd was restarted. */
 export async function expectAsBefore(
   cluster: TestCluster,
   past: Past,

@@ -13,10 +13,10 @@ import { isKilled, openScene } from './kills.ts';
 test.each([
   ['it takes its data back where the disk of another one is lost, too', 1],
   ['it joins the others again', null],
-] as const)('power fails everywhere when only one node has gone back: %s', async (_, lost) => {
+] as const)('a power loss on all nodes after only one has rolled back: %s', async (_, lost) => {
   const { cluster, shelf, switches } = await openScene();
   const past = await makePast(cluster, shelf);
-  // The first coordinates; whoever is quick has its data in place before the others stop theirs.
+  // The first node coordinates. A fast node installs its data before the others stop their etcds.
   const [first, ...others] = switches;
   first?.arm(/renamed .*restoring.* to .*\/data\/member$/);
   for (const one of others) one.arm(/"id":"stopReplacedEtcd","src"/);

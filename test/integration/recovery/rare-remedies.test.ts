@@ -35,7 +35,7 @@ test('S28: a node that was added too often joins once the hour has passed', asyn
   expect(remedy).toMatchObject({ action: 'fix-cause', text: expect.stringMatching(/in an hour/) });
 
   etcdctl('lease', 'revoke', hour);
-  // The restart saves the minute until its next attempt.
+  // The restart avoids waiting a minute for its next attempt.
   await newcomer.killE2d();
   newcomer.start();
   await cluster.isHealthy(cluster.nodes.filter((node) => node !== third));

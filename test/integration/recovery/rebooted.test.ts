@@ -6,7 +6,7 @@ import { hasLeft, identityOf } from '../../support/recovery.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('S15: all lose power and two their disks: "e2d recover" rebuilds from the one that came back', async () => {
+test('S15: after a power loss and two lost disks, "e2d recover" rebuilds from the survivor', async () => {
   const cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '60s'] });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
@@ -14,13 +14,13 @@ test('S15: all lose power and two their disks: "e2d recover" rebuilds from the o
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const { lineage } = await identityOf(survivor);
 
-  // Of two that are left, each must have what either acknowledges: committed or not, it is in the
-  // log of the survivor, which may never have been told that it counts.
+  // With two members left, both must have every acknowledged write. So each write is in the
+  // survivor's log, even if the survivor never learned that it was committed.
   await third.killBoth();
   const writer = cluster.writer([first]);
   await Promise.all([first, survivor].map((node) => node.killE2d()));
   await writer.hasWritten(200);
-  // At one moment: the end of the log is in no database yet.
+  // Kill both at once, so that the last log entries are not in any database yet.
   for (const pid of [survivor.etcdPid, first.etcdPid]) signal(pid, 'SIGKILL');
   await Promise.all([first, survivor].map((node) => node.killBoth()));
   await writer.stop();
@@ -47,7 +47,7 @@ test('S15: all lose power and two their disks: "e2d recover" rebuilds from the o
   await expectEqualData(cluster.nodes);
 });
 
-test('S15: of two that came back, the one with the longer log is proposed', async () => {
+test('S15: of two survivors, the one with the longer log is proposed', async () => {
   const cluster = new TestCluster({ size: 5, flags: ['--health-check-timeout', '60s'] });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();

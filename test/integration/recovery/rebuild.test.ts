@@ -24,7 +24,7 @@ async function healthyCluster(size: number, flags: readonly string[] = []) {
   return { cluster, shelf, folder, past: await makePast(cluster, shelf) };
 }
 
-/** The machines are gone for good, and those that are left have noticed. */
+/** Destroys the lost machines, and waits until the others have noticed. */
 async function loseForGood(lost: readonly TestNode[], left: readonly TestNode[]): Promise<void> {
   await Promise.all(lost.map((node) => node.killBoth()));
   await Promise.all(lost.map((node) => node.loseDisk()));
@@ -43,7 +43,7 @@ async function loseForGood(lost: readonly TestNode[], left: readonly TestNode[])
   }
 }
 
-/** One voter, in a lineage of its own. */
+/** Waits until the node serves a new lineage as its only voter. */
 async function servesAlone(node: TestNode, of: string): Promise<string> {
   const lineage = await waitUntil(
     async () => {
@@ -58,7 +58,7 @@ async function servesAlone(node: TestNode, of: string): Promise<string> {
   return lineage;
 }
 
-test('of three nodes two are lost for good: "e2d recover" rebuilds from the third', async () => {
+test('two of three nodes are lost permanently: "e2d recover" rebuilds from the third', async () => {
   const { cluster, past, folder } = await healthyCluster(3);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const rebuild = { kind: 'rebuild', snapshotId: null, lineage: past.lineage } as const;
@@ -102,7 +102,7 @@ test('of three nodes two are lost for good: "e2d recover" rebuilds from the thir
   await expectEqualData(cluster.nodes);
 });
 
-test('of five nodes three are lost for good: the other survivor joins what was rebuilt', async () => {
+test('three of five nodes are lost permanently: the other survivor joins the rebuilt cluster', async () => {
   const { cluster, past } = await healthyCluster(5);
   const [survivor, other, ...lost] = cluster.nodes as [TestNode, TestNode, ...TestNode[]];
   const writer = cluster.writer([survivor]);
@@ -125,7 +125,7 @@ test('of five nodes three are lost for good: the other survivor joins what was r
   await expectEqualData(cluster.nodes);
 });
 
-test('from a snapshot of the store; but not while others have quorum', async () => {
+test('a rebuild from a stored snapshot works, but is refused while other nodes have quorum', async () => {
   // e2d must not restart the frozen etcd before the test has seen the refusal.
   const { cluster, past } = await healthyCluster(3, ['--health-check-timeout', '60s']);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
@@ -149,7 +149,7 @@ test('from a snapshot of the store; but not while others have quorum', async () 
   expect(await appPairs(survivor.endpoint)).toEqual(past.pairs);
 });
 
-test('S15: a survivor whose etcd hangs is not taken for one without data', async () => {
+test('S15: a survivor whose etcd hangs is not mistaken for one without data', async () => {
   const { cluster, past, folder } = await healthyCluster(3);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const writer = cluster.writer([survivor]);

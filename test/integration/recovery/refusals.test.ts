@@ -21,7 +21,7 @@ import { type S3Shelf, s3Shelf } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-describe('an order that cannot be carried out changes nothing', () => {
+describe('a rollback request that cannot be carried out changes nothing', () => {
   let store: S3Shelf;
   let cluster: TestCluster;
   let past: Past;
@@ -69,7 +69,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     await expectEqualData(cluster.nodes);
   }
 
-  /** The order is tried, comes to nothing, and is dropped; gives the log of it. */
+  /** Sends a request that fails and is dropped. Returns the log of the attempt. */
   async function isTriedInVain(node: TestNode, order: Parameters<typeof giveOrder>[1]) {
     const from = node.log.length;
     await giveOrderWhenReady(node, order);
@@ -79,7 +79,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     return node.log.slice(from);
   }
 
-  test('it names another lineage', async () => {
+  test('if it names another lineage', async () => {
     const order = { ...goBackTo(past), lineage: 'another.0-0123456789abcdef' };
     await expect(giveOrder(cluster.node(0), order)).rejects.toThrow(
       `the cluster here is of lineage ${past.lineage}`,
@@ -87,7 +87,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     await expectAllAsBefore();
   });
 
-  test('it names a snapshot that does not exist: it is dropped', async () => {
+  test('if it names a snapshot that does not exist', async () => {
     const snapshotId = '2020-01-01T00:00:00Z-000000000001-abcdef';
     const log = await isTriedInVain(cluster.node(0), { ...goBackTo(past), snapshotId });
     expect(log).toContain(snapshotId);
@@ -97,7 +97,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     await expectAllAsBefore();
   });
 
-  test('the store is down, and nothing of the present could be kept', async () => {
+  test('if the backup store is down, so that the current data cannot be saved first', async () => {
     await store.server.goDown();
     const log = await isTriedInVain(cluster.node(1), goBackTo(past));
     expect(log).toMatch(/secureBeforeRestore.*E2D_STORE_UNREACHABLE/);
@@ -106,7 +106,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     await expectAllAsBefore();
   });
 
-  test('one node of three is down', async () => {
+  test('if one of three nodes is down', async () => {
     const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
     await third.killBoth();
     await waitUntil(
@@ -119,7 +119,7 @@ describe('an order that cannot be carried out changes nothing', () => {
   });
 
   test.each(['killed', 'stopped in order'])(
-    'a participant cannot get at the snapshot, and the coordinator is %s: the order is withdrawn',
+    'if a participant cannot fetch the snapshot and the coordinator is %s',
     async (how) => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
       const empty = await withoutSnapshots(third, first);
@@ -145,7 +145,7 @@ describe('an order that cannot be carried out changes nothing', () => {
   );
 
   test.each(['waits for it', 'calls the order off at once'])(
-    'a participant cannot get at the snapshot, and whoever gave the order %s',
+    'if a participant cannot fetch the snapshot and the operator %s',
     async (how) => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
       const empty = await withoutSnapshots(third, first);
@@ -179,7 +179,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     },
   );
 
-  /** Has a node look for snapshots in an empty store, and returns that folder. */
+  /** Restarts a node with an empty backup store, and returns that directory. */
   async function withoutSnapshots(node: TestNode, other: TestNode): Promise<string> {
     const empty = mkdtempSync(join(tmpdir(), 'e2d-empty-store-'));
     await node.killE2d();
@@ -201,7 +201,10 @@ describe('an order that cannot be carried out changes nothing', () => {
     );
   }
 
-  /** Bound by a plan whose coordinator is gone, its etcd is started again; its next e2d lets go. */
+  /**
+   * Checks that a node bound to a dead coordinator's plan still restarts etcd, and that its next
+   * e2d drops the plan.
+   */
   async function expectTended(node: TestNode): Promise<void> {
     await node.killEtcd();
     await node.isInState(/etcd\.up\.healthy.*standing\.voting/);
@@ -216,7 +219,7 @@ describe('an order that cannot be carried out changes nothing', () => {
     expect((await node.gateway.status()).revision).toBeLessThan(1_000_000_000);
   }
 
-  test('and once nothing is in the way any more, it is carried out', async () => {
+  test('and succeeds once nothing blocks it', async () => {
     await giveOrderWhenReady(cluster.node(0), goBackTo(past));
     const lineage = await hasLeft(cluster, past.lineage);
     await expectGoneBack(cluster, past, lineage);

@@ -20,7 +20,7 @@ async function isOrderedToRebuild(node: TestNode, lineage: string): Promise<void
   });
 }
 
-test('S15: the lost machines are back before a rebuild that lost power: nothing is rebuilt', async () => {
+test('S15: an interrupted rebuild is abandoned if the lost machines return first', async () => {
   const { cluster, shelf, switches } = await openScene();
   const past = await makePast(cluster, shelf);
   const [survivor, ...lost] = cluster.nodes as [TestNode, ...TestNode[]];
@@ -31,7 +31,7 @@ test('S15: the lost machines are back before a rebuild that lost power: nothing 
   if (armed !== undefined) await isKilled(survivor, armed);
   await survivor.killBoth();
   for (const node of lost) node.start();
-  // Nobody could take the place of the survivor, so it stays a member while it is off.
+  // No spare node can replace the survivor, so it stays a member while it is down.
   await waitUntil(() => lost[0]?.gateway.put('/app/since', 'they are back').then(() => true), {
     what: 'the lost machines take writes again',
     withinMs: 45_000,
@@ -45,7 +45,7 @@ test('S15: the lost machines are back before a rebuild that lost power: nothing 
   expect((await identityOf(survivor)).lineage).toBe(past.lineage);
 });
 
-test('S15: of two clusters that were built in the place of one, the later one to start asks', async () => {
+test('S15: of two clusters rebuilt from the same lineage, the one that starts later waits for an operator', async () => {
   const cluster = new TestCluster({ size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
@@ -75,7 +75,7 @@ test('S15: of two clusters that were built in the place of one, the later one to
   });
   await third.gateway.put('/app/since', 'in use', 30_000);
 
-  // All power is lost, and the one that nobody uses is up first.
+  // All nodes lose power, and the unused cluster starts first.
   await Promise.all([first, third].map((node) => node.killBoth()));
   first.start();
   await waitUntil(async () => (await first.report()).waitingFor?.rule === 'S15', {

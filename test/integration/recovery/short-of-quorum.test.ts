@@ -4,7 +4,7 @@ import { giveOrder, identityOf } from '../../support/recovery.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('S15: members that were given up wait for the new cluster while that is without quorum', async () => {
+test('S15: members of a replaced cluster wait for the new cluster while it has no quorum', async () => {
   const cluster = new TestCluster({ size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
@@ -40,7 +40,7 @@ test('S15: members that were given up wait for the new cluster while that is wit
   }
 
   survivor.start();
-  // The new cluster has a seat for one of the two.
+  // The new cluster has room for one of the two.
   await waitUntil(
     async () => {
       const identities = await Promise.all(others.map(identityOf));

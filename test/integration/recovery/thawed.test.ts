@@ -6,7 +6,7 @@ import { expectIdentity, giveOrder, hasLeft, identityOf } from '../../support/re
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('S15: a majority that thaws after its cluster was rebuilt without it gives way, and joins', async () => {
+test('S15: a frozen majority that resumes after a rebuild steps down and joins the new cluster', async () => {
   const cluster = new TestCluster({ size: 3 });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();

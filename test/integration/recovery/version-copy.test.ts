@@ -37,7 +37,7 @@ async function runningCluster(killed?: KillSwitch) {
   return { cluster, shelf, lineage: lineage ?? '' };
 }
 
-test('S2: the keys go on in an etcd that has no other way, with every write that was acknowledged', {
+test('S2: a downgrade that must copy the keys keeps every acknowledged write', {
   timeout: 240_000,
 }, async () => {
   const { cluster, lineage } = await runningCluster();
@@ -64,7 +64,7 @@ test('S2: the keys go on in an etcd that has no other way, with every write that
   }
 });
 
-/** Moments at which the e2d that carries the order out dies, in the order in which they come. */
+/** The points at which the coordinating e2d is killed, in order. */
 const moments = [
   ['before clients are shut out', /"id":"secureBeforeRestore","src"/],
   ['while clients are shut out', /renamed .* to .*restoring\/last$/],
@@ -75,9 +75,12 @@ const moments = [
   ['having moved its data aside', /renamed .* to .*\.restored$/],
 ] as const;
 
-/** Once its keys are copied there is no more to kill: the last moment takes another cluster. */
+/**
+ * After a completed copy the request cannot be repeated, so the last kill point needs another
+ * cluster.
+ */
 test.for([moments.slice(0, -1), moments.slice(-1)])(
-  'S2: whenever the e2d that does it is killed, clients write on, and nothing is lost (%#)',
+  'S2: clients keep writing and nothing is lost wherever the coordinating e2d is killed (%#)',
   async (toTry) => {
     const killed = new KillSwitch();
     onTestFinished(() => killed.remove());
@@ -95,7 +98,7 @@ test.for([moments.slice(0, -1), moments.slice(-1)])(
       killed.arm(moment);
       await giveOrderWhenReady(node, order).catch(unlessHungUp);
       await isKilled(node, killed);
-      // Until the commit the others need not wait for it to come back.
+      // Before the commit, the other nodes must not need the killed one to come back.
       const isCommitted = /committed|aside/.test(name);
       if (isCommitted) node.start();
       await writer.hasWritten(20, 90_000).catch(async (problem) => {
@@ -103,7 +106,7 @@ test.for([moments.slice(0, -1), moments.slice(-1)])(
       });
       if (!isCommitted) node.start();
       const isCopied = (await settles(cluster, { lineage })) === 'gone back';
-      // The others may have heard of the commit, and carry it out.
+      // The other nodes may have seen the commit, and then complete the copy.
       if (name !== 'having committed') expect(isCopied, name).toBe(isCommitted);
       await cluster.isHealthy();
       const versions = await Promise.all(cluster.nodes.map(({ gateway }) => gateway.status()));

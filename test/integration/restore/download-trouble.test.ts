@@ -14,7 +14,7 @@ import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 const data = { operation: 'GetObject', key: /etcd\.backup\.gz$/ } as const;
 
-describe('empty disks, a snapshot in S3, and trouble on the way', () => {
+describe('a restore from S3 onto empty disks succeeds when', () => {
   let library: Library;
 
   beforeAll(async () => {
@@ -63,7 +63,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     { what: 'hangs', fault: { delayMs: 120_000 } },
   ];
 
-  test.each(starting)('the store $what at the start, then not any more', async ({ fault }) => {
+  test.each(starting)('the backup store $what at startup and then recovers', async ({ fault }) => {
     const { server, cluster, comesBack } = await prepare(1);
     const heal = server.faults.add(fault);
     cluster.start();
@@ -75,7 +75,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     await comesBack();
   });
 
-  test('the store is down at the start of 3, and comes up', async () => {
+  test('the backup store is down while three nodes start, and then recovers', async () => {
     const { server, cluster, comesBack } = await prepare(3);
     await server.goDown();
     cluster.start();
@@ -93,7 +93,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     { what: 'fails in mid-download', fault: { ...data, times: 8, status: 500 } },
   ];
 
-  test.each(cuts)('the store $what, a few times', async ({ fault }) => {
+  test.each(cuts)('the backup store $what a few times', async ({ fault }) => {
     const { server, cluster, comesBack } = await prepare(1);
     server.faults.add(fault);
     cluster.start();
@@ -106,14 +106,14 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     expect(asked.length, 'it was asked again').toBeGreaterThan(1);
   });
 
-  test('3 nodes of which one is given too little for a while: nothing older is taken', async () => {
+  test('three nodes get truncated downloads for a while, and no older snapshot is used', async () => {
     const { server, cluster, comesBack } = await prepare(3);
     server.faults.add({ ...data, times: 5, truncateToBytes: 5_000 });
     cluster.start();
     await comesBack();
   });
 
-  test('the record of the oldest cannot be read: 3 nodes restore, and go on taking more', async () => {
+  test('the oldest snapshot’s record is unreadable, and three nodes keep taking snapshots', async () => {
     const { server, shelf, cluster, comesBack } = await prepare(3);
     const { id } = library.older.snapshot;
     server.faults.add({
@@ -132,7 +132,7 @@ describe('empty disks, a snapshot in S3, and trouble on the way', () => {
     expect(listed.out).toContain(library.newer.snapshot.id);
   });
 
-  test('the store goes down in mid-download for 3, and comes up again', async () => {
+  test('the backup store goes down during the download for three nodes, and then recovers', async () => {
     const { server, cluster, comesBack } = await prepare(3);
     const hurry = server.faults.add({ ...data, bytesPerSecond: 10_000 });
     cluster.start();

@@ -22,7 +22,7 @@ function pairsOf(name: string): Pair[] {
   });
 }
 
-/** The key as operators have it: the fixture is the same in binary. */
+/** Writes the DER fixture as a PEM file, which is the form that operators have. */
 function caKeyIn(folder: string): string {
   const base64 = readFileSync(new URL('ca-key.der', fixtures)).toString('base64');
   const lines = base64.match(/.{1,64}/g) ?? [];
@@ -44,12 +44,12 @@ async function expectRestoredFrom(shelf: Shelf, size: number, pairs: readonly Pa
   await expectOwnSnapshot(shelf, lineage, { fingerprints });
 }
 
-describe('a snapshot of the first e2d comes back on empty disks, and its file stays', () => {
+describe('a snapshot of the first e2d is restored onto empty disks and left unchanged', () => {
   test.each([
     { name: 'encrypted', size: 1, flags: ['--snapshot-encryption'] },
     { name: 'gzip', size: 3, flags: ['--snapshot-compression'] },
     { name: 'plain', size: 1, flags: [] },
-  ])('$name, from a file, into $size', async ({ name, size, flags }) => {
+  ])('$name, from a file, into a cluster of $size', async ({ name, size, flags }) => {
     const { folder, remove } = fileShelf();
     onTestFinished(remove);
     const file = join(folder, 'etcd.snapshot');
@@ -58,7 +58,7 @@ describe('a snapshot of the first e2d comes back on empty disks, and its file st
     await expectRestoredFrom(shelfAt(folder, file, [...flags, ...keys]), size, pairsOf(name));
   });
 
-  test('the one object of a bucket', async () => {
+  test('from a single object in a bucket', async () => {
     const { server, shelf } = await s3Shelf();
     onTestFinished(() => server.close());
     await writeSingle(server, readFileSync(new URL('gzip', fixtures)));
@@ -66,7 +66,7 @@ describe('a snapshot of the first e2d comes back on empty disks, and its file st
   });
 });
 
-describe('a store that an etcd-manager filled', () => {
+describe('a backup store written by etcd-manager', () => {
   let pairs: Pair[];
   const { folder, shelf, remove } = fileShelf();
 
@@ -90,7 +90,7 @@ describe('a store that an etcd-manager filled', () => {
     return remove;
   });
 
-  /** As etcd-manager does it: the data, then what makes it a backup. */
+  /** Writes a backup as etcd-manager does: first the data, then the metadata that completes it. */
   async function backUp(endpoint: string, name: string): Promise<void> {
     const raw = join(folder, 'raw');
     const etcdctl = join(process.env['E2D_ETCD_BIN_DIR'] ?? '', 'etcdctl');
@@ -102,7 +102,7 @@ describe('a store that an etcd-manager filled', () => {
     writeFileSync(join(folder, name, '_etcd_backup.meta'), JSON.stringify(meta, null, 2));
   }
 
-  test('the last complete one comes back, into 3', async () => {
+  test('has its last complete backup restored into three nodes', async () => {
     expect(pairs).toHaveLength(2);
     await expectRestoredFrom(shelf, 3, pairs);
   });

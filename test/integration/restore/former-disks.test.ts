@@ -12,7 +12,7 @@ import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { fillAndShelve, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** The disks of a cluster go away, and it is restored; then it takes more writes. */
+/** Removes all disks of a cluster, waits for the automatic restore, and writes one more key. */
 async function restoredWithoutItsDisks(size = 3) {
   const { shelf, remove, folder } = fileShelf();
   onTestFinished(remove);
@@ -37,7 +37,7 @@ async function putFormerDiskBack(node: TestNode): Promise<void> {
   renameSync(`${node.dataDir}.former`, node.dataDir);
 }
 
-/** The lineages that an operator gave up for the cluster of a node. */
+/** Returns the lineages that an operator discarded in favour of this node's cluster. */
 async function givenUpFor({ endpoint }: TestNode): Promise<readonly string[]> {
   await loadEtcd3();
   const pool = createEndpointPool();
@@ -63,7 +63,7 @@ async function asks(node: TestNode, rule: string, sentence: RegExp): Promise<voi
   );
 }
 
-test('S15: members whose former disks come back one by one join what was restored', async () => {
+test('S15: members whose old disks return one at a time join the restored cluster', async () => {
   const { cluster, lineage } = await restoredWithoutItsDisks();
   for (const node of cluster.nodes.slice(0, 2)) {
     await putFormerDiskBack(node);
@@ -76,7 +76,7 @@ test('S15: members whose former disks come back one by one join what was restore
   expect(await newLineage(cluster, null)).toBe(lineage);
 });
 
-test('S2, S15: two former disks elect nobody, and "e2d recover" there goes on with what came later', async () => {
+test('S2, S15: two old disks do not form a quorum, and "e2d recover" restores the later lineage', async () => {
   const { cluster, lineage, shelf, folder } = await restoredWithoutItsDisks();
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   await shelf.hasSnapshot(await fill(first.gateway, 5, 'since'), { cluster });
@@ -97,7 +97,7 @@ test('S2, S15: two former disks elect nobody, and "e2d recover" there goes on wi
   expect(await givenUpFor(first)).toContain(lineage);
 });
 
-test('S2: the former disk of an only node serves on the word of an operator alone', async () => {
+test('S2: the old disk of a single node is used only after an operator confirms it', async () => {
   const { cluster, lineage, shelf } = await restoredWithoutItsDisks(1);
   const node = cluster.node(0);
   await shelf.hasSnapshot(await fill(node.gateway, 5, 'since'), { cluster });
@@ -115,7 +115,7 @@ test('S2: the former disk of an only node serves on the word of an operator alon
   expect(await givenUpFor(node)).toContain(lineage);
 });
 
-test('S15: a cluster that was replaced on other machines comes back, and asks', async () => {
+test('S15: a cluster that was replaced on other machines waits for an operator when it returns', async () => {
   const { shelf, remove } = fileShelf(presumeLost);
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 3, flags: shelf.flags });
@@ -125,7 +125,8 @@ test('S15: a cluster that was replaced on other machines comes back, and asks', 
   await fillAndShelve(cluster, shelf);
   await Promise.all(former.map((node) => node.isSettled()));
   await Promise.all(former.map((node) => node.killBoth()));
-  // Neither side is told where the other is: the snapshot says whose place was taken.
+  // Neither cluster is given the other's addresses. The snapshot names the members that were
+  // replaced.
   const fresh = new TestCluster({ size: 3, flags: shelf.flags });
   onTestFinished(() => fresh.destroy());
   for (const node of fresh.nodes) node.name = `new-${node.name}`;
@@ -133,7 +134,7 @@ test('S15: a cluster that was replaced on other machines comes back, and asks', 
   await fill(fresh.node(0).gateway, 5, 'since');
   for (const node of former) node.start();
   for (const node of former) await asks(node, 'S15', /takes writes on other machines/);
-  // One that has lost its quorum before it could give way may run on.
+  // A member that lost quorum before it could step down may keep running.
   await waitUntil(() => former.filter(({ etcdPids }) => etcdPids.length > 0).length < 2, {
     what: 'the former cluster serves nobody',
     withinMs: 10_000,
@@ -141,7 +142,7 @@ test('S15: a cluster that was replaced on other machines comes back, and asks', 
   });
   await fresh.isHealthy();
 
-  // All power is lost, and the old machines are up first.
+  // All nodes lose power, and the old machines start first.
   for (const node of former) {
     const remembers = async () => (await identityOf(node)).supersededBy !== undefined;
     await waitUntil(remembers, { what: `${node.host} remembers the other`, withinMs: 20_000 });

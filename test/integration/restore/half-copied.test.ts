@@ -14,11 +14,11 @@ import {
 } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-/** Longer than a store is left alone between two readings. */
+/** This is longer than the interval between two reads of the backup store. */
 const longEnoughMs = 3_000;
 
 test.each([1, 3])(
-  'S1: a store that lacks the newest snapshot gives none back to %i by itself, but on one order',
+  'S1: if the newest snapshot is missing, a cluster of %i restores only on request',
   async (size) => {
     const { folder, shelf, remove } = fileShelf();
     onTestFinished(remove);
@@ -62,7 +62,7 @@ test.each([1, 3])(
   },
 );
 
-test('S1: a newest snapshot that has its length, but not yet its content, is waited for', async () => {
+test('S1: e2d waits for a newest snapshot that has its full size but not yet its content', async () => {
   const { folder, shelf, remove } = fileShelf();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });

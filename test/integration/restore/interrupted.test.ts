@@ -9,7 +9,7 @@ import type { TestNode } from '../../support/test-node.ts';
 import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** In the order in which a restore passes through them. */
+/** The steps of a restore, in order. */
 const steps = [
   'restoringFromSnapshot.choosing',
   'restoringFromSnapshot.staging',
@@ -20,7 +20,7 @@ const steps = [
   'standing.settling.recording',
 ] as const;
 
-describe('e2d is killed in the middle of a restore, and started again', () => {
+describe('a restore completes after e2d is killed and restarted', () => {
   let library: Library;
 
   beforeAll(async () => {
@@ -30,7 +30,7 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
   afterAll(() => library.remove());
 
   test.each(killPoints([1, 3].flatMap((size) => steps.map((step) => ({ size, step })))))(
-    'one of $size, at $step',
+    'on one node of $size, at $step',
     async ({ size, step }) => {
       const { cluster, shelf, fingerprints, node } = await killedAt(step, size);
       node.start();
@@ -38,7 +38,7 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
     },
   );
 
-  test.each([1, 3])('all of %i, at one moment after the other', async (size) => {
+  test.each([1, 3])('on all %i nodes, at each step in turn', async (size) => {
     const { cluster, shelf, fingerprints } = begin(size);
     cluster.start();
     for (const step of steps) {
@@ -53,7 +53,7 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
     await expectWhole(cluster, shelf, await fingerprints);
   });
 
-  test('the power goes everywhere, etcd and all, as each node of 3 has installed it', async () => {
+  test('by a power loss on all three nodes while the restored etcd starts', async () => {
     const { cluster, shelf, fingerprints } = begin(3);
     cluster.start();
     await firstAt(cluster, 'etcd.up.starting');
@@ -70,7 +70,9 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
     return { cluster, shelf, fingerprints: shelf.fingerprints() };
   }
 
-  /** A step may be over before the signal comes: then it is tried with another cluster. */
+  /**
+   * The step may finish before the signal arrives. In that case, this retries with a new cluster.
+   */
   async function killedAt(step: string, size: number) {
     for (let attempt = 0; attempt < 4; attempt++) {
       const begun = begin(size);
@@ -83,7 +85,7 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
     throw new Error(`e2d was never killed before it was through with ${step}`);
   }
 
-  /** The first node whose log shows it to enter the state. */
+  /** Returns the first node whose log shows that it entered the state. */
   async function firstAt(cluster: TestCluster, step: string): Promise<TestNode> {
     const entered = new RegExp(`"to":"[^"]*${step.replaceAll('.', '\\.')}`);
     const from = new Map(cluster.nodes.map((node) => [node, node.log.length]));
@@ -103,7 +105,10 @@ describe('e2d is killed in the middle of a restore, and started again', () => {
     });
   }
 
-  /** All of the snapshot, one new lineage, and the store as it was but for what that wrote. */
+  /**
+   * Checks that all keys are restored, that there is one new lineage, and that existing backups are
+   * unchanged.
+   */
   async function expectWhole(
     cluster: TestCluster,
     shelf: ReturnType<typeof begin>['shelf'],

@@ -7,11 +7,11 @@ import { fileShelf } from '../../support/shelf.ts';
 import { newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** By the interval alone, the store would have nothing of what is written here. */
+/** With this interval, no periodic snapshot contains the test's writes. */
 const seldom = ['--snapshot-interval', '1h'];
 
 test.each([1, 3])(
-  'what was written last is there after all %i nodes were stopped in order and lost their disks',
+  'the last write survives when all %i nodes stop gracefully and then lose their disks',
   async (size) => {
     const { shelf, remove } = fileShelf(seldom);
     onTestFinished(remove);
@@ -30,7 +30,7 @@ test.each([1, 3])(
   },
 );
 
-test('by default changes are stored and proven, to the last when all nodes stop at once', async () => {
+test('continuous backup is on by default, is restore-tested, and keeps the last write when all nodes stop', async () => {
   const { shelf, remove } = fileShelf();
   onTestFinished(remove);
   const flags = [...shelf.access, '--snapshot-verify-interval', '2s'];
@@ -40,7 +40,7 @@ test('by default changes are stored and proven, to the last when all nodes stop 
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   await shelf.hasSnapshot(0, { cluster });
   const leader = await cluster.leader();
-  // The changes go on behind the snapshot before this one.
+  // The change log continues from the snapshot before this one.
   await askE2d('snapshot', 'save', ...shelf.access, '--host', leader.host);
   await leader.gateway.put('/app/first', 'proven');
   const { revision } = await leader.gateway.status();

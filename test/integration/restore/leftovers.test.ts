@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('what a restore or a proof has left is gone once etcd or e2d starts, without a store, too (S19)', async () => {
+test('leftovers of a restore or restore test are removed when etcd or e2d starts, even without a backup store (S19)', async () => {
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();

@@ -9,7 +9,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const back = 'went back here';
 
-test('what a cluster was is found again after it went back, lost all, and undid that', async () => {
+test('earlier points in time stay readable after a rollback, a lost disk and an undo', async () => {
   const kept = fileShelf(['--backup-delay', '1s', ...presumeLost]);
   onTestFinished(kept.remove);
   const cluster = new TestCluster({ size: 1, flags: kept.shelf.flags });

@@ -13,12 +13,14 @@ import { segmentsIn, storeChanges } from '../../support/stored-history.ts';
 import { newLineage, patiently } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** A cluster of one that wrote, and a store with a full snapshot of it and all changes after it. */
+/**
+ * The fixture is a single-member cluster, and a backup store with a snapshot and all later changes.
+ */
 let cluster: TestCluster;
 let history: RandomHistory;
 let store: string;
 let record: SnapshotRecord;
-/** The folder of a snapshot that somebody took meanwhile: the changes do not begin with it. */
+/** The directory of a snapshot taken later. The change log does not start from it. */
 let another: string;
 const moments: { readonly revision: number; readonly pairs: readonly Pair[] }[] = [];
 
@@ -69,7 +71,7 @@ function look(...args: readonly string[]) {
 
 const restore = (...args: readonly string[]) => look(...args, '--yes');
 
-/** Runs `work` without the file, and puts it back. */
+/** Damages the file with `harm`, runs `work`, and restores the file. */
 async function damaged(path: string, harm: (path: string) => Promise<void>, work: () => unknown) {
   const bytes = await readFile(path);
   await harm(path);
@@ -80,7 +82,7 @@ async function damaged(path: string, harm: (path: string) => Promise<void>, work
   }
 }
 
-test('the store alone tells what was changed, and has each value', async () => {
+test('diff, log and get-key work from the backup store alone', async () => {
   const ask = async (...args: readonly string[]) => {
     const { exit, out, err } = await callE2d('snapshot', ...args, ...shelf());
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
@@ -106,7 +108,7 @@ test('the store alone tells what was changed, and has each value', async () => {
   expect(await ask('show', record.id)).toContain(`any moment up to revision ${last?.revision},`);
 });
 
-test('a value is given as it was or not at all, whatever snapshots came since', async () => {
+test('get-key returns a deleted binary value unchanged or not at all, despite later snapshots', async () => {
   const getKey = (...args: readonly string[]) =>
     callE2d('snapshot', 'get-key', ...args, ...shelf());
   const later = join(store, basename(another));
@@ -119,7 +121,7 @@ test('a value is given as it was or not at all, whatever snapshots came since', 
   expect((await getKey('gone', '--output', output)).err).toContain('a file that is not there yet');
 });
 
-test('missing, cut and foreign changes are told before anything is changed', async () => {
+test('missing, truncated and mismatched change log segments are reported before anything changes', async () => {
   const last = moments.at(-1)?.revision ?? 0;
   const segments = await segmentsIn(store, record);
   const [, , third = '', fourth = ''] = segments;
@@ -151,7 +153,7 @@ test('missing, cut and foreign changes are told before anything is changed', asy
   await damaged(third, async (path) => writeFile(path, await readFile(fourth)), refused);
 });
 
-test('a cluster goes on from any moment, twice from the same changes', async () => {
+test('a node is restored to two different revisions from the same change log', async () => {
   const node = cluster.node(0);
   for (const { revision, pairs } of [...moments].reverse().slice(1, 3)) {
     const { exit, err, out } = await restore('--to-revision', String(revision));
@@ -166,7 +168,7 @@ test('a cluster goes on from any moment, twice from the same changes', async () 
   }
 });
 
-test('a lost cluster goes on from the last change, and back to any moment by a word', async () => {
+test('a lost cluster is restored to its last change, and then to an earlier revision on request', async () => {
   await cp(another, join(store, basename(another)), { recursive: true });
   const flags = [...shelf(), '--snapshot-interval', '1h', '--snapshot-verify-interval', 'off'];
   const heirs = new TestCluster({ size: 3, flags: [...flags, ...presumeLost] });
@@ -174,7 +176,8 @@ test('a lost cluster goes on from the last change, and back to any moment by a w
   const { dataDir } = heirs.node(0);
   await damaged((await segmentsIn(store, record)).at(-2) ?? '', rm, async () => {
     heirs.start();
-    // S1: not even a person gives up what lies behind a gap without saying so.
+    // S1: even a manual restore does not discard the changes after a gap unless the operator says
+    // so.
     const refusal = async () =>
       (await callE2d('restore', 'latest', '--dry-run', '--data-dir', dataDir, ...shelf())).err;
     await waitUntil(async () => /Cannot restore the latest revision/.test(await refusal()), {

@@ -49,7 +49,7 @@ test('a restore with a revision bump is refused on etcd 3.4, which cannot bump',
 });
 
 test.for([binaries.version, '3.4.23'])(
-  'S5: etcd %s gets all keys and leases, above every revision that was seen',
+  'S5: etcd %s gets all keys and leases, at a revision above every one seen before',
   async (version) => {
     const to = version === binaries.version ? binaries : await locate(version);
     const seenRevision = 1_000_000_050;
@@ -78,7 +78,7 @@ test.for([binaries.version, '3.4.23'])(
   },
 );
 
-test('S2: no key ends with its lease before all are copied, however long that takes', async () => {
+test('S2: no lease expires during the copy, however long it takes', async () => {
   const leaseSeconds = 4;
   const short = await takeSnapshot({ leased: ['key-2'], leaseSeconds });
   onTestFinished(() => short.clear());
@@ -97,7 +97,10 @@ test('S2: no key ends with its lease before all are copied, however long that ta
     return answer.leases.map(({ ID }) => ID);
   };
   let witness: string | null = null;
-  /** Takes its time once the lease is granted: another one ends meanwhile, which nobody renews. */
+  /**
+   * Stalls the copy after the lease is granted, until a control lease that is not renewed has
+   * expired.
+   */
   const local: ScratchEtcd['connection']['local'] = async (rpc, bounds) => {
     if (witness === null && (await leasesIn(to)).length > 0) {
       const request = { TTL: leaseSeconds };
@@ -125,7 +128,7 @@ test('S2: no key ends with its lease before all are copied, however long that ta
   await Promise.all([from.stop(), to.stop()]);
 });
 
-test('S2: data with a later write than the copy does not make way for it', async () => {
+test('S2: data that has a later write than the copy is not replaced by it', async () => {
   const dataDir = join(snapshot.dir, 'written-on');
   await mkdir(join(dataDir, 'member', 'snap'), { recursive: true });
   await copyFile(snapshot.file, join(dataDir, 'member', 'snap', 'db'));

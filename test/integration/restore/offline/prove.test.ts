@@ -31,7 +31,7 @@ const recorded = () => ({ ...snapshot.hashKv, etcdVersion: binaries.version });
 
 async function request(over: Partial<ProofRequest> = {}): Promise<ProofRequest> {
   workDirs += 1;
-  // Deeper than the path of a socket may be long.
+  // This path is longer than a socket path may be.
   const workDir = join(snapshot.dir, `work-${workDirs}`, 'deep'.repeat(20), 'deeper'.repeat(10));
   await mkdir(workDir, { recursive: true });
   const [{ file }, hashKv] = [snapshot, recorded()];
@@ -43,8 +43,8 @@ async function expectNothingLeft({ workDir }: ProofRequest): Promise<void> {
   expect(processesIn(workDir, 'etcd')).toEqual([]);
 }
 
-describe('a proof', () => {
-  test('passes a snapshot that holds what the cluster held', async () => {
+describe('a restore test', () => {
+  test('passes a snapshot that matches the cluster’s data', async () => {
     const wanted = await request();
     const proof = await proveSnapshot(wanted);
     const { revision } = snapshot.hashKv;
@@ -59,7 +59,7 @@ describe('a proof', () => {
     await expectNothingLeft(wanted);
   });
 
-  test('fails a snapshot whose recorded hash is another', async () => {
+  test('fails a snapshot whose hash differs from the recorded one', async () => {
     const hashKv = { ...recorded(), hash: snapshot.hashKv.hash + 1 };
     const wanted = await request({ hashKv });
     expect(await proveSnapshot(wanted)).toMatchObject({
@@ -84,7 +84,7 @@ describe('a proof', () => {
     ['made by another version', { etcdVersion: '3.4.1' }],
     ['compacted at another revision', { compactRevision: 5 }],
     ['compacted beyond the recorded revision', { revision: 5, compactRevision: 3 }],
-  ])('proves nothing, and blames nothing, by a hash that was %s', async (_, over) => {
+  ])('is inconclusive with a hash that was %s', async (_, over) => {
     const wanted = await request({ hashKv: { ...recorded(), ...over, hash: 1 } });
     expect(await proveSnapshot(wanted)).toMatchObject({
       outcome: 'inconclusive',
@@ -93,7 +93,7 @@ describe('a proof', () => {
     });
   });
 
-  test('goes by opening and counting where no hash was recorded', async () => {
+  test('only opens the snapshot and counts its keys if no hash was recorded', async () => {
     const file = await snapshot.copy('bare', cutTrailer);
     const wanted = await request({ file, hasTrailer: false, hashKv: null });
     expect(await proveSnapshot(wanted)).toMatchObject({ outcome: 'proven', keys: keyCount });
@@ -111,13 +111,13 @@ describe('a proof', () => {
     await expectNothingLeft(wanted);
   });
 
-  test('is no failure of the snapshot when etcd cannot be started', async () => {
+  test('does not blame the snapshot if etcd cannot be started', async () => {
     const wanted = await request({ binaries: { ...binaries, etcd: '/nowhere/etcd' } });
     await expect(proveSnapshot(wanted)).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
     await expectNothingLeft(wanted);
   });
 
-  test('that is aborted while etcd starts leaves nothing', async () => {
+  test('leaves nothing behind if it is aborted while etcd starts', async () => {
     const abort = new AbortController();
     const wanted = await request({ signal: abort.signal });
     const proving = proveSnapshot(wanted);
@@ -132,7 +132,7 @@ describe('a proof', () => {
     await expectNothingLeft(wanted);
   });
 
-  test('sees the keys and their hash in a cluster with users, too', async () => {
+  test('also checks the keys and hash of a cluster with authentication', async () => {
     const guarded = await takeSnapshot({ users: true });
     try {
       const wanted = await request({
@@ -156,5 +156,5 @@ describe('a proof', () => {
   });
 });
 
-/** Without the revision of its users, etcd before 3.5 lets nobody in to count keys. */
+/** etcd before 3.5 does not report its auth revision, and without it e2d cannot count the keys. */
 const tellsUsersRevision = compareVersions(binaries.version, '3.5.0') >= 0;

@@ -44,7 +44,7 @@ describe.each(methods)('replay through the %s', (method) => {
     for (const hash of history.hashes) expect(await hashLike(hash)).toEqual(hash);
   });
 
-  test('so do large transactions and values, in several portions', async () => {
+  test('large transactions and values, replayed in several portions, have the live hashes', async () => {
     const { history, hashLike } = await liveHistory(method, { before: (h) => h.steps(5) });
     const puts = Array.from({ length: 10_000 }, (_, index) => ({
       request_put: { key: base64(`/many/${index}`), value: base64(`value ${index}`) },

@@ -79,7 +79,7 @@ test('a bug in the replay fails the restore test, and the snapshot stays usable'
   expect(defectOf(await entry())).toBeNull();
 });
 
-test('so does a bug that prevents testing the snapshot alone', async () => {
+test('a bug that prevents testing the snapshot itself also fails the restore test', async () => {
   const { prove, entry } = await backup();
   vi.mocked(proveSnapshot).mockImplementation(overflow);
   const proof = await prove();
@@ -88,7 +88,7 @@ test('so does a bug that prevents testing the snapshot alone', async () => {
   expect(defectOf(await entry())).toBeNull();
 });
 
-test('trouble with the machine is not a result', async () => {
+test('a problem with the machine is not stored as a result', async () => {
   const { prove, results } = await backup();
   const full = new E2dError('The disk is full.', { code: 'E2D_DISK_FULL' });
   vi.mocked(proveSnapshot).mockRejectedValue(full);
