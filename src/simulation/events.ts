@@ -9,7 +9,7 @@ import type { Keyspace } from './etcd/keyspace.ts';
  */
 export type StatedLoss = RevisionRange | null;
 
-/** An event of a restore or of the snapshot store, as told to those who watch the whole world. */
+/** A restore or backup store event, reported to the watchers of the world. */
 export type WorldEvent =
   /** A coordinator chose the snapshot to restore. */
   | {
@@ -18,10 +18,10 @@ export type WorldEvent =
       readonly snapshotId: string;
       readonly keyspace: Keyspace;
       readonly order: RestoreOrder | null;
-      /** The keys of the segments that the store showed when the choice began. */
+      /** The segment keys that the backup store listed when the choice started. */
       readonly shown?: readonly string[];
     }
-  /** The data in the data dir is about to make way for restored data. */
+  /** The data in the data directory is about to be replaced by restored data. */
   | { readonly kind: 'makingWay'; readonly machine: string; readonly plan: BootstrapPlan }
   | {
       readonly kind: 'installed';
@@ -34,7 +34,7 @@ export type WorldEvent =
       /** The lineage of the cluster that e2d acts for. */
       readonly lineage: string;
     }
-  /** Kubernetes was told where clients find the members. */
+  /** The members' client endpoints were published to Kubernetes. */
   | {
       readonly kind: 'endpointsPublished';
       readonly machine: string;

@@ -67,10 +67,7 @@ export interface Fault extends DrawnFault {
   readonly kind: FaultKind;
 }
 
-/**
- * Begins a fault. Returns the function that ends it, or null when the fault was not possible just
- * then.
- */
+/** Starts a fault. Returns a function that ends it, or null if the fault is not possible now. */
 type Inject = (world: World, fault: Fault) => (() => void) | null;
 
 export function inject(world: World, fault: Fault): (() => void) | null {
@@ -235,7 +232,7 @@ const injections: Readonly<Record<FaultKind, Inject>> = {
   'members-adopted': adoptMembers,
 };
 
-/** 400 days: a clock without a battery, or one that somebody set by hand. */
+/** 400 days, as with a clock without a battery or one that was set wrongly. */
 const farMs = 400 * 86_400_000;
 
 function shiftClock(machine: SimulatedMachine, byMs: number): void {
@@ -251,9 +248,7 @@ function onMachine(act: (machine: SimulatedMachine, fault: Fault) => (() => void
   return (world, fault) => act(machineOf(world, fault), fault);
 }
 
-/**
- * Stops a machine, which comes back with its disk lost or damaged; it may have kept its identity.
- */
+/** Stops a machine, which returns with its disk lost or damaged. It may keep its identity. */
 function loseDisk(
   world: World,
   fault: Fault,
@@ -265,7 +260,7 @@ function loseDisk(
   machine.dataLost = true;
   machine.isDamageHidden = fault.strength > 0.5;
   lose(machine.disk);
-  // In one of four cases the state dir was on the same disk.
+  // In a quarter of the cases, the state directory was on the same disk.
   if (fault.strength < 0.25 && machine.disk.isEmpty) machine.identity = null;
   return start;
 }

@@ -9,7 +9,7 @@ import type { Links } from './links.ts';
 import type { ProcessTime } from './process-time.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
-/** A process that listens. Messages that arrive while it is stopped wait in its buffers. */
+/** A listening process. Messages that arrive while it is paused are buffered. */
 interface Listener {
   readonly address: SocketAddress;
   readonly time: ProcessTime;
@@ -40,7 +40,7 @@ export class GossipNetwork {
     return listener;
   }
 
-  /** Removes a process that has ended. Its streams break, as its kernel tells the other ends. */
+  /** Removes a process that has exited. Its kernel resets its streams. */
   detach(listener: Listener): void {
     const key = formatAddress(listener.address);
     if (this.#listeners.get(key) === listener) this.#listeners.delete(key);
@@ -61,8 +61,8 @@ export class GossipNetwork {
   }
 
   /**
-   * Opens a stream, which connects after one latency. It is refused when nobody listens, and stays
-   * silent when the link is cut.
+   * Opens a stream, which connects after one latency. It is refused if nothing listens, and hangs
+   * if the link is cut.
    */
   connect(client: Listener, to: SocketAddress, handlers: StreamHandlers): ByteStream {
     const near = new SimulatedStream(this, client, handlers);
@@ -129,10 +129,7 @@ export class SimulatedTransport implements Transport {
   }
 }
 
-/**
- * One end of a stream. Bytes that are written before the other end exists wait for it. Bytes arrive
- * in order: each write waits for the one before it.
- */
+/** One end of a stream. Writes are buffered until the other end exists, and arrive in order. */
 class SimulatedStream implements ByteStream {
   handlers: StreamHandlers;
   closed = false;
@@ -171,7 +168,7 @@ class SimulatedStream implements ByteStream {
     this.#owner.time.setTimeout(() => this.handlers.onClose(), 0);
   }
 
-  /** Closes this end, as the other one is gone or was never there. */
+  /** Closes this end because the other end is gone or never existed. */
   fail(problem?: string): void {
     if (this.closed) return;
     this.#close();

@@ -2,15 +2,12 @@ import type { DrawnFault } from './drawn-fault.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 
-/**
- * Begins a fault. Returns the function that ends it, or null when the fault was not possible just
- * then.
- */
+/** Starts a fault. Returns a function that ends it, or null if the fault is not possible now. */
 export type Inject = (world: World, fault: DrawnFault) => (() => void) | null;
 
 export const nothing = () => undefined;
 
-/** Returns the machine that a fault strikes, for faults that strike only one. */
+/** Returns the target of a fault that affects one machine. */
 export function machineOf(
   { machines }: World,
   { machines: [first = 0] }: DrawnFault,

@@ -4,7 +4,7 @@ import { orderToGoBack } from './recovery-faults.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 
-/** Faults that no healing ends, or that somebody has to put right. */
+/** Faults that outlast the healing time, or that must be actively fixed. */
 export const lastingKinds = [
   'etcd-hangs',
   'e2d-gone',
@@ -16,20 +16,20 @@ export const lastingKinds = [
 export type LastingKind = (typeof lastingKinds)[number];
 
 const operator = '10.0.9.2';
-/** The interval at which `order-abandoned` looks whether its moment has come. */
+/** How often `order-abandoned` checks whether it is time to remove the coordinator. */
 const glanceMs = 5;
-/** The same interval once a plan is proposed, for its commitment takes only some milliseconds. */
+/** The shorter interval once a plan is proposed, because it is committed within milliseconds. */
 const closeGlanceMs = 0.5;
 
 export const lastingFaults: Readonly<Record<LastingKind, Inject>> = {
-  /** The etcd process hangs for ever: only a new process would help. */
+  /** The etcd process hangs forever. Only a restart helps. */
   'etcd-hangs': (world, fault) => {
     const { etcd } = machineOf(world, fault);
     if (!etcd?.isRunning) return null;
     etcd.pause();
     return nothing;
   },
-  /** e2d stays away for a long time, or for ever; its etcd goes on serving. */
+  /** e2d stays down for a long time or permanently, while its etcd keeps serving. */
   'e2d-gone': (world, fault) => {
     const machine = machineOf(world, fault);
     const start = machine.holdE2d();
@@ -37,9 +37,7 @@ export const lastingFaults: Readonly<Record<LastingKind, Inject>> = {
     machine.isE2dGone = true;
     return nothing;
   },
-  /**
-   * The coordinator that has the cluster go back is lost for ever, after others agreed to its plan.
-   */
+  /** The coordinator of a restore is lost permanently, after others have agreed to its plan. */
   'order-abandoned': (world, fault) => {
     const coordinator = machineOf(world, fault);
     if (world.machines.some(({ isGone }) => isGone) || world.machines.length === 1) return null;
@@ -57,13 +55,13 @@ export const lastingFaults: Readonly<Record<LastingKind, Inject>> = {
     glance();
     return both(giveUp, () => {
       isOver = true;
-      // Sooner or later every process ends.
+      // Every process restarts eventually.
       if (coordinator.isGone) for (const machine of world.machines) machine.killEtcd();
     });
   },
   /**
-   * A tenant fills the database, or a good part of it and has the history compacted: e2d makes room
-   * by itself, and gives back what is free.
+   * A client fills the database, or fills part of it and compacts the history. e2d must free the
+   * space automatically.
    */
   'database-full': (world, fault) => {
     const url = machineOf(world, fault).config.urls.clientAdvertise;
@@ -76,7 +74,7 @@ export const lastingFaults: Readonly<Record<LastingKind, Inject>> = {
       .then(() => endpoint.close());
     return nothing;
   },
-  /** Somebody deletes all keys (`etcdctl del "" --prefix`), or all that begin with a slash. */
+  /** A client deletes all keys (`etcdctl del "" --prefix`), or all keys that start with a slash. */
   'keys-deleted': (world, fault) => {
     const endpoint = world.etcd.endpoint(
       operator,
@@ -96,7 +94,7 @@ function proposesReturn({ identity }: SimulatedMachine): boolean {
 }
 
 /**
- * Tells whether another node has agreed to a plan to go back that its coordinator has not committed
+ * Checks whether another node has agreed to a rollback plan that its coordinator has not committed
  * yet.
  */
 function isFollowed({ machines }: World, coordinator: SimulatedMachine): boolean {

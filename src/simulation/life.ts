@@ -19,7 +19,7 @@ import { ProcessTime } from './process-time.ts';
 import { SimulatedHost } from './simulated-host.ts';
 import { schedulerOn } from './time-scheduler.ts';
 
-/** The methods of an endpoint that change the cluster; all others only ask. */
+/** The endpoint methods that change the cluster. All others only read. */
 const writes: readonly (keyof EtcdEndpoint)[] = [
   'addLearner',
   'addMember',
@@ -34,16 +34,15 @@ const writes: readonly (keyof EtcdEndpoint)[] = [
 
 type PublishRequest = NodeEffects['publishEndpoints']['input'];
 
-/** As often as the real one looks whether what it said still stands. */
+/** The interval at which the real publisher checks the published endpoints. */
 const publishEveryMs = 60_000;
 
 /** The delay of a late answer. */
 const lateMs = { least: 50, most: 3_000 };
 
 /**
- * One run of e2d on a simulated machine: the real node on a simulated host and network. Everything
- * it does to the world goes through `reach`, where the run may die, have to wait, or never get the
- * result.
+ * One e2d process on a simulated machine: the real node on a simulated host and network. All its
+ * I/O goes through `reach`, where it may die, be delayed, or never get the result.
  */
 export class Life implements E2dProcess {
   readonly machine: Machine;
@@ -70,7 +69,7 @@ export class Life implements E2dProcess {
       endpoints: createEndpointPool({}, (url) => this.#endpoint(url)),
       meetPeers: (identity) => this.#meetPeers(identity),
       publishEndpoints: (request, signal) => this.#publish(request, signal),
-      // These machines are of no cloud.
+      // Simulated machines are not cloud instances.
       awaitMachinesGone: never,
       isTerminated: async () => false,
       toFault,
@@ -92,14 +91,14 @@ export class Life implements E2dProcess {
     });
   }
 
-  /** Ends the run as SIGKILL does: nothing that it has begun goes on. */
+  /** Stops the process like SIGKILL. None of its pending work continues. */
   kill(): void {
     this.#vanish();
   }
 
   /**
-   * Does something to the world for this run. If that is an effect, the run may die just before or
-   * after it. The result comes late to a run that is stopped, and never to one that is dead.
+   * Performs I/O for this process. If it is an effect, the process may die just before or after it.
+   * A paused process gets the result late, and a dead one never.
    */
   async reach<T>(act: () => Promise<T>, isEffect: boolean): Promise<T> {
     if (this.time.hasEnded || (isEffect && this.#diesNow('before'))) return never();
@@ -160,14 +159,14 @@ export class Life implements E2dProcess {
     });
   }
 
-  /** Each answer of a watch comes as that of a call does. */
+  /** Each watch response is subject to the same faults as the answer to a call. */
   async #watch(endpoint: EtcdEndpoint, options: WatchOptions): ReturnType<EtcdEndpoint['watch']> {
     const ask = <T>(call: () => Promise<T>) => this.reach(() => this.#answerOf(call), false);
     const answers = (await ask(() => endpoint.watch(options)))[Symbol.asyncIterator]();
     return { [Symbol.asyncIterator]: () => ({ next: () => ask(() => answers.next()) }) };
   }
 
-  /** Makes a call to etcd. Its answer may be lost although the call was done, or come late. */
+  /** Calls etcd. The answer may be delayed, or lost although the call was applied. */
   async #answerOf<T>(call: () => Promise<T>): Promise<T> {
     const { answersLost, answersLate, random } = this.machine;
     const answer = await call();

@@ -1,14 +1,13 @@
 import type { SeededRandom } from './seeded-random.ts';
 
-/** The faults of a bad network that affect every message, in addition to links that are cut. */
+/** Network faults that affect every message, in addition to cut links. */
 interface LinkFaults {
-  /** The share of datagrams that are lost; `duplicateRate` is the share that arrives twice. */
+  /**
+   * The fraction of datagrams that are lost. `duplicateRate` is the fraction that arrives twice.
+   */
   readonly lossRate: number;
   readonly duplicateRate: number;
-  /**
-   * The one-way latency. `jitterMs` is its random part, by which a later message can overtake an
-   * earlier one.
-   */
+  /** The one-way latency. `jitterMs` is its random part, which can reorder messages. */
   readonly latencyMs: number;
   readonly jitterMs: number;
 }
@@ -20,12 +19,12 @@ const healthy: LinkFaults = {
   jitterMs: 0,
 };
 
-/** The links between hosts, each direction on its own. Hosts are IP addresses. */
+/** The directed links between hosts. Hosts are IP addresses. */
 export class Links {
   /** Called when the answers of `reaches` may have changed. */
   onChange: () => void = () => undefined;
   readonly #random: SeededRandom;
-  /** The number of faults that cut each link now, by `from>to`. */
+  /** The number of active faults that cut each link, by `from>to`. */
   readonly #cuts = new Map<string, number>();
   readonly #added = new Set<Partial<LinkFaults>>();
   #faults: LinkFaults = healthy;
@@ -52,7 +51,7 @@ export class Links {
     return duplicateRate > 0 && this.#random.chance(duplicateRate) ? 2 : 1;
   }
 
-  /** Adds a fault until the returned function is called. Of several faults the worst counts. */
+  /** Adds a fault until the returned function is called. If faults overlap, the worst applies. */
   add(fault: Partial<LinkFaults>): () => void {
     this.#added.add(fault);
     this.#reckon();
@@ -74,9 +73,7 @@ export class Links {
     this.onChange();
   }
 
-  /**
-   * Cuts the link from each host in `from` to each in `to`. Returns the function that mends them.
-   */
+  /** Cuts the links from every host in `from` to every host in `to`. Returns an undo function. */
   cut(from: readonly string[], to: readonly string[]): () => void {
     const links = from.flatMap((one) => to.map((other) => `${one}>${other}`));
     for (const link of links) this.#cuts.set(link, (this.#cuts.get(link) ?? 0) + 1);

@@ -23,42 +23,39 @@ export interface SharedWorld {
   readonly time: VirtualTime;
   readonly network: GossipNetwork;
   readonly etcd: EtcdModel;
-  /** The snapshot store of all machines; null when none is configured. */
+  /** The backup store of all machines, or null if none is configured. */
   readonly store: SimulatedStore | null;
   /** Clusters that an operator declared lost, and asked e2d to rebuild. */
   readonly replaced: ReadonlySet<ClusterId>;
   /** Tells whether another cluster of ours first ran after this one. */
   hasSuccessor(clusterId: ClusterId): boolean;
-  /** Tells the watchers of the world about an event. */
+  /** Reports an event to the watchers of the world. */
   happened(event: WorldEvent): void;
-  /** True only when somebody is to change the cluster's authority during the run. */
+  /** True only if the run includes a CA rotation. */
   readonly hasCertificates: boolean;
-  /** The present phase of that change; null before it begins. */
+  /** The current CA rotation phase, or null before the rotation starts. */
   readonly authorityPhase: RotationPhase | null;
-  /**
-   * Returns the authority that signed the certificate of the etcd on this host; null when none is
-   * reached.
-   */
+  /** Returns the CA that signed the certificate of this host's etcd, or null if none runs there. */
   issuerAt(host: string): Issuer | null;
-  /** Tells whether a connection between two hosts gets through, and fails in the TLS handshake. */
+  /** Checks whether a connection between two hosts is established but fails the TLS handshake. */
   distrusts(from: string, to: string): boolean;
   /** Resolves when this much time has passed. */
   passed(delayMs: number): Promise<void>;
 }
 
 /**
- * The point at which e2d dies: at one of its own effects, either before it is done, or after it and
- * before its result is known.
+ * The point at which e2d dies: just before one of its effects, or after it but before the result
+ * arrives.
  */
 export interface CrashPoint {
-  /** The number of effects until e2d dies, the fatal one included. */
+  /** The number of effects until e2d dies, including the fatal one. */
   left: number;
   readonly when: 'before' | 'after';
   /** True when only the effects of a restore count. */
   readonly isOfRestore?: boolean;
 }
 
-/** A machine as a run of e2d finds it: what is on its disk, and which faults it has now. */
+/** A machine as an e2d process sees it: its disk contents and its active faults. */
 export interface Machine {
   readonly name: string;
   readonly address: string;
@@ -70,47 +67,45 @@ export interface Machine {
   certificates: CertificateFiles;
   tlsListing: TlsListing | null;
   unheard: ReadonlyMap<string, UnheardEtcd>;
-  /** True once it is recorded, outside of the disk, that the data dir has a disk of its own. */
+  /** True once a marker outside the disk records that the data directory is on its own disk. */
   knowsDisk: boolean;
   /**
-   * The position in the log that the member is known to have reached, also recorded outside of the
-   * disk; null when none is known.
+   * The log position that the member is known to have reached, or null if unknown. It is also
+   * recorded outside the disk.
    */
   reach: LogReach | null;
-  /** How far its cluster was seen to have come in the store, recorded in the same place. */
+  /** The cluster's latest snapshot seen in the backup store, also recorded outside the disk. */
   lastSeen: SeenSnapshot | undefined;
   etcd: EtcdProcess | null;
-  /** The milliseconds that pass on e2d's clock in one true millisecond. */
+  /** The speed of e2d's clock relative to true time. */
   readonly clockRate: number;
   readonly wallSkewMs: number;
   readonly diskDelayMs: number;
-  /** The share of etcd's answers that is lost; `answersLate` is the share that comes late. */
+  /** The fraction of etcd's answers that are lost. `answersLate` is the fraction delayed. */
   readonly answersLost: number;
   readonly answersLate: number;
-  /** Set while the chart gets the results of effects a second time, later. */
+  /** While set, the chart gets the result of each effect a second time, after a delay. */
   readonly resultsTwice: boolean;
-  /** The share of e2d's changes to its disk and its etcd that fails. */
+  /** The fraction of e2d's changes to its disk and its etcd that fail. */
   readonly effectsFail: number;
   /** True when only etcd notices damaged data, and e2d does not. */
   readonly isDamageHidden: boolean;
-  /**
-   * The way in which every etcd that is launched here ends at once; null when etcd starts normally.
-   */
+  /** If set, every etcd launched here exits immediately for this reason. */
   readonly launchEnds: EtcdExitKind | null;
   crashPoint: CrashPoint | null;
-  /** The version of the etcd installed here; null when it is that of all other machines. */
+  /** The etcd version installed here, or null for the same one as on the other machines. */
   readonly etcdVersion: string | null;
-  /** The mark of the shared settings that its etcd was last started with. */
+  /** The fingerprint of the shared settings that its etcd was last started with. */
   etcdSettings: string | undefined;
-  /** The failed settings that its etcd was started as a fallback from, as the pid file has them. */
+  /** The failed settings that its etcd fell back from, as recorded in the pid file. */
   etcdFallback: FailedSettings | undefined;
   killE2d(): void;
 }
 
-/** A run of e2d as its host sees it. */
+/** An e2d process as its host sees it. */
 export interface E2dProcess {
   readonly machine: Machine;
   readonly time: ProcessTime;
-  /** Does something to the world for this run; `isEffect` is true when it changes the world. */
+  /** Performs I/O for this process. `isEffect` is true if it changes the world. */
   reach<T>(act: () => Promise<T>, isEffect: boolean): Promise<T>;
 }

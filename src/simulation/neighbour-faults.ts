@@ -2,10 +2,7 @@ import { nameOfUnnamed } from '../../machines/lifecycle/admission.ts';
 import { type Inject, machineOf, nothing } from './injection.ts';
 import { meetNeighbour, occupyPort } from './neighbour.ts';
 
-/**
- * Faults in which strangers appear where only this cluster was expected, or nodes are not what they
- * seem.
- */
+/** Faults with unrelated clusters nearby, or with cloned or mismatched machines. */
 export const neighbourKinds = [
   'stranger-at-port',
   'other-cluster',
@@ -16,7 +13,7 @@ export const neighbourKinds = [
 export type NeighbourKind = (typeof neighbourKinds)[number];
 
 export const neighbourFaults: Readonly<Record<NeighbourKind, Inject>> = {
-  /** The machine restarts, and the etcd service of its distribution takes the port first. */
+  /** The machine restarts, and the distribution's own etcd service takes the port first. */
   'stranger-at-port': (world, fault) => {
     const machine = machineOf(world, fault);
     const start = machine.powerOff();
@@ -29,7 +26,7 @@ export const neighbourFaults: Readonly<Record<NeighbourKind, Inject>> = {
     const requiredSize = sizes[Math.floor(strength * 10 * sizes.length) % sizes.length] ?? 5;
     return meetNeighbour(world, { requiredSize, stays: strength < 0.5 });
   },
-  /** All machines are copies of one on which e2d had run once, with its state dir. */
+  /** All machines are clones of one on which e2d had already run, including its state directory. */
   'machines-cloned': (world, fault) => {
     const { random } = machineOf(world, fault);
     if (world.machines.some(({ disk, identity }) => !disk.isEmpty || identity?.plan)) return null;
@@ -50,7 +47,7 @@ export const neighbourFaults: Readonly<Record<NeighbourKind, Inject>> = {
     }
     return nothing;
   },
-  /** A new machine takes the place of a lost one, with the older etcd of its image. */
+  /** A lost machine is replaced by one whose image has an older etcd. */
   'etcd-older': (world, fault) => {
     const machine = machineOf(world, fault);
     if (!world.maySpareDiskOf(machine)) return null;

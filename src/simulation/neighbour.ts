@@ -16,7 +16,7 @@ interface StrangerOptions {
   readonly token: string;
 }
 
-/** Starts an etcd that has nothing to do with our cluster: a cluster of one member. */
+/** Starts an unrelated single-member etcd cluster. */
 export function startStranger(
   world: World,
   { host, clientUrl, token }: StrangerOptions,
@@ -34,10 +34,7 @@ export function startStranger(
   return { etcd, clusterId };
 }
 
-/**
- * Has another etcd take the address at which the machine's own etcd is to serve clients. Returns
- * the function that ends it.
- */
+/** Starts an unrelated etcd on the machine's client address. Returns a function that stops it. */
 export function occupyPort(world: World, machine: SimulatedMachine): () => void {
   const { address: host, config } = machine;
   const token = `stranger-${world.strangers.size}`;
@@ -46,8 +43,8 @@ export function occupyPort(world: World, machine: SimulatedMachine): () => void 
 }
 
 /**
- * Starts a node of another cluster that was given the same gossip addresses. Returns the function
- * that ends it, unless it `stays`.
+ * Starts a node of another cluster that has the same gossip addresses. Returns a function that
+ * stops it, unless `stays` is set.
  */
 export function meetNeighbour(
   world: World,

@@ -12,7 +12,7 @@ import { type Inject, machineOf } from './injection.ts';
 import { unknownFlag } from './simulated-host.ts';
 import type { World } from './world.ts';
 
-/** What operators order of a cluster that runs. */
+/** Operator requests to a running cluster. */
 export const orderKinds = [
   'size-ordered',
   'cluster-paused',
@@ -28,7 +28,7 @@ const bounds = { timeoutMs: 5_000 };
 const againMs = 3_000;
 
 export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
-  /** Fewer members are wanted for a while, and then all of them again. */
+  /** The cluster is scaled down for a while, and then back up. */
   'size-ordered': (world, { strength }) => {
     const all = world.machines.length;
     if (all === 1) return null;
@@ -36,7 +36,7 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
     world.requestedSizes.add(wanted).add(all);
     const insist = () => {
       void throughAny(world, (etcd) => want(etcd, wanted, world)).then(() => {
-        // A cluster may be restored with the size of before.
+        // Repeat the request, because a restore may bring back the previous size.
         world.time.setTimeout(insist, againMs);
       });
     };
@@ -45,7 +45,7 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
       wanted = all;
     };
   },
-  /** Every etcd is to get other time-outs, another version, or a flag that none knows. */
+  /** Requests other timeouts, another version or an unknown flag for every etcd. */
   'settings-ordered': (world, { strength }) => {
     const at = () => new Date(world.time.nowMs());
     const order = (settings: EtcdSettings) => {
@@ -74,7 +74,7 @@ export const orderFaults: Readonly<Record<OrderKind, Inject>> = {
       .then(() => etcd.close());
     return () => void throughAny(world, (one) => endPause(one, bounds));
   },
-  /** A member is told to leave, and its node may join again later. */
+  /** A member is asked to leave. Its node may rejoin later. */
   'member-leaves': (world, fault) => {
     const { name, disk } = machineOf(world, fault);
     const id = disk.data?.memberId;
@@ -98,7 +98,7 @@ async function want(etcd: EtcdEndpoint, size: number, { time }: World): Promise<
   await orderSize(etcd, { by: 'ann@db1', size, at: new Date(time.nowMs()) }, bounds);
 }
 
-/** Tries one machine's etcd after the other, until one of them does it. */
+/** Tries each machine's etcd in turn until one succeeds. */
 async function throughAny(
   world: World,
   work: (etcd: EtcdEndpoint) => Promise<unknown>,

@@ -3,34 +3,31 @@ import type { VirtualTime } from './virtual-time.ts';
 
 interface ProcessTimer {
   readonly run: () => void;
-  /** The time of the process at which it is due. */
+  /** When the timer is due, in process time. */
   readonly dueMs: number;
   handle: unknown;
 }
 
-/**
- * The phase of a process. Timers that are due while it is paused wait; once it has ended, none ever
- * runs again.
- */
+/** The phase of a process. Timers wait while it is paused, and never run after it has ended. */
 type Phase = 'running' | 'paused' | 'ended';
 
 /** 2026-01-01: simulated wall clocks start here. */
 const epochMs = 1_767_225_600_000;
 
 /**
- * The time of one simulated process: it runs a little fast or slow, stands still while the process
- * is stopped, and ends with it. Owns every timer of the process.
+ * The clock of one simulated process. It may run slightly fast or slow, and owns all timers of the
+ * process. They wait while the process is paused, and end with it.
  */
 export class ProcessTime implements Clock {
   readonly #world: VirtualTime;
-  /** The milliseconds that pass for the process in one true millisecond. */
+  /** The speed of this clock relative to true time. */
   readonly #rate: number;
   readonly #timers = new Set<ProcessTimer>();
   #late: (() => void)[] = [];
   #phase: Phase = 'running';
-  /** The true time for which the machine was suspended, of which its clock knows nothing. */
+  /** The true time that the machine was suspended, which its clock does not count. */
   #asleepMs = 0;
-  /** The error of the wall clock; it changes when people or NTP set the clock. */
+  /** The offset of the wall clock. It changes when an operator or NTP sets the clock. */
   wallSkewMs = 0;
 
   constructor(world: VirtualTime, rate = 1) {
@@ -57,7 +54,7 @@ export class ProcessTime implements Clock {
   setTimeout(run: () => void, delayMs: number): number & NodeJS.Timeout {
     const timer: ProcessTimer = { run, dueMs: this.nowMs() + delayMs, handle: null };
     if (this.#phase !== 'ended') this.#start(timer, delayMs);
-    // Both interfaces treat a handle as their own secret.
+    // Both interfaces treat the handle as opaque.
     return timer as unknown as number & NodeJS.Timeout;
   }
 
@@ -78,7 +75,7 @@ export class ProcessTime implements Clock {
     this.#late = this.#late.filter((run) => run !== known.run);
   }
 
-  /** Runs something now, or when the process is resumed; never once it has ended. */
+  /** Calls `run` now, or when the process resumes. Never calls it after the process has ended. */
   whenRunning(run: () => void): void {
     if (this.#phase === 'running') run();
     else if (this.#phase === 'paused') this.#late.push(run);
@@ -91,7 +88,7 @@ export class ProcessTime implements Clock {
   resume(): void {
     if (this.#phase !== 'paused') return;
     this.#phase = 'running';
-    // Each may pause or end the process again.
+    // Each callback may pause or end the process.
     for (let next = this.#late.shift(); next !== undefined; next = this.#late.shift()) {
       next();
       if (!this.isRunning) return;
@@ -99,8 +96,8 @@ export class ProcessTime implements Clock {
   }
 
   /**
-   * Stops the process and its clock, as a machine does that is suspended: once the returned
-   * function is called, it goes on as if no time had passed.
+   * Suspends the process and its clock. When the returned function is called, the process continues
+   * as if no time had passed.
    */
   suspend(): () => void {
     const sinceMs = this.#world.nowMs();

@@ -4,7 +4,7 @@ import { nextStep } from '../../machines/runtime/step.ts';
 import { delayNameOf, timerEvent } from '../../machines/runtime/timers.ts';
 import { Coverage, countMarks, markedCharts } from './coverage.ts';
 
-/** Ways for etcd to end that no seed brings about. */
+/** etcd exit reasons that no seed causes. */
 const exits = ['corrupt-data', 'removed-from-cluster', 'member-mismatch'];
 const fault = { code: 'put', message: 'put by hand' };
 
@@ -14,7 +14,7 @@ const orders = ['approve', 'goBack', 'rebuild', 'callOff'].map((kind) => ({
   lineage: null,
 }));
 
-/** A result that serves for every effect: it has the fields that any of them may return. */
+/** A result that fits every effect, because it has all fields that any of them returns. */
 const output = {
   kind: 'failed',
   fault,
@@ -23,9 +23,9 @@ const output = {
 };
 
 /**
- * Returns the coverage gained by sending events to a chart that a seed has brought to the right
- * state. The events are results and deadlines of effects that never fail or hang in a simulated
- * world, since only a defect would make them do so.
+ * Returns the coverage gained by injecting events into a chart state that a seed has reached. The
+ * events are results and deadlines of effects that only a bug could make fail or hang, so they
+ * never occur in a simulated world.
  */
 export function reachByHand(
   samples: Readonly<Record<string, Checkpoint>>,

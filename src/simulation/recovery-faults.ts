@@ -11,7 +11,7 @@ import type { SimulatedStore } from './store/simulated-store.ts';
 import { futureEtcdVersion, type StoredBody } from './store/stored-snapshot.ts';
 import type { World } from './world.ts';
 
-/** Faults of the snapshot store and of whole clusters, and the orders that operators then give. */
+/** Faults of the backup store and of whole clusters, and the operator's restore requests. */
 export const recoveryKinds = [
   'store-down',
   'store-slow',
@@ -29,9 +29,9 @@ export const recoveryKinds = [
 
 export type RecoveryKind = (typeof recoveryKinds)[number];
 
-/** The time after which an operator whose order was refused tries again. */
+/** How long an operator waits before repeating a refused request. */
 const patienceMs = 2_000;
-/** A lineage of which no machine here knows. */
+/** A lineage that no machine here knows. */
 const foreignLineage = 'f0f0f0f0.0-f0f0f0f0f0f0f0f0';
 
 export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
@@ -57,7 +57,7 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
     store.freeze();
     return () => store.thaw();
   }),
-  /** The share of the store is not mounted: an empty folder shows in its place. */
+  /** The backup store's network share is unmounted, so its path is an empty directory. */
   'store-unmounted': onStore((store) => store.unmount()),
   'snapshot-corrupt': onStore((store, fault) => spoil(store, fault)),
   'snapshot-foreign': (world, fault) => {
@@ -70,7 +70,7 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
       const start = machine.powerOff();
       world.noteLoss(machine);
       machine.disk.wipe();
-      // In half of the cases the state dirs were on the same disks.
+      // In half of the cases, the state directories were on the same disks.
       if (strength < 0.5) machine.identity = null;
       if (strength < 0.25) machine.lastSeen = undefined;
       return start;
@@ -100,7 +100,7 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
   },
 };
 
-/** Has an operator order the running cluster to go back to one of its snapshots. */
+/** Makes an operator request a restore of the running cluster to one of its snapshots. */
 export function orderToGoBack(world: World, fault: DrawnFault): (() => void) | null {
   const machine = machineOf(world, fault);
   const lineage = machine.identity?.lineage ?? null;
@@ -118,9 +118,7 @@ function onStore(act: (store: SimulatedStore, fault: DrawnFault) => (() => void)
   return ({ store }, fault) => (store === null ? null : act(store, fault));
 }
 
-/**
- * Spoils the newest snapshot, or the newest three: their bytes rot, or nobody here can use them.
- */
+/** Corrupts the newest snapshot or the newest three, or makes them unusable on these machines. */
 function spoil(store: SimulatedStore, { strength }: DrawnFault): (() => void) | null {
   const newest = store.entries.filter(isE2dEntry).slice(0, strength < 0.7 ? 1 : 3);
   for (const { id, record } of newest) {
@@ -157,8 +155,8 @@ const ailments: readonly Ailment[] = [
 ];
 
 /**
- * Puts a snapshot of others into the store: of another cluster, of an etcd-manager, or the single
- * object of the first e2d.
+ * Puts a foreign snapshot into the backup store: from another cluster, from etcd-manager, or the
+ * single object of the Go e2d.
  */
 function putForeign(store: SimulatedStore, world: World, { strength, atMs }: DrawnFault): void {
   const takenAt = '2026-01-01T00:00:30Z';
@@ -189,7 +187,7 @@ const foreignData: StoredBody = {
   damage: null,
 };
 
-/** Puts a complete snapshot into the store, of a cluster that nobody here knows. */
+/** Puts a complete snapshot of an unknown cluster into the backup store. */
 function putOtherCluster(
   store: SimulatedStore,
   { machines }: World,
@@ -235,18 +233,12 @@ function loseAll(world: World, machines: readonly SimulatedMachine[]): () => voi
   return both(...starts);
 }
 
-/**
- * Only freezes machines: they come back as if nothing had happened, beside the cluster that was
- * built without them.
- */
+/** Pauses machines. They later resume unchanged, alongside the cluster that replaced them. */
 function freezeAll(machines: readonly SimulatedMachine[]): () => void {
   return both(...machines.flatMap((machine) => [machine.pauseE2d(), machine.pauseEtcd()]));
 }
 
-/**
- * Loses all machines but one with their disks, or only freezes them; an operator rebuilds the
- * cluster from the one that is left.
- */
+/** Loses or pauses all machines but one. An operator rebuilds the cluster from the survivor. */
 function loseMajority(world: World, fault: DrawnFault): (() => void) | null {
   const { machines } = world;
   const survivor = machineOf(world, fault);
@@ -258,7 +250,7 @@ function loseMajority(world: World, fault: DrawnFault): (() => void) | null {
   return both(giveUp, comeBack);
 }
 
-/** Repeats an order until it is accepted once, or until the returned function is called. */
+/** Repeats a request until it is accepted, or until the returned function is called. */
 function insist(world: World, machine: SimulatedMachine, orderOf: () => RestoreOrder): () => void {
   let isOver = false;
   const attempt = () => {

@@ -2,7 +2,7 @@ import type { Fault } from './faults.ts';
 import type { ScenarioResult } from './run-scenario.ts';
 
 /**
- * Returns the report on a seed that failed: the broken rules, the last transitions, and the command
+ * Returns the report for a failed seed: the violated rules, the last transitions, and the command
  * that reproduces it.
  */
 export function failureLines(result: ScenarioResult): readonly string[] {

@@ -37,7 +37,7 @@ export type Outcome = 'healed' | 'repaired' | 'nothing-left' | 'unhealthy';
 export interface ScenarioResult {
   readonly seed: number;
   readonly size: number;
-  /** The hash of everything that happened: the same seed gives the same hash, everywhere. */
+  /** A hash of everything that happened. The same seed gives the same hash on every machine. */
   readonly traceHash: string;
   readonly violations: readonly Violation[];
   /** The number of injected faults of each kind. */
@@ -48,19 +48,19 @@ export interface ScenarioResult {
   readonly acknowledged: number;
   /** True if the whole cluster was healthy before an operator acted. */
   readonly isWell: boolean;
-  /** For each node that was not healthy then: its name, its state and what it waited for. */
+  /** The name, state and blocker of each node that was unhealthy then. */
   readonly stands: readonly string[];
   readonly outcome: Outcome;
   /** What the operator did, and what e2d refused. */
   readonly remedies: readonly string[];
-  /** The last transitions, one a line. */
+  /** The last transitions, one per line. */
   readonly tail: readonly string[];
   readonly coverage: CoverageData;
 }
 
 const lookEveryMs = 250;
 
-/** Runs a scenario from its first start to its verdict. */
+/** Runs a scenario and checks the result. */
 export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   const { seed, draft, faults } = scenario;
   const trace = new Trace();
@@ -143,8 +143,8 @@ function withoutRepeats(violations: readonly Violation[]): readonly Violation[] 
 }
 
 /**
- * Schedules the begin and the end of each fault; all end at the healing at the latest. Returns the
- * number of faults injected so far, by kind.
+ * Schedules the start and end of each fault. All faults end by the healing time. Returns live
+ * counts of the injected faults, by kind.
  */
 function scheduleFaults(
   world: World,

@@ -1,6 +1,4 @@
-/**
- * A repeatable source of random numbers: the same seed gives the same ones everywhere (mulberry32).
- */
+/** A seeded random number generator (mulberry32) that gives the same numbers on every machine. */
 export class SeededRandom {
   #state: number;
 
@@ -17,7 +15,7 @@ export class SeededRandom {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** A whole number from `least` to `most`, both included. */
+  /** An integer from `least` to `most`, inclusive. */
   integer(least: number, most: number): number {
     return least + Math.floor(this.next() * (most - least + 1));
   }
@@ -37,7 +35,7 @@ export class SeededRandom {
     return Array.from({ length: digits }, () => this.integer(0, 15).toString(16)).join('');
   }
 
-  /** Returns a separate source, so that what one part draws does not change what another draws. */
+  /** Returns an independent generator, so that draws in one component do not affect another. */
   fork(): SeededRandom {
     return new SeededRandom(this.integer(0, 2 ** 32 - 1));
   }

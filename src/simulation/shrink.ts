@@ -4,19 +4,19 @@ import { runScenario, type ScenarioResult } from './run-scenario.ts';
 export interface Shrunk {
   readonly scenario: Scenario;
   readonly result: ScenarioResult;
-  /** The number of runs that it took. */
+  /** The number of runs that shrinking took. */
   readonly runs: number;
 }
 
 interface ShrinkOptions {
-  /** Called before each run with the number of faults that it has. */
+  /** Called before each run with its number of faults. */
   readonly onRun: (faultsLeft: number) => void;
   readonly run?: (scenario: Scenario) => Promise<ScenarioResult>;
 }
 
 /**
- * Leaves out faults for as long as the same rule is still broken: first halves of the list, then
- * ever smaller parts of it, down to single faults, until none of them can be left out.
+ * Removes faults while the same rule is still violated. It tries halves of the list first, then
+ * smaller parts down to single faults, until no fault can be removed.
  */
 export async function shrink(
   scenario: Scenario,

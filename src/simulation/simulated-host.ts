@@ -33,14 +33,14 @@ import { choose, fetchAhead, fetchPlanned } from './store/simulated-restore.ts';
 import { simulatedShutdownHost } from './store/simulated-shutdown.ts';
 import { simulatedEtcdVersion } from './store/stored-snapshot.ts';
 
-/** No simulated etcd starts with it. */
+/** A flag that makes every simulated etcd fail to start. */
 export const unknownFlag = 'unknown-flag';
 
-/** The host of one run of e2d: the machine's disk and processes, as that run reaches them. */
+/** The host of one e2d process: its view of the machine's disk and processes. */
 export class SimulatedHost implements Host {
   readonly #life: E2dProcess;
 
-  /** Null when no store is configured. */
+  /** Null if no backup store is configured. */
   readonly snapshots: SnapshotManager | null;
 
   readonly shutdown: Host['shutdown'];
@@ -128,7 +128,7 @@ export class SimulatedHost implements Host {
     );
   }
 
-  /** Records how far the log has come, on another disk than the data. */
+  /** Records the log position on a different disk than the data. */
   rememberReach(reach: LogReach): Promise<void> {
     return this.#ask((machine) => {
       machine.reach = reach;
@@ -215,10 +215,7 @@ export class SimulatedHost implements Host {
     return this.#ask(({ disk }) => disk.staged?.planId === plan.id);
   }
 
-  /**
-   * Moves the old data aside and the staged data into its place: two renames, with a moment between
-   * them.
-   */
+  /** Moves the old data aside and the staged data into place. The two renames are not atomic. */
   async installSnapshot(plan: BootstrapPlan): Promise<{ readonly movedTo: string | null }> {
     if (!(await this.hasStaged(plan))) throw new Error(`nothing is staged for plan ${plan.id}`);
     const movedTo = await this.#write((machine) => {
@@ -238,7 +235,7 @@ export class SimulatedHost implements Host {
     return { movedTo };
   }
 
-  /** Does nothing: receipts are for people. */
+  /** Does nothing, because restore receipts are only for operators. */
   async concludeRestore(): Promise<void> {}
 
   discardStaged(keep: BootstrapPlan | null): Promise<void> {
@@ -251,8 +248,8 @@ export class SimulatedHost implements Host {
   }
 
   /**
-   * Returns why the etcd of this machine does not fit the cluster, or null. Each machine has only
-   * one version, as if somebody had named it.
+   * Returns why this machine's etcd is incompatible with the cluster, or null. Each machine has
+   * only one version, as if it were pinned.
    */
   fitEtcd(cluster: ClusterVersions): Promise<Misfit | null> {
     return this.#ask((machine) => misfitBeside(versionOn(machine), cluster));
@@ -271,7 +268,7 @@ export class SimulatedHost implements Host {
     return this.#ask(() => true);
   }
 
-  /** Launches etcd even when the disk has trouble: etcd finds that out for itself. */
+  /** Launches etcd even if the disk has errors, which etcd then detects itself. */
   launchEtcd(launch: EtcdLaunch, name: string): Promise<EtcdProcess> {
     return this.#change((machine) => {
       const { config, disk, address: host, world } = machine;
@@ -348,15 +345,13 @@ export class SimulatedHost implements Host {
   async #afterDisk<T>(act: (machine: Machine) => T): Promise<T> {
     const { machine } = this.#life;
     await machine.world.passed(1 + machine.diskDelayMs);
-    // The process may have been killed while the disk was working.
+    // The process may have been killed during the disk operation.
     if (this.#life.time.hasEnded) return new Promise(() => undefined);
     return act(machine);
   }
 }
 
-/**
- * Returns an etcd process that ends at once, like one that is started with flags it does not take.
- */
+/** Returns an etcd process that exits immediately, as it does with invalid flags. */
 function endsAtOnce(kind: EtcdExitKind, world: Machine['world']): EtcdProcess {
   const reason = { kind, sentence: `etcd ended at once (${kind})` };
   const exited = world.passed(100).then(() => ({ requested: false, reason }));

@@ -24,38 +24,36 @@ interface MachineOptions {
 /** The time that a service manager waits before it starts e2d again. */
 const restartMs = { least: 500, most: 3_000 };
 
-/** A watcher of the runs of e2d on a machine. */
+/** Observes the e2d processes on a machine. */
 export interface LifeWatcher {
   lifeBegan(life: Life): void;
   stepped(life: Life, entry: DriverEntry): void;
 }
 
-/**
- * One machine of the simulated world: its disk, its etcd, and one run of e2d after the other.
- */
+/** One simulated machine: its disk, its etcd, and its successive e2d processes. */
 export class SimulatedMachine implements Machine {
   readonly name: string;
   readonly address: string;
   readonly #ownConfig: NodeConfig;
-  /** The cluster size that an operator gives by mistake; null for the right one. */
+  /** A cluster size that an operator configured by mistake, or null for the correct one. */
   wrongSize: 3 | 5 | null = null;
-  /** The limit that an operator has restarted e2d with; null for the one of the scenario. */
+  /** The limit that an operator restarted e2d with, or null for the scenario's limit. */
   maxRemovalsPerHour: number | null = null;
-  /** True when e2d was given no name here: it uses its node id as its name. */
+  /** True if e2d has no configured name here, and so uses its node ID. */
   isNameless = false;
   readonly world: SharedWorld;
   readonly random: SeededRandom;
   readonly disk = new EtcdDisk();
   readonly lives: Life[] = [];
   etcd: EtcdProcess | null = null;
-  /** True when e2d's state dir is on the disk of the data dir, and comes and goes with it. */
+  /** True if e2d's state directory is on the data disk, and is unmounted with it. */
   isStateOnDisk = false;
   #identity: Identity | null = null;
-  /** The identity in the folder that the disk is mounted on, which shows while the disk is away. */
+  /** The identity in the mount point directory, which is visible while the disk is unmounted. */
   #identityBeneath: Identity | null = null;
   tlsListing: TlsListing | null = null;
   unheard: ReadonlyMap<string, UnheardEtcd> = new Map();
-  /** The options for TLS that an operator gives its e2d. */
+  /** The TLS options that an operator has configured. */
   tlsStep: TlsStep = 'plain';
   #certificates = filesOfOld();
   knowsDisk = false;
@@ -63,19 +61,19 @@ export class SimulatedMachine implements Machine {
   lastSeen: SeenSnapshot | undefined;
   /** True once this machine has lost its data. */
   dataLost = false;
-  /** The milliseconds that pass on e2d's clock in one true millisecond. */
+  /** The speed of e2d's clock relative to true time. */
   clockRate = 1;
   wallSkewMs = 0;
   diskDelayMs = 0;
   answersLost = 0;
   answersLate = 0;
-  /** Set while the chart gets the results of effects a second time, later. */
+  /** While set, the chart gets the result of each effect a second time, after a delay. */
   resultsTwice = false;
   effectsFail = 0;
   isDamageHidden = false;
   launchEnds: EtcdExitKind | null = null;
   crashPoint: CrashPoint | null = null;
-  /** The version of the etcd installed here; null when it is that of all other machines. */
+  /** The etcd version installed here, or null for the same one as on the other machines. */
   etcdVersion: string | null = null;
   etcdSettings: string | undefined = undefined;
   etcdFallback: FailedSettings | undefined = undefined;
@@ -83,9 +81,7 @@ export class SimulatedMachine implements Machine {
   isE2dGone = false;
   /** True when the whole machine never comes back. */
   isGone = false;
-  /**
-   * The number of reasons to hold the service down: while there is any, no restart follows a crash.
-   */
+  /** The number of holds on the service. While there is any, e2d is not restarted. */
   #heldDown = 0;
   readonly #watcher: LifeWatcher;
   #life: Life | null = null;
@@ -100,7 +96,7 @@ export class SimulatedMachine implements Machine {
     this.address = config.host;
   }
 
-  /** The run of e2d that is alive, if any. */
+  /** The running e2d process, if any. */
   get life(): Life | null {
     return this.#life;
   }
@@ -143,7 +139,7 @@ export class SimulatedMachine implements Machine {
   startE2d(): void {
     if (this.#life !== null || this.#heldDown > 0) return;
     if (this.isStepRefused) return void this.#restartLater();
-    // e2d waits for the disk of its own files before it does anything.
+    // e2d waits for the disk with its own files before it does anything.
     if (this.#isStateAway && this.knowsDisk) return void this.#restartLater();
     const life: Life = new Life(this, (entry) => this.#watcher.stepped(life, entry));
     this.#life = life;
@@ -152,14 +148,14 @@ export class SimulatedMachine implements Machine {
     life.begin(() => this.#ended(life));
   }
 
-  /** e2d ends at once when its options for TLS would cut its member off. */
+  /** e2d exits immediately if its TLS options would disconnect its member. */
   get isStepRefused(): boolean {
     const { urls, tls } = this.config;
     const step = { peerUrl: urls.peerAdvertise, hasTls: tls !== null };
     return refuseStep(step, this.identity, this.tlsListing) !== null;
   }
 
-  /** Kills e2d with SIGKILL; etcd runs on (S16). */
+  /** Kills e2d with SIGKILL. etcd keeps running (S16). */
   killE2d(): void {
     const life = this.#life;
     if (life === null) return;
@@ -184,7 +180,7 @@ export class SimulatedMachine implements Machine {
     return () => etcd?.resume();
   }
 
-  /** Kills e2d and keeps it away until the returned function is called; etcd runs on. */
+  /** Kills e2d and keeps it down until the returned function is called. etcd keeps running. */
   holdE2d(): () => void {
     this.#heldDown += 1;
     this.killE2d();
@@ -203,7 +199,7 @@ export class SimulatedMachine implements Machine {
   stopService(hurry: boolean): () => void {
     this.#heldDown += 1;
     const life = this.#life;
-    // A signal waits while its process is stopped.
+    // A paused process handles the signal when it resumes.
     life?.time.whenRunning(() => {
       life.node.driver.send({ type: 'operator.stop.requested' });
       if (hurry) life.node.driver.send({ type: 'operator.hurry.requested' });

@@ -9,10 +9,7 @@ import type { WorldWatcher } from './world.ts';
 /** The number of transitions that the report of a failure shows. */
 const shown = 30;
 
-/**
- * The record of a run: a hash of everything that happened, in order, and the last transitions in
- * words.
- */
+/** The record of a run: a hash of all events in order, and the last transitions as text. */
 export class Trace implements WorldWatcher {
   readonly #hash = createHash('sha256');
   readonly #last: string[] = [];
@@ -47,18 +44,18 @@ export class Trace implements WorldWatcher {
     this.#remember(atMs, `etcd  ${kind} ${memberId} (voters ${votersBefore.join(', ')})`);
   }
 
-  /** Records something that is no step of a chart. */
+  /** Records an event that is not a chart step. */
   note(world: Pick<SharedWorld, 'time'>, line: string): void {
     this.#hash.update(`${world.time.nowMs()} ${line}\n`);
     this.#remember(world.time.nowMs(), line);
   }
 
-  /** The last transitions, one a line, oldest first. */
+  /** The last transitions, one per line, oldest first. */
   get tail(): readonly string[] {
     return this.#last;
   }
 
-  /** Returns the hash. To be called only once, at the end. */
+  /** Returns the hash. Call it only once, at the end. */
   digest(): string {
     return this.#hash.digest('hex').slice(0, 16);
   }

@@ -1,13 +1,13 @@
 interface Timer {
   readonly dueMs: number;
-  /** Breaks ties: timers of the same time run in the order in which they were set. */
+  /** Breaks ties, so that timers with the same due time run in the order they were set. */
   readonly order: number;
   run: (() => void) | null;
 }
 
 const timersBetweenBreaths = 10_000;
 
-/** Time that passes as fast as its timers run, for a whole simulated world. */
+/** The clock of a simulated world. It jumps from one timer to the next without waiting. */
 export class VirtualTime {
   #nowMs = 0;
   #order = 0;
@@ -30,9 +30,7 @@ export class VirtualTime {
     if (typeof timer === 'object' && timer !== null && 'run' in timer) timer.run = null;
   }
 
-  /**
-   * Runs every timer up to a time, and after each of them everything that waits for its promises.
-   */
+  /** Runs all timers up to a time, and drains the promise queue after each one. */
   async runUntil(untilMs: number): Promise<void> {
     await settled();
     for (;;) {
@@ -93,12 +91,12 @@ export class VirtualTime {
   }
 }
 
-/** Resolves once no promise is left that can go on by now. */
+/** Resolves once the promise queue is drained. */
 function settled(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
 }
 
-/** Lets the process handle everything else, such as messages and signals. */
+/** Yields to the event loop, so that the process can handle messages and signals. */
 function breath(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

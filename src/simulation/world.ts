@@ -18,7 +18,7 @@ import { type LifeWatcher, SimulatedMachine } from './simulated-machine.ts';
 import { SimulatedStore } from './store/simulated-store.ts';
 import { VirtualTime } from './virtual-time.ts';
 
-/** The settings of a cluster that a seed decides before anything happens. */
+/** The cluster settings that a seed chooses before the run. */
 export interface ClusterDraft {
   readonly size: 1 | 3 | 5;
   readonly healthCheckTimeoutMs: number;
@@ -26,7 +26,7 @@ export interface ClusterDraft {
   readonly maxRemovalsPerHour: number;
   readonly bootstrapTimeoutMs: number;
   readonly onExit: NodeConfig['onExit'];
-  /** Null when no store is configured. */
+  /** Null if no backup store is configured. */
   readonly snapshots: SnapshotDraft | null;
 }
 
@@ -34,20 +34,20 @@ export interface SnapshotDraft {
   readonly intervalMs: number;
   readonly restorePolicy: 'auto' | 'manual';
   readonly verifyIntervalMs: number | null;
-  /** The time for which all snapshots are kept; of older ones, one of each hour is kept. */
+  /** How long all snapshots are kept. After that, one per hour is kept. */
   readonly keepAllMs: number;
   readonly keepCount: number | null;
-  /** Absent where no changes are stored between snapshots. */
+  /** Absent if continuous backup is off. */
   readonly changes?: { readonly delayMs: number; readonly fullIntervalMs: number };
 }
 
-/** A watcher of a whole world. */
+/** Observes a whole world. */
 export interface WorldWatcher extends LifeWatcher {
   configChanged(event: ConfigChangeEvent): void;
   happened?(event: WorldEvent): void;
 }
 
-/** Machines, the network between them, and etcd, on one clock and one source of chance. */
+/** The machines, the network and etcd, with one shared clock and random seed. */
 export class World implements SharedWorld {
   readonly time = new VirtualTime();
   readonly random: SeededRandom;
@@ -56,14 +56,11 @@ export class World implements SharedWorld {
   readonly etcd: EtcdModel;
   readonly machines: SimulatedMachine[] = [];
   readonly store: SimulatedStore | null;
-  /** Clusters that lost more disks than they can spare: acknowledged writes may be gone. */
+  /** Clusters that lost more disks than quorum tolerates, so acknowledged writes may be gone. */
   readonly lostClusters = new Set<ClusterId>();
-  /**
-   * The times at which all machines were put back to an older copy, and at which that copy was
-   * made.
-   */
+  /** When all machines were rolled back to an older copy, and when that copy was made. */
   readonly #rollBacks: { readonly copiedAtMs: number; readonly atMs: number }[] = [];
-  /** Lineages that an operator gave up by name. */
+  /** Lineages that an operator discarded by name. */
   readonly givenUp = new Set<string>();
   /** Clusters that an operator declared lost, and asked e2d to rebuild. */
   readonly replaced = new Set<ClusterId>();
@@ -73,14 +70,14 @@ export class World implements SharedWorld {
   readonly askedToLeave = new Set<MemberId>();
   /** The machines that were not members when a phase of a CA rotation ended. */
   readonly absentFromRotation = new Set<SimulatedMachine>();
-  /** The disks of clusters that are not ours, by cluster id. */
+  /** The disks of unrelated clusters, by cluster ID. */
   readonly strangers = new Map<ClusterId, EtcdDisk>();
-  /** The cluster records of those strangers that are clusters of e2d, by cluster id. */
+  /** The cluster records of the unrelated clusters that also run e2d, by cluster ID. */
   readonly neighbourRecords = new Map<ClusterId, string>();
-  /** The time at which an operator last deleted keys, perhaps e2d's own among them. */
+  /** When an operator last deleted keys, possibly including e2d's own. */
   keysDeletedAtMs: number | null = null;
   hasCertificates = false;
-  /** The phase of the change of the cluster's authority; null when there is none. */
+  /** The CA rotation phase, or null if there is no rotation. */
   authorityPhase: RotationPhase | null = null;
   readonly #draft: ClusterDraft;
   readonly #watchers: readonly WorldWatcher[];
@@ -196,13 +193,13 @@ export class World implements SharedWorld {
   }
 
   /**
-   * Notes the loss of a machine's disk, whether the cluster can spare it or not. An empty disk is
-   * no loss.
+   * Records the loss of a machine's disk, whether or not quorum survives it. An empty disk is not a
+   * loss.
    */
   noteLoss(machine: SimulatedMachine): void {
     const { isEmpty, everything } = machine.disk;
     if (isEmpty && everything.length === 0) return;
-    // A disk that is not mounted just now is lost like any other.
+    // An unmounted disk is lost like any other.
     for (const { clusterId } of everything) {
       if (!this.maySpareDiskOf(machine)) this.lostClusters.add(clusterId);
     }
@@ -210,8 +207,8 @@ export class World implements SharedWorld {
   }
 
   /**
-   * Tells whether the cluster survives the loss of this machine's disk: the disks that are left of
-   * its voters are a quorum. A greater loss is a disaster, which loses acknowledged writes.
+   * Checks whether a quorum of voter disks remains without this machine's disk. Losing more is a
+   * disaster, which loses acknowledged writes.
    */
   maySpareDiskOf(machine: SimulatedMachine): boolean {
     const data = machine.disk.data ?? machine.disk.kept;
@@ -227,8 +224,8 @@ export class World implements SharedWorld {
   }
 
   /**
-   * Tells whether this machine's disk may be put back to an older copy: every other voter's disk
-   * has all entries that are known to be committed, so that no quorum can miss them.
+   * Checks whether this machine's disk can safely be rolled back to an older copy. Every other
+   * voter must have all entries known to be committed, so that no quorum can miss them.
    */
   mayForget({ disk: { kept } }: SimulatedMachine): boolean {
     if (kept === null) return false;
@@ -254,8 +251,8 @@ export class World implements SharedWorld {
   }
 
   /**
-   * Tells whether a roll-back of all machines undid this moment: the copy was made before it, and
-   * put back after it.
+   * Checks whether a rollback of all machines undid this point in time: the copy was made before
+   * it, and restored after it.
    */
   isForgotten({ atMs }: { readonly atMs: number }): boolean {
     return this.#rollBacks.some((one) => atMs > one.copiedAtMs && atMs <= one.atMs);
@@ -267,8 +264,7 @@ export class World implements SharedWorld {
   }
 
   /**
-   * The writes that our clusters acknowledged, without those that a roll-back of all machines
-   * undid.
+   * The writes that our clusters acknowledged, except those that a rollback of all machines undid.
    */
   get acknowledged(): readonly AcknowledgedWrite[] {
     return this.etcd.acknowledged.filter(

@@ -47,7 +47,7 @@ describe('the published facts', () => {
     expect(findMiswritten(fieldsOf('machines/context.ts', 'NodeContext'), contexts)).toEqual([]);
   });
 
-  test('the check fires', () => {
+  test('the check detects violations', () => {
     const definitions = {
       a: { publishes: { one: 0, two: 0 } },
       b: { publishes: { two: 0, x: 0 } },
@@ -119,7 +119,7 @@ describe('states that can be active together', () => {
       { initial: 'x', states: { x: { invoke: a }, y: { invoke: b } } },
       [],
     ],
-  ])('the check judges %s', (_, config, shared) => {
+  ])('the check handles %s', (_, config, shared) => {
     expect(findShared(createMachine(config), children)).toEqual(shared);
   });
 });
@@ -143,7 +143,7 @@ describe('every message', () => {
     expect(findUnwired(types, source.join('\n'), charts)).toEqual([]);
   });
 
-  test('the check fires', () => {
+  test('the check detects violations', () => {
     const handled = [...sentByRuntime, 'a.unsent', 'a.wired'];
     const on = Object.fromEntries(handled.map((type) => [type, { actions: 'record' }]));
     const chart = createMachine({ on });

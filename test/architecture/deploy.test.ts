@@ -17,7 +17,7 @@ const variables = new Set(
   Object.keys(options).map((name) => `E2D_${name.replaceAll('-', '_').toUpperCase()}`),
 );
 
-test('what is deployed sets only variables that e2d reads', () => {
+test('deployment files set only variables that e2d reads', () => {
   const unknown = readFiles(/^Dockerfile$|^docs\/deploy\//).flatMap(({ path, text }) =>
     [...text.matchAll(/\bE2D_\w+/g)]
       .filter(([name]) => !variables.has(name))
@@ -40,7 +40,7 @@ describe('the Dockerfile', () => {
     expect(wordsOf('HEALTHCHECK')).toHaveLength(1);
   });
 
-  test('copies what exists, and what .dockerignore lets through', () => {
+  test('copies only paths that exist and that .dockerignore allows', () => {
     const admitted = readProjectFile('.dockerignore').match(/^!.+$/gm) ?? [];
     const sources = wordsOf('COPY')
       .filter(([first = '']) => !first.startsWith('--'))
@@ -53,10 +53,10 @@ describe('the Dockerfile', () => {
   });
 });
 
-describe('the units', () => {
+describe('the systemd units', () => {
   const text = readProjectFile('docs/deploy/e2d.service');
 
-  test('have systemd leave etcd alone when e2d dies, and not retry a bad configuration', () => {
+  test('keep etcd running when e2d dies, and do not restart on a bad configuration', () => {
     expect(text.split('\n')).toEqual(
       expect.arrayContaining([
         'Type=notify',
@@ -70,7 +70,7 @@ describe('the units', () => {
     );
   });
 
-  test('of one cluster and of several differ in the name of the cluster alone', () => {
+  test('for one cluster and for several differ only in the cluster name', () => {
     const named = text
       .replace('an etcd cluster', 'the etcd cluster %i')
       .replace('StateDirectory=e2d ', 'StateDirectory=e2d/%i ')
@@ -106,20 +106,20 @@ describe('the units', () => {
 
   const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
 
-  test.skipIf(!hasSystemd)('are right to systemd, which finds little to attack', () => {
+  test.skipIf(!hasSystemd)('pass systemd-analyze verify and its security check', () => {
     const folder = mkdtempSync(join(tmpdir(), 'e2d-units-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const units = ['e2d.service', 'e2d@events.service'].map((name) => join(folder, name));
     for (const unit of units) {
       const source = readProjectFile(`docs/deploy/${basename(unit).replace('@events', '@')}`);
-      // A program that is there, whatever this machine has.
+      // Use a binary that exists on every machine.
       writeFileSync(unit, source.replace('/usr/local/bin/e2d', '/bin/true'));
     }
     const run = (...args: string[]) => spawnSync('systemd-analyze', args, { encoding: 'utf8' });
     const verified = run('verify', '--man=no', ...units);
     const ofUnits = verified.stderr.split('\n').filter((line) => line.includes(folder));
     expect([verified.status, ofUnits]).toEqual([0, []]);
-    // In tenths, and of 10.
+    // The threshold is in tenths, so this is 2.5 on a scale of 10.
     const judged = run('security', '--offline=true', '--threshold=25', ...units);
     expect(judged.status, judged.stdout + judged.stderr).toBe(0);
   });
@@ -127,7 +127,7 @@ describe('the units', () => {
 
 const manifests = ['daemonset.yaml', 'static-pod.yaml'];
 
-test('every machine is set up with a store to fill in, without which e2d does not start', () => {
+test('every example has a backup store placeholder, which e2d rejects until it is replaced', () => {
   const pages = readFiles(/^docs\/deploy\/(README\.md|(?!backup-)[\w-]+\.yaml)$/);
   const examples = pages.flatMap(({ text }) => [
     ...(text.match(/^required-cluster-size: .*\n(.*\n)*?(YAML|#.*)$/gm) ?? []),
@@ -148,7 +148,7 @@ const tlsFiles = (folder: string) =>
       .map((path) => [path, 'PEM']),
   );
 
-test('the options for AWS are good ones, with TLS and encrypted snapshots', async () => {
+test('the AWS options are valid, and enable TLS and encrypted snapshots', async () => {
   const text = readProjectFile('docs/deploy/aws.yaml').replaceAll('BUCKET', 'backups');
   const config = await load({
     files: { ...tlsFiles('/var/lib/e2d/pki'), '/etc/e2d.yaml': text },
@@ -162,7 +162,7 @@ test('the options for AWS are good ones, with TLS and encrypted snapshots', asyn
 });
 
 describe.each(manifests)('%s', (name) => {
-  // Kubernetes reads 0400 as YAML 1.1 does: as an octal number.
+  // Kubernetes follows YAML 1.1, and reads 0400 as an octal number.
   const documents = parseAllDocuments(readProjectFile(`docs/deploy/${name}`), { version: '1.1' });
   const parsed = documents.map((document) => manifestShape.parse(document.toJS()));
   const pods = parsed.flatMap((one) => {
@@ -177,7 +177,7 @@ describe.each(manifests)('%s', (name) => {
     expect(pods).toHaveLength(1);
   });
 
-  test('mounts what it has, and has what it mounts', () => {
+  test('mounts exactly the volumes that it defines', () => {
     const { containers, initContainers = [], volumes } = pod;
     const mounted = [...containers, ...initContainers].flatMap(({ volumeMounts }) => volumeMounts);
     expect(new Set(mounted.map((one) => one.name))).toEqual(
@@ -185,12 +185,12 @@ describe.each(manifests)('%s', (name) => {
     );
   });
 
-  test('keeps its data on the machine, and asks the member alone whether it is ready', () => {
+  test('keeps its data on the host, and bases readiness on its own member only', () => {
     expect(pod.volumes[0]?.hostPath?.path).toMatch(/^\/var\/lib\/(e2d|etcd)$/);
     expect(pod.containers[0].readinessProbe.httpGet.path).toBe('/member');
   });
 
-  test('gives commands that are called in a pod the options of its node', async () => {
+  test('passes the node options to commands that run in the pod', async () => {
     const [{ args, env }] = pod.containers;
     expect(args).toEqual(['run']);
     const given = env.flatMap(({ name, value }) =>
@@ -203,7 +203,7 @@ describe.each(manifests)('%s', (name) => {
   });
 });
 
-test('the backup in Kubernetes calls a command that there is, with what it mounts', () => {
+test('the Kubernetes backup job runs a valid command and uses only mounted paths', () => {
   const text = readProjectFile('docs/deploy/backup-cronjob.yaml');
   const [claim, job] = parseAllDocuments(text, { version: '1.1' }).map((document) =>
     backupShape.parse(document.toJS()),

@@ -4,7 +4,7 @@ import { charts } from '../../machines/index.ts';
 import { generateFiles } from '../../src/visualize/files.ts';
 import { projectFolder, readProjectFile } from './project-files.ts';
 
-test('the diagrams show the charts as they are: run `npm run visualize` when this fails', async () => {
+test('the diagrams match the charts: run `npm run visualize` when this fails', async () => {
   const wanted = await generateFiles(charts);
   const present = readdirSync(`${projectFolder}visualizations`);
   const missing = [...wanted.keys()].filter((name) => !present.includes(name));

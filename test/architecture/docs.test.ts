@@ -27,7 +27,7 @@ function findBrokenLinks(path: string, markdown: string): readonly string[] {
     .map((target) => `${path}: ${target}`);
 }
 
-/** The anchors that a heading gets where Markdown is shown as a page. */
+/** Returns the anchors that the headings get when the Markdown is rendered. */
 function anchorsOf(path: string): readonly string[] {
   return (proseOf(readProjectFile(path)).match(/^#+ .+$/gm) ?? []).map((heading) =>
     heading
@@ -38,14 +38,14 @@ function anchorsOf(path: string): readonly string[] {
   );
 }
 
-/** The first words of each line of fenced shell code. */
+/** Returns the words of each line of fenced shell code. */
 function commandsOf(markdown: string): readonly (readonly string[])[] {
   return [...markdown.matchAll(/^```sh\n([\s\S]*?)^```/gm)]
     .flatMap(([, block = '']) => block.replaceAll('\\\n', ' ').split('\n'))
     .map((line) => line.trim().split(/\s+/));
 }
 
-/** The calls of e2d in fenced shell code, each without what is around it. */
+/** Returns the e2d commands in fenced shell code, without the surrounding shell syntax. */
 function callsIn(markdown: string): readonly string[] {
   return [...markdown.matchAll(/^\s*```sh\n([\s\S]*?)^\s*```/gm)].flatMap(([, code = '']) =>
     code
@@ -57,19 +57,19 @@ function callsIn(markdown: string): readonly string[] {
 
 const ownFile = '/etc/e2d.yaml';
 
-/** The lines of fenced shell code that change an option in the machine's own file. */
+/** Returns the lines of fenced shell code that change an option in the default config file. */
 function optionChangesIn(markdown: string): readonly string[] {
   return commandsOf(markdown)
     .map((words) => words.join(' '))
     .filter((line) => line.startsWith('sed -i ') && line.endsWith(` ${ownFile}`));
 }
 
-/** The calls within sentences, which may leave out what is not the point. */
+/** Returns the e2d commands in prose, which may omit irrelevant arguments. */
 function mentionsIn(markdown: string): readonly string[] {
   return [...proseOf(markdown).matchAll(/`(e2d [^`[]+)`/g)].map(([, code = '']) => code);
 }
 
-/** Returns sentences for what e2d would refuse in a call, without making it. */
+/** Returns the errors that e2d would report for a command line, without running it. */
 function problemsOf(call: string): readonly string[] {
   const [, ...words] = (
     call.replace(/ [#>&].*| 2>.*/, '').match(/(?:[^\s'"]|'[^']*'|"[^"]*")+/g) ?? []
@@ -86,12 +86,12 @@ function problemsOf(call: string): readonly string[] {
 }
 
 describe('documents', () => {
-  test('link to what exists', () => {
+  test('have no broken links', () => {
     const broken = readFiles(/\.md$/).flatMap(({ path, text }) => findBrokenLinks(path, text));
     expect(broken).toEqual([]);
   });
 
-  test('run scripts that package.json has', () => {
+  test('use only scripts that package.json defines', () => {
     const manifest: unknown = JSON.parse(readProjectFile('package.json'));
     const scripts = Object.keys(Object(manifest).scripts ?? {});
     const unknown = readFiles(/\.md$/).flatMap(({ path, text }) =>
@@ -105,7 +105,7 @@ describe('documents', () => {
     expect(unknown).toEqual([]);
   });
 
-  test('call e2d by commands, flags and values that it has', () => {
+  test('use only valid e2d commands, flags and values', () => {
     const wrong = readFiles(/^(README|docs\/.*)\.md$/).flatMap(({ path, text }) =>
       [
         ...callsIn(text).flatMap(problemsOf),
@@ -119,7 +119,7 @@ describe('documents', () => {
 
   const optionChanges = readFiles(/^docs\/.*\.md$/).flatMap(({ text }) => optionChangesIn(text));
 
-  test.each(optionChanges)('change an option, and leave it there when typed again: %s', (line) => {
+  test.each(optionChanges)('change an option idempotently: %s', (line) => {
     const folder = mkdtempSync(join(tmpdir(), 'e2d-option-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'e2d.yaml');
@@ -134,7 +134,7 @@ describe('documents', () => {
     expect(type()).toBe(after);
   });
 
-  test('so do the sentences of e2d itself', () => {
+  test('in messages of e2d use only valid flags', () => {
     const wrong = readFiles(/^(src|machines)\/.*\.ts$/).flatMap(({ path, text }) =>
       [...text.matchAll(/["'`](e2d [a-z][^"'`[,]*)/g)]
         .flatMap(([, call = '']) => problemsOf(call))
@@ -144,7 +144,7 @@ describe('documents', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('so do the examples of help', () => {
+  test('in help examples use only valid commands', () => {
     const lines = commands.flatMap(({ examples }) => examples.map(({ line }) => line));
     const calls = lines.filter((line) => line.startsWith('e2d '));
     expect(calls.flatMap(problemsOf)).toEqual([]);
@@ -156,7 +156,7 @@ describe('docs/safety.md', () => {
     .split('\n')
     .filter((line) => /^\| S\d+ \|/.test(line));
 
-  test('restates every rule once, under the id it has in the code', () => {
+  test('lists every rule once, under its id in the code', () => {
     expect(rows.map((row) => row.split(' ')[1])).toEqual(Object.keys(rules));
   });
 
@@ -195,7 +195,7 @@ describe('docs/runbooks.md', () => {
 });
 
 describe('each of these checks', () => {
-  test('finds a link to nowhere, in a file or to a heading', () => {
+  test('finds a broken link to a file or a heading', () => {
     const text = '# T\n[a](nowhere.md) [b](docs/safety.md#no-such-heading) [c](https://etcd.io)\n';
     expect(findBrokenLinks('README.md', text)).toEqual([
       'README.md: nowhere.md',
@@ -203,7 +203,7 @@ describe('each of these checks', () => {
     ]);
   });
 
-  test('reads the lines of fenced shell code, joined where they go on', () => {
+  test('reads fenced shell code, and joins continuation lines', () => {
     expect(commandsOf('```sh\ne2d run \\\n  -n 3\n```\n')[0]).toEqual(['e2d', 'run', '-n', '3']);
   });
 });

@@ -10,7 +10,7 @@ import { projectFolder, readProjectFile } from './project-files.ts';
 
 const exists = (path: string): boolean => existsSync(projectFolder + path);
 
-/** Whether a test of this name is in the text, literally or by a title with placeholders. */
+/** Checks whether the text has a test with this name, literally or through placeholders. */
 function holdsTest(text: string, name: string): boolean {
   if (text.includes(name)) return true;
   const titles = [...text.matchAll(/'([^'\n]*%[sdij][^'\n]*)'/g)].map(([, title = '']) => title);
@@ -29,7 +29,7 @@ function problemsOfCut({ file, find, without }: Cut): readonly string[] {
   ];
 }
 
-/** What is wrong with an entry of the list, by the files alone. */
+/** Returns the problems of a guard entry that can be found without running tests. */
 function problemsOf(guard: Guard): readonly string[] {
   const { id, rule } = guard;
   const { file: testFile, test: name } = catcherOf(guard);
@@ -44,11 +44,11 @@ function problemsOf(guard: Guard): readonly string[] {
 }
 
 describe('the list of guards', () => {
-  test('names code and tests that are there', () => {
+  test('refers to code and tests that exist', () => {
     expect(guards.flatMap(problemsOf)).toEqual([]);
   });
 
-  test('has each id once', () => {
+  test('has no duplicate ids', () => {
     const ids = guards.map(({ id }) => id);
     expect(ids.filter((id, at) => ids.indexOf(id) !== at)).toEqual([]);
   });
@@ -61,14 +61,14 @@ describe('the list of guards', () => {
     }
   });
 
-  test('is what the page shows: run `npm run test:guards -- --write` when this fails', () => {
+  test('matches the generated page: run `npm run test:guards -- --write` when this fails', () => {
     expect(exists(tablePath) && readProjectFile(tablePath) === renderTable()).toBe(true);
   });
 });
 
 const [known] = guards as [Guard];
 
-/** Proves guards in a process of its own: vitest does not run within vitest. */
+/** Verifies guards in a separate process, because vitest cannot run inside vitest. */
 function prove(list: readonly Guard[]): unknown {
   const script = `
     import { proveGuards } from './test/guards/prove.ts';
@@ -89,7 +89,7 @@ function prove(list: readonly Guard[]): unknown {
   return JSON.parse(stdout);
 }
 
-test('a few guards are taken out for real, and one that nothing would miss is named', () => {
+test('removes a few guards for real, and reports one whose removal no test detects', () => {
   const sample = guards.filter(({ id }) =>
     ['S2-own-data-first', 'S7-unanimous', 'S11-time-out'].includes(id),
   );
@@ -114,12 +114,12 @@ describe('each of these checks', () => {
     ['whose test is not there', { failed: ['x > another'] }, /has no test/],
     ['whose file the test does not load', { isTakenOut: false }, /does not load/],
     ['that cannot be taken out without breaking the file', { broken: ['a.ts'] }, /proves nothing/],
-  ])('doubts a guard %s', (_, changes, doubt) => {
+  ])('rejects a guard %s', (_, changes, doubt) => {
     expect(doubtOf(known, seen)).toBeNull();
     expect(doubtOf(known, { ...seen, ...changes })).toMatch(doubt);
   });
 
-  test('doubts tests that fail, or do not run, while all guards are in place', () => {
+  test('rejects tests that fail or do not run while all guards are in place', () => {
     const well = { broken: [], passed: [`x > ${name}`], failed: [] };
     expect(baselineDoubts([known], well)).toEqual([]);
     expect(baselineDoubts([known], { ...well, failed: ['y'] })).toHaveLength(1);
@@ -127,14 +127,14 @@ describe('each of these checks', () => {
     expect(baselineDoubts([known], { ...well, broken: ['a.ts'] })).toHaveLength(1);
   });
 
-  test('takes out what is there once, and nothing else', () => {
+  test('removes only text that occurs exactly once', () => {
     const guard = { ...known, find: 'b', without: 'x' };
     expect(takeOut(guard, 'abc')).toBe('axc');
     expect(() => takeOut(guard, 'abcb')).toThrow(/2 times/);
     expect(() => takeOut(guard, 'ac')).toThrow(/0 times/);
   });
 
-  test('finds entries that name what is not there', () => {
+  test('finds entries that refer to missing files, code or tests', () => {
     const caughtBy = { file: 'test/architecture/guards.test.ts', test: ['no such', 'name'].join() };
     expect(problemsOf({ ...known, caughtBy })).toHaveLength(1);
     expect(problemsOf({ ...known, file: 'machines/nowhere.ts' })).toHaveLength(1);

@@ -69,7 +69,7 @@ const checks: Readonly<Record<string, (machine: AnyStateMachine) => readonly str
   },
 };
 
-/** Passing trouble is no state to stay in until a person comes. */
+/** A transient problem must not leave a chart in a state that only an operator can end. */
 function findStuck(machine: AnyStateMachine): readonly string[] {
   const leaves = statesOf(machine).filter(
     ({ kind, states }) => kind !== 'final' && states.length === 0,
@@ -167,14 +167,14 @@ describe('each of these checks', () => {
     expect(checks[title]?.(machine)).toHaveLength(1);
   });
 
-  test('lets a stream go without an end', () => {
+  test('does not require a stream to handle completion', () => {
     const machine = setup({
       actors: { stream: fromEventObservable(() => ({ subscribe: () => ({ unsubscribe() {} }) })) },
     }).createMachine({ invoke: { src: 'stream', onError: { actions: [] } } });
     expect(findUnawaited(machine)).toEqual([]);
   });
 
-  test('a target that does not exist cannot even be loaded', () => {
+  test('a chart with an unknown target fails to load', () => {
     expect(() => createMachine({ on: { go: '.nowhere' } })).toThrow(/nowhere/);
   });
 });

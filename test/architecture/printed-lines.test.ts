@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { printedBlocks } from '../support/printed-blocks.ts';
 import { readProjectFile } from './project-files.ts';
 
-/** The blocks that no test runs as they are printed, and why. */
+/** The code blocks that no test runs verbatim, and why. */
 const exempt: Readonly<Record<string, string>> = {
   'CONTRIBUTING.md: The five-minute tour': 'it installs packages, and runs the tests',
   'README.md: Two commands': 'it installs packages, and runs the tests',

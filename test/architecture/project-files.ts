@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** The folder of the project, with a slash at its end. */
+/** The project directory, with a trailing slash. */
 export const projectFolder = fileURLToPath(new URL('../../', import.meta.url));
 
-/** Paths of all files that are committed or would be, relative to the project. */
+/** Returns the project-relative paths of all tracked and unignored files. */
 export function projectFiles(): readonly string[] {
   const listed = execFileSync('git', ['ls-files', '-z', '-co', '--exclude-standard'], {
     cwd: projectFolder,

@@ -1,7 +1,7 @@
 import ts from 'typescript';
 import type { SourceFile } from './project-files.ts';
 
-/** What is wrong, where, and what to do instead: one line for a person. */
+/** A one-line message that says what is wrong, where, and what to do instead. */
 export type Violation = string;
 
 const LIMITS = { functionLines: 70, columns: 100 } as const;
@@ -20,7 +20,7 @@ export function findLongFunctions({ path, text }: SourceFile): readonly Violatio
   });
 }
 
-/** The formatter breaks code, people break comments; only a long text may stick out. */
+/** The formatter wraps code but not comments. Only lines with long literals may be too wide. */
 export function findWideLines({ path, text }: SourceFile): readonly Violation[] {
   const lines = text.split('\n');
   const wide = lines.flatMap((line, index) =>
@@ -44,7 +44,7 @@ function columnsOf(line: string): number {
 
 const LONG_TEXT = 30;
 
-/** The lines that hold a piece of text which cannot be broken without cutting it. */
+/** Returns the lines with a long literal, which the formatter cannot wrap. */
 function linesOfTexts(source: ts.SourceFile): ReadonlySet<number> {
   const texts = nodesOf(source).filter(
     (node) =>
@@ -63,14 +63,14 @@ function linesOfTexts(source: ts.SourceFile): ReadonlySet<number> {
   );
 }
 
-/** Something that code must not use, and what it is to use instead. */
+/** Something that code must not use, and its replacement. */
 export interface Ban {
   /**
    * A global's name, or `object.property`. `new Date()` means the constructor without arguments.
    */
   readonly use: string;
   readonly instead: string;
-  /** Files that may. */
+  /** The files that are exempt. */
   readonly allowedIn?: RegExp;
 }
 
@@ -91,7 +91,7 @@ export function findBanned({ path, text }: SourceFile, bans: readonly Ban[]): re
 
 const VARIADIC = /\.(push|unshift|splice|concat|max|min|fromCharCode|fromCodePoint|of)$|^merge$/;
 
-/** Finds lists that are spread into the arguments of a built-in which takes any number of them. */
+/** Finds lists that are spread into the arguments of a variadic built-in. */
 export function findSpreadArguments({ path, text }: SourceFile): readonly Violation[] {
   const source = parse(path, text);
   return nodesOf(source)
@@ -116,7 +116,7 @@ function usesOf(node: ts.Node): readonly string[] {
   return ts.isIdentifier(node) && isGlobalUse(node) ? [node.text] : [];
 }
 
-/** Whether an identifier is read as a value, rather than being the name of something new. */
+/** Checks whether an identifier is read as a value, rather than declared. */
 function isGlobalUse(node: ts.Identifier): boolean {
   const { parent } = node;
   if (ts.isPropertyAccessExpression(parent)) {

@@ -53,7 +53,7 @@ describe('the type check', () => {
 });
 
 // `expectTypeOf` does nothing at run time, and `npm run check` does not compile tests.
-test('the assertions that tests make about types hold', () => {
+test('the type assertions in tests compile', () => {
   const paths = readFiles(/^test\/.*\.test\.ts$/)
     .filter(({ text }) => /\bexpectTypeOf[<(]|^ *\/\/ @ts-expect-error/m.test(text))
     .map(({ path }) => projectFolder + path);

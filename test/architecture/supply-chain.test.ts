@@ -8,7 +8,7 @@ import { lockedPackages, productionPackages, readManifest } from '../supply-chai
 import { refOf, sbomFile, sbomText } from '../supply-chain/sbom.ts';
 import { readProjectFile } from './project-files.ts';
 
-/** What e2d itself asks for. Another one needs a reason: it can do all that e2d can do. */
+/** The direct dependencies. A new one needs a reason, because it runs with e2d's privileges. */
 const direct = {
   '@aws-sdk/client-auto-scaling': 'the members of an auto-scaling group',
   '@aws-sdk/client-ec2': 'the addresses of instances',
@@ -35,28 +35,28 @@ const direct = {
 };
 const mostProductionPackages = 163;
 const licences = ['0BSD', 'Apache-2.0', 'BSD-3-Clause', 'ISC', 'MIT'];
-/** Its script only warns of a version number; nothing of the project runs it. */
+/** Its script only prints a version warning, and the project never runs it. */
 const withInstallScript = ['protobufjs'];
 
 describe('production packages', () => {
-  test('are those that e2d has a use for', () => {
+  test('are only those that e2d needs', () => {
     expect(Object.keys(readManifest().dependencies).sort()).toEqual(Object.keys(direct).sort());
     expect(productionPackages().length).toBeLessThanOrEqual(mostProductionPackages);
   });
 
-  test('have licences that go with that of e2d', () => {
+  test('have licences that are compatible with that of e2d', () => {
     const others = productionPackages().filter(({ license = '' }) => !licences.includes(license));
     expect(others.map(({ path, license }) => `${path}: ${license}`)).toEqual([]);
   });
 
-  test('are held by a SHA-512 in the lock', () => {
+  test('are pinned by a SHA-512 hash in the lockfile', () => {
     const loose = productionPackages().filter(
       ({ integrity = '' }) => !/^sha512-[A-Za-z0-9+/]{86}==$/.test(integrity),
     );
     expect(loose.map(({ path }) => path)).toEqual([]);
   });
 
-  test('run nothing when they are installed', () => {
+  test('run no install scripts', () => {
     const scripted = productionPackages().filter(({ hasInstallScript }) => hasInstallScript);
     expect(scripted.map(({ name }) => name)).toEqual(withInstallScript);
     const installs = ['package.json', 'Dockerfile'].flatMap((path) =>
@@ -68,7 +68,7 @@ describe('production packages', () => {
 });
 
 describe('all packages', () => {
-  test('that are asked for are asked for in one version, which the lock has', () => {
+  test('in package.json are pinned to the version in the lockfile', () => {
     const { dependencies, devDependencies } = readManifest();
     const locked = new Map(lockedPackages().map(({ path, version }) => [path, version]));
     for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
@@ -77,12 +77,12 @@ describe('all packages', () => {
     }
   });
 
-  test('come from the registry that npm is told to use, whichever that is', () => {
+  test('are not tied to a registry in the lockfile', () => {
     const bound = lockedPackages().filter(({ resolved }) => resolved !== undefined);
     expect(bound.map(({ path }) => path)).toEqual([]);
   });
 
-  test('without a hash are tools for other machines', () => {
+  test('without a hash are optional dev tools for other platforms', () => {
     const loose = lockedPackages().filter(({ integrity }) => integrity === undefined);
     expect(loose.filter(({ dev, optional }) => !(dev && optional))).toEqual([]);
   });
@@ -91,12 +91,12 @@ describe('all packages', () => {
 describe('the SBOM', () => {
   const committed = readProjectFile(sbomFile);
 
-  test('is that of the lock; npm run sbom writes it', () => {
+  test('matches the lockfile: run `npm run sbom` when this fails', () => {
     expect(committed).toBe(sbomText());
   });
 
-  test('lists exactly what npm itself finds to be production packages', () => {
-    // "npm sbom --omit=dev" leaves out what a tool needs as well, as zod: so "npm ls" is asked.
+  test('lists exactly the production packages that npm reports', () => {
+    // Use "npm ls", because "npm sbom --omit=dev" omits packages that a dev tool also needs (zod).
     const folder = mkdtempSync(join(tmpdir(), 'e2d-sbom-'));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
     for (const file of ['package.json', 'package-lock.json']) {
@@ -114,7 +114,7 @@ describe('the SBOM', () => {
     expect(listed).toEqual([...new Set(refsUnder(JSON.parse(printed) as Tree))].sort());
   });
 
-  test('names for each package those that it needs', () => {
+  test('lists the dependencies of each package', () => {
     const { dependencies } = JSON.parse(committed) as {
       dependencies: { ref: string; dependsOn: string[] }[];
     };
@@ -139,7 +139,7 @@ function refsUnder({ dependencies = {} }: Tree): readonly string[] {
 }
 
 describe('an audit', () => {
-  test('with a grave weakness fails', () => {
+  test('fails on a high-severity vulnerability', () => {
     const weak = { name: 'x', severity: 'high', range: '<2' };
     const slight = { name: 'y', severity: 'moderate' };
     expect(auditVerdict(JSON.stringify({ vulnerabilities: { x: weak, y: slight } }))).toEqual({
@@ -150,7 +150,7 @@ describe('an audit', () => {
   });
 
   test.each(['', '{}', 'null', '<html>', '{"message":"no","error":{"summary":"","code":"E"}}'])(
-    'without a report is none: %s',
+    'without a report counts as unanswered: %s',
     (printed) => {
       expect(auditVerdict(printed).kind).toBe('unanswered');
     },

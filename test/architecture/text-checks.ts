@@ -1,7 +1,7 @@
 import type { SourceFile } from './project-files.ts';
 import type { Violation } from './source-checks.ts';
 
-/** Markdown without what stands in fenced code. */
+/** Returns Markdown without its fenced code. */
 export function proseOf(markdown: string): string {
   return markdown.replace(/^(```|~~~)[\s\S]*?^\1[^\n]*$/gm, '');
 }
@@ -19,7 +19,7 @@ export function findMarkers({ path, text }: SourceFile): readonly Violation[] {
   return matchingLines({ path, text }, MARKER, 'a marker left over: do it, or take it out');
 }
 
-/** Written in pieces, so that this file does not hold what it looks for. */
+/** Built from pieces, so that this file does not match its own pattern. */
 const PRIVATE = new RegExp(
   [
     `/wo${'rk'}/`,

@@ -5,20 +5,18 @@ import type { Leadership, Progress, RaftMember } from './member.ts';
 import { linkedBothWays, type RaftNetwork } from './network.ts';
 import { heartbeatMs } from './timing.ts';
 
-/**
- * A message with the leader's log up to an index, as it was when sent. It may outlive the leader.
- */
+/** An append message with the leader's log up to an index, as sent. It may outlive the leader. */
 interface Append {
   readonly leader: RaftMember;
   readonly term: number;
-  /** The index up to which the leader takes the logs to be equal. */
+  /** The index up to which the leader believes that the logs match. */
   readonly match: number;
   readonly upTo: number;
   readonly upToTerm: number;
   readonly commit: number;
 }
 
-/** Appends to the leader's log, and sends it on. False when the leader's disk did not take it. */
+/** Appends to the leader's log and replicates it. Returns false if the disk write fails. */
 export function append(
   net: RaftNetwork,
   leader: RaftMember,
@@ -63,7 +61,7 @@ function announce(
   });
 }
 
-/** Returns the voters that the leader reaches and hears, itself included. */
+/** Returns the voters that are connected to the leader in both directions, including the leader. */
 export function activeVoters(net: RaftNetwork, leader: RaftMember): readonly MemberId[] {
   const active = (id: MemberId) => {
     if (id === leader.id) return true;
@@ -77,7 +75,7 @@ export function broadcast(net: RaftNetwork, leader: RaftMember): void {
   for (const { id } of leader.config.members) if (id !== leader.id) send(net, leader, id);
 }
 
-/** Sends what a member lacks, unless a message to it is under way. */
+/** Sends the entries that a member lacks, unless a message to it is in flight. */
 export function send(net: RaftNetwork, leader: RaftMember, id: MemberId): void {
   const { leading, data } = leader;
   if (leading === null) return;
@@ -125,8 +123,8 @@ function deliver(net: RaftNetwork, peer: RaftMember, message: Append): void {
 }
 
 /**
- * Has a member follow the leader whose message it got. Returns false when it does not, as when it
- * knows a newer term.
+ * Makes a member follow the sender of a leader message. Returns false if it refuses, for example
+ * because it has a newer term.
  */
 export function follow(
   net: RaftNetwork,
@@ -139,7 +137,7 @@ export function follow(
     }
     return false;
   }
-  // Two leaders of one term: only a member that forgot its vote makes that possible.
+  // Two leaders in one term are only possible if a member forgot its vote.
   if (term === peer.data.term && peer.isLeader) return false;
   if (term > peer.data.term && !peer.enterTerm(term)) return false;
   if (peer.role !== 'follower' || peer.leaderId !== leader.id) {
@@ -148,7 +146,7 @@ export function follow(
   }
   peer.lastHeardMs = net.world.clock.nowMs();
   peer.electionAtMs = Number.POSITIVE_INFINITY;
-  // A leader that is none any more beats no more: somebody has to notice.
+  // A former leader sends no more heartbeats, so schedule a check that notices this.
   if (leader.leading?.term !== term || !leader.process.isActive) net.wake();
   return true;
 }
@@ -158,21 +156,21 @@ function persist(net: RaftNetwork, peer: RaftMember, message: Append): void {
   const outdated = peer.data.term !== term || termAt(leader.data, upTo) !== upToTerm;
   if (outdated || !peer.process.isActive) return void lost(net, peer, message);
   const common = Math.min(upTo, commonIndex(leader.data, peer.data));
-  // Refused as out of order. The next heartbeat ends a member that lacks what it once had.
+  // Rejected as out of order. The next heartbeat stops a member that has lost entries.
   if (common < match) return void lost(net, peer, message);
   if (common < upTo && !overwrite(peer, leader.data.log.slice(common, upTo))) {
     return void lost(net, peer, message);
   }
   peer.commitTo(Math.min(message.commit, upTo));
-  // What brought a commit index only needs no answer.
+  // A message with only a commit index needs no reply.
   if (match === upTo) return void acknowledge(net, peer, message);
   const latencyMs = net.world.latencyMs(peer.host, leader.host);
   net.world.clock.setTimeout(() => acknowledge(net, peer, message), latencyMs);
 }
 
 /**
- * Replaces the end of a member's log; returns false when that fails. A conflict with a committed
- * entry means that the history was forked, and ends the process.
+ * Replaces the tail of a member's log, and returns false on failure. A conflict with a committed
+ * entry means that the history has forked, and stops the process.
  */
 function overwrite(peer: RaftMember, entries: readonly LogEntry[]): boolean {
   const [first] = entries;
@@ -189,7 +187,7 @@ function overwrite(peer: RaftMember, entries: readonly LogEntry[]): boolean {
 function lost(net: RaftNetwork, peer: RaftMember, { leader, term }: Append): void {
   if (leader.leading?.term !== term) return;
   progressOf(leader.leading, peer.id).inFlight = false;
-  // The process may be another by now.
+  // The peer may have restarted since.
   const current = net.peer(leader, peer.id);
   if (current !== null && net.linked(leader, current)) net.wake();
 }
@@ -205,12 +203,12 @@ function acknowledge(net: RaftNetwork, peer: RaftMember, message: Append): void 
   progress.inFlight = false;
   progress.match = Math.max(progress.match, upTo);
   commit(net, leader, leading);
-  // Whoever is far behind is sent the next part at the next beat, which bounds how fast it gains.
+  // A lagging member gets its next batch at the next heartbeat, which limits its catch-up rate.
   if (upTo - message.match >= batchEntries(net)) net.wake();
   else send(net, leader, peer.id);
 }
 
-/** Commits what a majority of the voters holds, if it is of the leader's own term. */
+/** Commits what a majority of the voters has, if it is from the leader's own term. */
 export function commit(net: RaftNetwork, leader: RaftMember, leading: Leadership): void {
   const { config, data } = leader;
   const held = config.voters
@@ -222,7 +220,7 @@ export function commit(net: RaftNetwork, leader: RaftMember, leading: Leadership
   broadcast(net, leader);
 }
 
-/** Tells whether the leader may now take a proposal of this kind. */
+/** Checks whether the leader can accept a proposal of this kind now. */
 export function accepts({ leading, applied }: RaftMember, { kind }: Command): boolean {
   if (leading === null || leading.transferTo !== null) return false;
   return kind !== 'config' || leading.pendingConfigIndex <= applied;

@@ -7,9 +7,7 @@ import { noLeader, propose } from './proposals.ts';
 import { readThroughQuorum } from './reads.ts';
 import type { Written } from './state-machine.ts';
 
-/**
- * A member's answer, which comes `laterMs` from now; `written` are the writes that it acknowledges.
- */
+/** A member's answer, sent `laterMs` from now. `written` lists the writes that it acknowledges. */
 export interface Answer<T> {
   readonly value: T;
   readonly laterMs?: number;
@@ -19,7 +17,7 @@ export interface Answer<T> {
 
 export type Reply<T> = (answer: Answer<T> | EtcdFault) => void;
 
-/** A function by which a member serves a call. It may never reply. */
+/** A member's handler for a call. It may never reply. */
 export type Service<T> = (net: RaftNetwork, member: RaftMember, reply: Reply<T>) => void;
 
 /** Answers from the member's own state. */
@@ -76,15 +74,15 @@ function raiseAlarm(net: RaftNetwork, member: RaftMember): void {
 }
 
 /**
- * Returns the error with which a member refuses a call that needs a quorum, without trying it; null
- * when it tries.
+ * Returns the error with which a member immediately rejects a call that needs quorum, or null if it
+ * attempts the call.
  */
 export function refuseQuorumCall(member: RaftMember): EtcdFault | null {
   if (isLearner(member)) return learnerRefuses();
   return member.leaderId === null ? noLeader() : null;
 }
 
-/** Tells whether a member is a learner; one that has not got the log yet counts as one as well. */
+/** Checks whether a member is a learner. A member that has no log yet also counts as one. */
 function isLearner({ config, id }: RaftMember): boolean {
   return config.member(id)?.learner ?? !config.removed.has(id);
 }

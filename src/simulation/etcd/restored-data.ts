@@ -7,9 +7,8 @@ import type { Keyspace } from './keyspace.ts';
 import { foundingMember } from './start-up.ts';
 
 /**
- * Returns the data that etcd's own tool makes from a snapshot for one member of a plan: the keys of
- * the snapshot, in a cluster of the plan's members. The ids of the members are new, as the cluster
- * token is new.
+ * Returns the data that etcd's restore tool creates for one member of a plan: the snapshot's keys
+ * in a cluster of the plan's members. The new cluster token gives the members new IDs.
  */
 export function restoredData(plan: BootstrapPlan, keyspace: Keyspace, peerUrl: string): DataDir {
   const members = plan.members
@@ -40,7 +39,7 @@ export function restoredData(plan: BootstrapPlan, keyspace: Keyspace, peerUrl: s
   };
 }
 
-/** Returns the command that began a restored log; null for a log that began empty. */
+/** Returns the first command of a restored log, or null for a log that started empty. */
 export function restoredFrom({
   log,
 }: DataDir): Extract<LogEntry['command'], { kind: 'restored' }> | null {

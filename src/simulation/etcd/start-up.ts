@@ -9,7 +9,7 @@ import type { SimulatedProcess } from './process.ts';
 import { bootstrapAskTimeoutMs, dialTimeoutMs, silentPeerTimeoutMs } from './timing.ts';
 import { type EtcdWorld, hostOf } from './world.ts';
 
-/** The options for the start of one etcd. `launch` is ignored when there is data on the disk. */
+/** The options for starting one etcd. `launch` is ignored if the disk has data. */
 export interface StartOptions {
   readonly disk: EtcdDisk;
   readonly host: string;
@@ -17,12 +17,12 @@ export interface StartOptions {
   readonly peerUrl: string;
   readonly clientUrl: string;
   readonly launch: EtcdLaunch;
-  /** Absent without certificates: then it cannot talk to members that listen over TLS. */
+  /** Absent without certificates. The member then cannot connect to members that use TLS. */
   readonly tls?: {
-    /** True while clients are served by either scheme, on the way from plain HTTP to TLS. */
+    /** True during a TLS migration, while clients are served over both HTTP and HTTPS. */
     readonly isMigrating: boolean;
   };
-  /** The version of etcd; that of the model when absent. */
+  /** The etcd version. Defaults to the model's version. */
   readonly version?: string;
 }
 
@@ -35,13 +35,13 @@ interface StartUp {
   readonly run: (data: DataDir) => void;
 }
 
-/** A member as etcd is told of it; on the way to TLS it has a URL of either scheme. */
+/** A member of the initial cluster. During a TLS migration it has one URL per scheme. */
 interface PlannedMember {
   readonly name: string;
   readonly urls: readonly string[];
 }
 
-/** Finds or makes the data that a process runs on, as etcd does; or ends the process. */
+/** Finds or creates a process's data as etcd does, or makes the process exit. */
 export function startUp(start: StartUp): void {
   const { process, options, run } = start;
   const { disk, launch, name, peerUrl } = options;
@@ -67,8 +67,8 @@ export function startUp(start: StartUp): void {
 type End = (kind: EtcdExitKind, sentence: string) => void;
 
 /**
- * Forms a new cluster. A member that lost its disk can thus begin anew under its old id: only a
- * peer that answers, and knows this member as started, prevents that.
+ * Forms a new cluster. A member that lost its disk can start empty under its old ID this way. Only
+ * a reachable peer that knows the member as started prevents that.
  */
 function found(
   { process, options, ...start }: StartUp,
@@ -96,14 +96,14 @@ function found(
   });
 }
 
-/** Returns a member as the plan of a new cluster has it. */
+/** Returns an initial member of a new cluster. */
 export function foundingMember(name: string, peerUrl: string, token: string): Member {
   const peerUrls = [peerUrl];
   const id: MemberId = memberIdOf(peerUrls, token);
   return { id, name, peerUrls, clientUrls: [], learner: false };
 }
 
-/** Joins a cluster that exists, whose members must be exactly those that were named. */
+/** Joins an existing cluster, whose members must match the initial cluster exactly. */
 function join(start: StartUp, planned: readonly PlannedMember[], end: End): void {
   const { options } = start;
   const urls = otherUrls(planned, options.name);
@@ -125,23 +125,20 @@ function join(start: StartUp, planned: readonly PlannedMember[], end: End): void
       return end('member-mismatch', `etcd is incompatible with the running cluster's version.`);
     }
     const { clusterId } = peer;
-    // It is sent the database as its peer has it, without free pages that are gone there.
+    // The member receives its peer's database, including the peer's last defragmentation.
     const { defragmentedAt = 0 } = peer.data;
     const empty = { term: 0, votedFor: null, log: [], commit: 0, defragmentedAt };
     start.run({ memberId: own.id, clusterId, ...empty });
   });
 }
 
-/**
- * Tells whether one version has an older minor version than another: a cluster takes in no member
- * that is older than itself.
- */
+/** Compares minor versions. A cluster rejects a member that is older than itself. */
 function isOlder(version: string, than: string): boolean {
   const minorOf = (text: string) => Number(text.split('.')[1]);
   return minorOf(version) < minorOf(than);
 }
 
-/** Asks the peers one after the other, until one answers. */
+/** Asks the peers in turn until one answers. */
 function ask(
   start: StartUp,
   { urls, silentMs }: { readonly urls: readonly string[]; readonly silentMs: number },
@@ -167,7 +164,7 @@ function otherUrls(planned: readonly PlannedMember[], ownName: string): readonly
   return planned.filter(({ name }) => name !== ownName).flatMap(({ urls }) => urls);
 }
 
-/** `name=peerURL` pairs joined by commas; a name may stand in several. */
+/** Parses comma-separated `name=peerURL` pairs. A name can appear more than once. */
 function parseInitialCluster(text: string): readonly PlannedMember[] {
   const urlsOf = new Map<string, string[]>();
   for (const pair of text.split(',')) {

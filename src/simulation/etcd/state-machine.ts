@@ -19,7 +19,7 @@ interface Lease {
   readonly keys: Set<string>;
 }
 
-/** A key that was written; `value` is null where it was deleted. */
+/** A key that was written. `value` is null if it was deleted. */
 export interface Written {
   readonly key: string;
   readonly value: string | null;
@@ -33,7 +33,7 @@ export interface Applied {
   readonly written: readonly Written[];
 }
 
-/** etcd's state as the log makes it: keys, leases and the member list. */
+/** etcd's state after applying the log: keys, leases and the member list. */
 export class StateMachine {
   readonly config = new ClusterConfig();
   readonly leases = new Map<LeaseId, Lease>();

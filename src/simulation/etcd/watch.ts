@@ -9,10 +9,10 @@ type Call = <T>(
   options: { signal: AbortSignal; timeoutMs?: number },
 ) => Promise<T>;
 
-/** Longer than any run: a watch waits for as long as its member lives. */
+/** Longer than any run, because a watch lasts as long as its member. */
 const timeoutMs = 3_600_000;
 
-/** Watches all keys. Who does not ask for the next answer falls behind, as a slow reader does. */
+/** Watches all keys. A caller that does not ask for the next answer lags, like a slow reader. */
 export async function watch(call: Call, { from, signal }: WatchOptions) {
   const begun = local((member) => ({ member, revision: member.machine.revision }));
   const { member, revision } = await call(begun, { signal });

@@ -9,11 +9,11 @@ export interface EtcdWorld {
   /** A number in [0, 1). */
   readonly random: { next(): number };
   /**
-   * Tells whether bytes now get from one host (an IP address or a name) to another; partitions may
-   * be one-way. Whoever changes an answer of this then calls `EtcdModel.linksChanged`.
+   * Checks whether one host (an IP address or a name) can reach another. Partitions may be one-way.
+   * Call `EtcdModel.linksChanged` after any change to the result.
    */
   reaches(from: string, to: string): boolean;
-  /** Tells whether a connection gets through, and then fails in the TLS handshake. */
+  /** Checks whether a connection is established but fails in the TLS handshake. */
   distrusts?(from: string, to: string): boolean;
   /** The one-way latency of one message sent now. */
   latencyMs(from: string, to: string): number;

@@ -1,8 +1,8 @@
 import type { LogEntry } from './commands.ts';
 
 /**
- * Returns all writes in these log entries, also those in a restored keyspace, as `writeName` names
- * them.
+ * Returns all writes in these log entries, including those in a restored keyspace, as `writeName`
+ * names them.
  */
 export function writesIn(log: readonly LogEntry[]): ReadonlySet<string> {
   const writes = new Set<string>();

@@ -45,7 +45,7 @@ export function moveDataAside(world: World, nodes: readonly Node[]): Promise<voi
   });
 }
 
-/** Moves a node's data aside, and records for the checkers that the operator gave it up. */
+/** Moves a node's data aside, and records for the checkers that the operator discarded it. */
 export function discardData(world: World, { machine, report }: Node, reason: string): void {
   world.noteLoss(machine);
   if (report.cluster.lineage !== null) world.givenUp.add(report.cluster.lineage);

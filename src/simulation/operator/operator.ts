@@ -6,7 +6,7 @@ import { stepsFor } from './remedy-steps.ts';
 import type { Node, Step } from './step.ts';
 
 const checkEveryMs = 2_000;
-/** A remedy must stay for this long before it is followed, because a wait may end automatically. */
+/** The operator waits this long before following a remedy, in case the node recovers first. */
 const patienceMs = 10_000;
 /** A harmless step may be needed again after another step. A risky one is taken only once. */
 const mostRepeats = 3;

@@ -10,7 +10,9 @@ import type { StoredBody } from './stored-snapshot.ts';
 
 const unknownSeconds = 60;
 
-/** Reads the changes of a leg. Throws `E2D_CHAIN_BROKEN` where the real reader does. */
+/**
+ * Reads the changes of one leg of a restore plan. Throws `E2D_CHAIN_BROKEN` like the real reader.
+ */
 export async function changesAlong(
   { snapshotId, chain, first, last }: Leg,
   backup: BackupReader,
@@ -39,7 +41,7 @@ export async function changesAlong(
   return changes.filter(({ revision }) => revision >= first && revision <= last);
 }
 
-/** Makes those of the changes again that a keyspace lacks: it may be newer than its record says. */
+/** Replays the changes that a keyspace lacks. The keyspace may be newer than its record says. */
 export function withChanges(base: Keyspace, changes: readonly StoredRevision[]): Keyspace {
   const [keys, leases] = [new Map(base.keys), new Map(base.leases)];
   for (const { id, grantedSeconds } of changes.flatMap((change) => change.leases)) {

@@ -54,7 +54,7 @@ interface Taking {
   readonly onBegun?: (snapshot: BegunSnapshot) => void;
 }
 
-/** The simulated store as one run of e2d uses it. */
+/** The simulated backup store as one e2d process uses it. */
 export class SimulatedSnapshotManager implements SnapshotManager {
   readonly #life: E2dProcess;
   readonly #store: SimulatedStore;
@@ -74,7 +74,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     if (!this.#access.hasChanges) return;
     const lineage = async () => life.machine.identity?.lineage ?? null;
     const remember = async (record: SnapshotRecord) => this.#remember(record);
-    // It ends with the run, as all its timers do.
+    // The watch stops with the process, like all its timers.
     new StoreWatch({ ...parts, lineage, revision: async () => null }, { open, remember }).begin();
   }
 
@@ -170,8 +170,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   }
 
   /**
-   * Uploads the objects in the order of the real manager: the one that makes them a snapshot comes
-   * last.
+   * Uploads the objects in the real manager's order. The one that completes the snapshot is last.
    */
   async #upload(record: SnapshotRecord, keyspace: Keyspace, signal: AbortSignal): Promise<void> {
     const { id, lineage, stored } = record;

@@ -62,14 +62,14 @@ export async function choose(
 
 const failures = new WeakMap<E2dProcess, RepeatedFailure>();
 
-/** Like the real host, each run of e2d remembers how its last restore failed. */
+/** Like the real host, each e2d process remembers how its last restore failed. */
 function failureOf(life: E2dProcess): RepeatedFailure {
   const failure = failures.get(life) ?? new RepeatedFailure();
   failures.set(life, failure);
   return failure;
 }
 
-/** Fetches the newest snapshot that can be opened; null when there is none. */
+/** Fetches the newest snapshot that can be opened. Returns null if there is none. */
 export async function fetchAhead(
   lineages: readonly string[],
   parts: RestoreParts,
@@ -79,7 +79,7 @@ export async function fetchAhead(
   return id === null ? null : { id, keyspace: contentOf(id, contents) };
 }
 
-/** Lists the store; `contents` has what was opened, by the ids of the snapshots. */
+/** Lists the backup store. `contents` collects the opened snapshots by ID. */
 async function listed(lineages: readonly string[], parts: RestoreParts) {
   const contents = new Map<string, Keyspace>();
   const backup = await openBackup(parts);

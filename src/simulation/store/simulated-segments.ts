@@ -10,7 +10,7 @@ import type { E2dProcess } from '../machine.ts';
 import type { StoreAccess } from './store-access.ts';
 import { type StoredSegment, segmentBytes } from './stored-snapshot.ts';
 
-/** The segments of one run of e2d: their changes are kept as they are, and never become bytes. */
+/** The segments of one e2d process. Their changes are kept as objects and never serialized. */
 export class SimulatedSegments implements SegmentFiles {
   readonly #life: E2dProcess;
   readonly #access: StoreAccess;
@@ -67,7 +67,7 @@ export class SimulatedSegments implements SegmentFiles {
     this.#closed.delete(path);
   }
 
-  /** The head of a segment that is cut short is still there. */
+  /** The header of a truncated segment is still readable. */
   async pointBefore({ key, first }: Segment, bounds: Bounds) {
     const body = await this.#access.read(key, bounds);
     if (body.kind !== 'segment') throw new Error(`${key} is no segment`);

@@ -24,20 +24,20 @@ export interface StoreChange {
   readonly lineage: string;
 }
 
-/** The caller of the store, and the lineage for which it may write. */
+/** The caller of the backup store, and the lineage that it may write to. */
 export interface StoreCaller {
   readonly random: SeededRandom;
   readonly lineage: string;
 }
 
 const callMs = 15;
-/** The time after which a caller finds out that nothing answers. */
+/** How long a caller takes to find out that the store is unreachable. */
 const unreachableMs = 1_500;
 
 /**
- * The snapshot store that all machines of a world share. As in the real one, no object is ever
- * overwritten, and a folder is a snapshot once its last object is there. Checkers see its true
- * content; nodes go through `#call`, which may fail.
+ * The backup store that all machines of a world share. As in a real one, objects are never
+ * overwritten, and a directory becomes a snapshot when its last object exists. Checkers see the
+ * true contents. Nodes go through `#call`, which may fail.
  */
 export class SimulatedStore {
   isDown = false;
@@ -46,16 +46,16 @@ export class SimulatedStore {
   /** The keys of the segments that a fault has removed, truncated or forged. */
   readonly damagedSegments = new Set<string>();
   slowMs = 0;
-  /** The share of calls that fail: half of them before it is done, and half after it. */
+  /** The fraction of calls that fail. Half fail before the operation, and half after it. */
   failing = 0;
   #objects = new Map<string, StoredBody>();
   /**
-   * The objects that do not show now: those of the folder that the share is mounted on or, while it
-   * is not mounted, those of the share.
+   * The objects that are hidden now: those in the mount point while the share is mounted, and those
+   * on the share while it is not.
    */
   #beneath = new Map<string, StoredBody>();
   #unmounted = 0;
-  /** The snapshots that others have put there, of any kind. */
+  /** Foreign snapshots of any kind. */
   readonly #foreign: SnapshotEntry[] = [];
   readonly #options: StoreOptions;
   #entries: readonly SnapshotEntry[] | null = null;
@@ -70,15 +70,15 @@ export class SimulatedStore {
     return this.#objects;
   }
 
-  /** The snapshots that are really there, the latest first. */
+  /** The snapshots that really exist, newest first. */
   get entries(): readonly SnapshotEntry[] {
     this.#entries ??= inOrder([...entriesOf(this.#objects), ...this.#foreign]);
     return this.#entries;
   }
 
   /**
-   * Makes listings stale: from now on they show nothing that is added later. Does nothing while the
-   * store is empty, for nobody could rely on a store whose listing stays empty.
+   * Makes listings stale, so that they omit anything added later. Does nothing while the store is
+   * empty, because a store whose listing stays empty could not be relied on at all.
    */
   freeze(): void {
     if (this.entries.length === 0) return;
@@ -91,7 +91,7 @@ export class SimulatedStore {
     this.#staleKeys = null;
   }
 
-  /** Unmounts the share until the returned function is called; a folder shows in its place. */
+  /** Unmounts the share until the returned function is called. The mount point shows instead. */
   unmount(): () => void {
     this.#unmounted += 1;
     if (this.#unmounted === 1) this.#swap();
@@ -125,7 +125,7 @@ export class SimulatedStore {
     }));
   }
 
-  /** The segments that are really there, in the order in which they came. */
+  /** The segments that really exist, in upload order. */
   get segments(): readonly (readonly [key: string, segment: StoredSegment])[] {
     return [...this.#objects].flatMap(([key, body]) =>
       body.kind === 'segment' ? [[key, body] as const] : [],
@@ -189,19 +189,19 @@ export class SimulatedStore {
   remove(key: string, caller: StoreCaller): Promise<void> {
     return this.#call(caller, () => {
       if (!this.#objects.has(key)) return;
-      // Told before it happens: what is about to go can still be looked at.
+      // Notify first, so that checkers can still inspect the object.
       this.#options.onChange({ kind: 'objectRemoved', key, lineage: caller.lineage });
       this.lose(key);
     });
   }
 
-  /** Puts an object there directly, past the rules and faults that callers meet. */
+  /** Writes an object directly, bypassing the rules and faults that apply to callers. */
   put(key: string, body: StoredBody): void {
     this.#objects.set(key, body);
     this.changed();
   }
 
-  /** Takes an object away in the same way. */
+  /** Removes an object directly, like `put`. */
   lose(key: string): void {
     this.#objects.delete(key);
     this.changed();
@@ -221,7 +221,7 @@ export class SimulatedStore {
     this.changed();
   }
 
-  /** To be called when an object in the store was changed in place. */
+  /** Must be called after an object was modified in place. */
   changed(): void {
     this.#entries = null;
   }
@@ -238,7 +238,7 @@ export class SimulatedStore {
       throw new E2dError('The store does not answer.', { code: 'E2D_STORE_UNREACHABLE' });
     }
     if (this.#unmounted > 0 && this.#beneath.size > 0) {
-      // Every machine remembers the mark of a store that was used, wherever its disks are.
+      // Every machine remembers the marker of a store that it has used, even without its disks.
       throw new E2dError('The place of the store has no mark.', { code: 'E2D_STORE_STRANGE' });
     }
     const fails = random.chance(this.failing);

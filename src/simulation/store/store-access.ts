@@ -12,9 +12,9 @@ interface Writing extends Bounds {
   readonly lineage: string;
 }
 
-/** The calls of one run of e2d to the store. It may die at each that changes something. */
+/** The backup store calls of one e2d process. The process may die at any write. */
 export class StoreAccess {
-  /** For the real code, which goes by names: nothing here has bytes. */
+  /** A view for the real code, which only needs object names. No object here has bytes. */
   readonly view: StoreView;
   readonly #life: E2dProcess;
   readonly #store: SimulatedStore;
@@ -29,7 +29,7 @@ export class StoreAccess {
         this.#call((caller) => store.listSegments({ prefix, after }, caller), { signal }),
       remove: (key, { signal }) =>
         this.remove(key, { lineage: life.machine.identity?.lineage ?? '', signal }),
-      // Only coverage records come this way, and all that they say is in their names.
+      // Only coverage records are created this way, and their names hold all their data.
       create: async (key, _, { signal }) => {
         const lineage = life.machine.identity?.lineage ?? '';
         await this.create(key, { kind: 'coverage' }, { lineage, signal });
@@ -42,7 +42,7 @@ export class StoreAccess {
     this.view = { keys: [], catalogue: { store: { objects }, list: (asked) => this.list(asked) } };
   }
 
-  /** False in a world without stored changes: nobody looks for any there. */
+  /** False if continuous backup is off, so that no node looks for a change log. */
   get hasChanges(): boolean {
     return this.#life.machine.config.snapshots?.backupDelayMs != null;
   }

@@ -9,23 +9,23 @@ export const simulatedEtcdVersion = '3.6.14';
 /** The kinds of damage to stored bytes. */
 type Damage = 'truncated' | 'flipped' | 'emptied';
 
-/** The data of a snapshot, as it lies in the store. */
+/** The data object of a snapshot in the backup store. */
 interface StoredData {
   readonly keyspace: Keyspace;
   sizeBytes: number;
   damage: Damage | null;
 }
 
-/** Changes behind a snapshot, as they lie in the store. */
+/** A segment of the change log after a snapshot. */
 export interface StoredSegment {
   readonly kind: 'segment';
-  /** The running hash that they go on from. */
+  /** The running hash before these changes. */
   readonly before: string;
   readonly changes: readonly StoredRevision[];
-  /** By the true time. */
+  /** In true time. */
   readonly closedAtMs: number;
   readonly isCut: boolean;
-  /** Set where no cluster of this world has made them. */
+  /** Set if no cluster of this world made these changes. */
   readonly isForeign?: true;
 }
 
@@ -41,7 +41,7 @@ export type StoredBody =
 
 export type Objects = ReadonlyMap<string, StoredBody>;
 
-/** Returns the snapshots of e2d: only folders that were finished count. */
+/** Returns e2d's snapshots. Only complete directories count. */
 export function entriesOf(objects: Objects): readonly E2dEntry[] {
   const ids = new Set([...objects.keys()].map(folderOf));
   return [...ids].flatMap((id) => {
@@ -59,7 +59,7 @@ export function folderOf(key: string): string {
   return key.slice(0, key.indexOf('/'));
 }
 
-/** Returns the latest proof of a snapshot; the names of proofs sort by their time. */
+/** Returns a snapshot's latest restore test. Their names sort by time. */
 function latestProof(objects: Objects, id: string): ProofRecord | null {
   const proofs = [...objects]
     .filter(([key, { kind }]) => kind === 'proof' && folderOf(key) === id)
