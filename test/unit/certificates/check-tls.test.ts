@@ -11,7 +11,7 @@ import { load } from '../config/machine.ts';
 const host = '10.0.0.5';
 const expired = { from: new Date(Date.now() - 7_200_000), to: new Date(Date.now() - 3_600_000) };
 
-/** A node whose certificates are good, but for what is said otherwise. */
+/** A node with valid certificates. `client` overrides the options of the client certificate. */
 async function nodeWith(client?: LeafOptions) {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-tls-'));
   onTestFinished(() => rm(folder, { recursive: true }));
@@ -53,14 +53,14 @@ function errorsOf(config: NodeConfig, now = new Date()): Promise<readonly string
   return checkTls(config, { log: log as unknown as Log, now }).then(() => errors);
 }
 
-test('what e2d alone shows prevents no etcd that has data', async () => {
+test('an expired e2d client certificate does not block an etcd that has data', async () => {
   const { config } = await nodeWith(expired);
   await expect(errorsOf(config)).rejects.toMatchObject({ code: 'E2D_TLS_OUT_OF_DATE' });
   await giveData(config);
   expect(await errorsOf(config)).toEqual([expect.stringMatching(/client\.crt expired on/)]);
 });
 
-test('a clock that is wrong at the start is told as such, though nothing can be renewed', async () => {
+test('a wrong clock at startup is reported as an out-of-date certificate, even with a CA key', async () => {
   const { config, caKeyFile } = await nodeWith();
   const refused = errorsOf({ ...config, caKeyFile }, new Date('2001-01-01'));
   await expect(refused).rejects.toMatchObject({ code: 'E2D_TLS_OUT_OF_DATE' });

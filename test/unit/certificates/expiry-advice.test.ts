@@ -15,12 +15,12 @@ import { Keys } from './rotation/stage.ts';
 
 const dayMs = 86_400_000;
 
-/** An authority as "e2d pki init" makes it, and what is advised when it has this time left. */
+/** Creates a CA with "e2d pki init", and returns the advice for when it has `leftMs` left. */
 async function advised(leftMs: number, more: readonly string[] = []) {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-advice-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const text = (name: string) => readFile(join(folder, name), 'utf8');
-  /** Runs a line in the folder. */
+  /** Runs an e2d command line with its file names resolved in the directory. */
   const run = async (line: string) => {
     const words = line.split(' ').slice(1);
     const placed = words.map((word) =>
@@ -39,7 +39,7 @@ async function advised(leftMs: number, more: readonly string[] = []) {
 }
 
 test.each([[[]], [['--name', 'e2d-ca-2']]])(
-  'the authority that is advised can take the place of the present one (%j)',
+  'the suggested new CA can replace the current one (%j)',
   async (named) => {
     const { present, lines, run, text } = await advised(7 * dayMs, named);
     const [init = '', rotate] = lines;
@@ -56,13 +56,13 @@ test.each([[[]], [['--name', 'e2d-ca-2']]])(
   },
 );
 
-test('once the authority has run out, all certificates are to be made anew', async () => {
+test('after the CA has expired, the advice reissues all certificates', async () => {
   const { lines, run, text } = await advised(0);
   for (const line of lines) await run(line);
   expect(leadsTo(await text('NODE/peer.crt'), await text('new.crt'))).toBe(true);
 });
 
-test('no new authority is advised where one that lasts is there already', async () => {
+test('does not suggest a new CA if the file already has a longer-lived one', async () => {
   const { file, now } = await advised(0);
   const [old] = file.certificates;
   if (old === undefined) throw new Error('no certificate was made');

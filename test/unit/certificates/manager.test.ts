@@ -44,7 +44,7 @@ async function filesOfNode(): Promise<TlsFiles> {
   };
 }
 
-/** The manager of a node whose etcd was started with the files as they are. */
+/** The certificate manager of a node whose etcd was started with the current files. */
 async function nodeWith(tls: TlsFiles) {
   const demand$ = new BehaviorSubject<RotationDemand>(null);
   const asked = { members: 0 };
@@ -64,7 +64,7 @@ async function nodeWith(tls: TlsFiles) {
   return { manager, demand$, asked };
 }
 
-test('S14: no etcd is stopped for a file of authorities that it could not start with', async () => {
+test('S14: etcd is not stopped for a CA bundle that it could not start with', async () => {
   const tls = await filesOfNode();
   const { manager } = await nodeWith(tls);
   const refusal = async () =>
@@ -78,10 +78,10 @@ test('S14: no etcd is stopped for a file of authorities that it could not start 
   );
 });
 
-test('of the demands that come during a reading only the latest is read, and none twice', async () => {
+test('of the requests that arrive during a read, only the latest is handled, and only once', async () => {
   const tls = await filesOfNode();
   const { manager, demand$, asked } = await nodeWith(tls);
-  // The other members are asked for each reading from now on.
+  // From now on, each read also queries the other members.
   await appendFile(tls.caCertFile, new CertificateAuthority('added').certificate);
   const read: (RotationWork | null)[] = [];
   const works$ = new ReplaySubject<RotationWork | null>();
@@ -103,7 +103,7 @@ test('of the demands that come during a reading only the latest is read, and non
   expect(asked.members).toBe(read.length);
 });
 
-test('an etcd of which it is not known whom it trusts is restarted for a change of authorities alone', async () => {
+test('an etcd with unknown trusted CAs is restarted only for a CA rotation', async () => {
   const tls = await filesOfNode();
   const { manager, demand$ } = await nodeWith(tls);
   manager.noteStarted(null);

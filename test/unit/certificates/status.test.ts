@@ -33,12 +33,12 @@ const refused = () => reading({ inFiles: 'y' }).done('takeTurn', { kind: 'refuse
 const warningsOf = ({ snapshot }: ChartRun) =>
   statusReport(snapshot, inputs).warnings.filter((one) => /authorit|certificate/.test(one));
 
-test('nothing is told of certificates that are as they should be', () => {
+test('does not warn when the certificates are in order', () => {
   expect(warningsOf(reading({}))).toEqual([]);
   expect(warningsOf(reading({ inFiles: 'y', inEtcd: null }))).toEqual([]);
 });
 
-test('why etcd is not restarted for other authorities is told, while it trusts the old ones', () => {
+test('reports why the restart for new CAs is blocked, while etcd trusts the old ones', () => {
   const run = refused();
   expect(warningsOf(run)).toEqual([
     `etcd waits to be restarted for other authorities: ${refusal.sentence}`,
@@ -48,7 +48,7 @@ test('why etcd is not restarted for other authorities is told, while it trusts t
   expect(warningsOf(run)).toEqual([]);
 });
 
-test('why a certificate was not renewed is told', () => {
+test('reports why a certificate was not renewed', () => {
   expect(warningsOf(reading({ due: ['peer'] }).fails('renewCertificates'))).toEqual([
     'the certificates are not as they should be: renewCertificates failed',
   ]);

@@ -13,17 +13,17 @@ const server = Buffer.from(authority.issue('server', []).key);
 const serverKey = async () => server;
 const [client, renewed] = [shownAs('etcd client'), shownAs('renewed')];
 
-test('a certificate makes its holder the user of its CN, and nobody without one', () => {
+test('the user is the CN of the certificate, and is empty without one', () => {
   expect(userOf(client.certificate)).toBe('etcd client');
   expect(userOf(shownAs('').certificate)).toBe('');
   expect(userOf(Buffer.from('no certificate'))).toBe('');
   expect(userOf(undefined)).toBe('');
 });
 
-/** Lets all that waits for nothing but its turn go on. */
+/** Lets all pending callbacks run. */
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
-describe('an e2d tells the cluster as whom it asks', () => {
+describe('e2d registers its etcd user in the cluster', () => {
   function registering(fault: EtcdFault | null = null) {
     const stored = new Map<string, string>();
     const said: string[] = [];
@@ -57,7 +57,7 @@ describe('an e2d tells the cluster as whom it asks', () => {
     const member = { id: 'm1', name: 'n1' };
     const parts = { shown: () => world.shown, serverKey, own, clock, log };
     const ended = keepUserKnown(parts, member, ending.signal).catch((reason) => reason);
-    /** What is begun by then has ended when this resolves. */
+    /** Advances the clock. All work that starts by `untilMs` has finished when this resolves. */
     const passed = async (untilMs: number) => {
       await settled();
       while (nowMs < untilMs) {
@@ -75,7 +75,7 @@ describe('an e2d tells the cluster as whom it asks', () => {
     return { stored, said, world, passed, end };
   }
 
-  test('once, and again when its certificate is another', async () => {
+  test('once, and again when its certificate changes', async () => {
     const { stored, said, world, passed } = registering();
     await passed(50_000);
     const entries = () =>
@@ -94,13 +94,13 @@ describe('an e2d tells the cluster as whom it asks', () => {
     );
   });
 
-  test('writing nothing where it is there already', async () => {
+  test('without a write if the entry already exists', async () => {
     const { world, passed } = registering();
     await passed(200_000);
     expect(world.puts).toBe(1);
   });
 
-  test('again where somebody else has written over it', async () => {
+  test('again if the entry was overwritten', async () => {
     const { stored, world, passed } = registering();
     await passed(0);
     stored.set('/_e2d/users/m1', JSON.stringify({ user: 'mallory', node: 'n1' }));
@@ -109,7 +109,7 @@ describe('an e2d tells the cluster as whom it asks', () => {
     expect([...stored.values()].join()).toContain('etcd client');
   });
 
-  test('saying once why it cannot, and trying again every ten seconds', async () => {
+  test('logging a failure once, and retrying every ten seconds', async () => {
     const { said, world, passed } = registering(new EtcdFault('permission', 'permission denied'));
     await passed(11_000);
     expect(said).toEqual(['e2d cannot write to the cluster as its user.']);
@@ -121,13 +121,13 @@ describe('an e2d tells the cluster as whom it asks', () => {
     expect(said).toHaveLength(2);
   });
 
-  test('saying nothing of an etcd that does not answer', async () => {
+  test('logging nothing while etcd is unavailable', async () => {
     const { said, passed } = registering(new EtcdFault('no-leader', 'no leader'));
     await passed(30_000);
     expect(said).toEqual([]);
   });
 
-  test('and no more after its end', async () => {
+  test('but not after it is stopped', async () => {
     const { world, passed, end } = registering();
     await passed(0);
     world.shown = renewed;
@@ -137,7 +137,7 @@ describe('an e2d tells the cluster as whom it asks', () => {
   });
 });
 
-test('refusals are told at once and then once a minute, and other faults not at all', () => {
+test('logs permission errors immediately and then once a minute, and ignores other errors', () => {
   const told: unknown[] = [];
   let nowMs = 0;
   const tell = tellRefusals({

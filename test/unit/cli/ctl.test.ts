@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { callE2d } from '../../support/call-e2d.ts';
 
-/** A folder as an etcd-manager of 2019 left it, and the tool on it. */
+/** A backup directory as etcd-manager left it in 2019, and a function that runs `e2d ctl` on it. */
 async function storeOf(files: Readonly<Record<string, string>>) {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-ctl-'));
   onTestFinished(() => rm(folder, { recursive: true }));
@@ -27,7 +27,7 @@ const old = {
   '2019-05-07T18:43:01Z-000978/etcd.backup.gz': 'half',
 };
 
-test('the specification is shown, and changed in parts', async () => {
+test('shows the cluster spec, and updates single fields', async () => {
   const { folder, ctl } = await storeOf(old);
   const shown = 'member_count:3 etcd_version:"3.5.7"\n';
   expect(await ctl()).toEqual({ exit: 0, err: '', out: shown });
@@ -57,7 +57,7 @@ test.each([
   [['restore-backup', 'b'], old, 'There is no backup "b"'],
   [['restore-backup'], old, 'syntax: restore-backup <backupname>'],
   [['backup'], old, 'unknown command "backup"'],
-])('what cannot be done is said, and nothing is written: %j', async (args, files, problem) => {
+])('reports an invalid request and writes nothing: %j', async (args, files, problem) => {
   const { ctl } = await storeOf(files);
   const { exit, err } = await ctl(...args);
   expect([exit > 0, err]).toEqual([true, expect.stringContaining(problem)]);

@@ -27,7 +27,7 @@ function checked(
   return { report, text: renderCheck(report) };
 }
 
-test('nothing is known against a cluster with the latest etcd and the same data', () => {
+test('reports no issues for the latest etcd and identical data', () => {
   const { report, text } = checked([
     ['3.5.33', 7],
     ['3.5.33', 7],
@@ -45,7 +45,7 @@ test('nothing is known against a cluster with the latest etcd and the same data'
   );
 });
 
-test('what is known is told once for each version, with the order that mends it', () => {
+test('lists known issues once per version, with the command that fixes them', () => {
   const { report, text } = checked([
     ['3.5.32', 7],
     ['3.5.32', 7],
@@ -89,7 +89,7 @@ test.each([
     [],
     /no majority has the same/,
   ],
-] as const)('%s is something against it', (_, members, alarms, sentence) => {
+] as const)('%s fails the check', (_, members, alarms, sentence) => {
   const { report, text } = checked(members, ...alarms);
   expect(report.isSound).toBe(false);
   expect(text).toMatch(sentence);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { etcdFailed } from '../../../src/cli/etcd-failed.ts';
 import { EtcdFault, toEtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 
-test('a lost quorum is no matter of flags, and a file can still be saved', () => {
+test('a lost quorum suggests saving a snapshot file instead of checking flags', () => {
   const { message, remedy } = etcdFailed(new EtcdFault('no-leader', 'etcdserver: no leader'));
   expect(message).toContain('has no leader, and serves nothing that takes a quorum');
   expect(remedy).toContain('"e2d snapshot save --output FILE"');
@@ -12,7 +12,7 @@ test('a lost quorum is no matter of flags, and a file can still be saved', () =>
   expect(etcdFailed(new EtcdFault('unavailable', 'refused')).remedy).toContain('--client-addr');
 });
 
-test('what is not in etcd is no matter of flags, and a sentence ends once', () => {
+test('a missing key is not blamed on flags, and a message has one final period', () => {
   const missing = etcdFailed(new EtcdFault('not-found', 'The cluster has no record of e2d yet.'));
   expect(missing.message).toBe('The cluster has no record of e2d yet.');
   expect(missing.remedy).not.toContain('--client-addr');

@@ -37,7 +37,7 @@ async function issued(...args: readonly string[]) {
 }
 
 describe('a certificate is issued', () => {
-  test('as JSON, its keys in the order that scripts have come to know', async () => {
+  test('as JSON, with keys in the order that existing scripts expect', async () => {
     const { out, told, certificate } = await issued('issue', '--ttl', '24h', 'shop');
     expect(out).toBe(`${JSON.stringify(told, null, 2)}\n`);
     expect(Object.keys(told)).toEqual(['certificate', 'private_key', 'ca_certificate']);
@@ -48,7 +48,7 @@ describe('a certificate is issued', () => {
     expect(certificate.subjectAltName).toBeUndefined();
   });
 
-  test('S20: and tells no key that stands beside the certificate of the authority', async () => {
+  test('S20: without printing a key that is in the same file as the CA certificate', async () => {
     const [certificate, key] = ['ca.crt', 'ca.key'].map((name) =>
       readFileSync(join(folder, name), 'utf8'),
     );
@@ -61,7 +61,7 @@ describe('a certificate is issued', () => {
     expect(JSON.parse(out)).toHaveProperty('ca_certificate', certificate);
   });
 
-  test('for the time that is asked for, with one dash or two', async () => {
+  test('for the requested lifetime, with one dash or two', async () => {
     for (const ttl of ['-ttl=24h', '--ttl=24h']) {
       const { lifeMs, err } = await issued('issue', ttl, '-output=json', 'shop');
       expect(Math.abs(lifeMs - 24 * hourMs)).toBeLessThan(hourMs);
@@ -69,7 +69,7 @@ describe('a certificate is issued', () => {
     }
   });
 
-  test('for ten years unless told', async () => {
+  test('for ten years by default', async () => {
     const { certificate: ca, key } = await createAuthority({
       algorithm: 'ecdsa-p256',
       commonName: 'ca',
@@ -86,19 +86,19 @@ describe('a certificate is issued', () => {
     expect(err).toBe('');
   });
 
-  test('for ten years, which its authority does not last', async () => {
+  test('only until the CA expires, with a warning', async () => {
     const { lifeMs, err } = await issued('issue', 'shop');
     expect(lifeMs).toBeLessThanOrEqual(366 * 24 * hourMs);
     expect(err).toMatch(/^Warning: the certificate ends with its authority, at 20/);
   });
 
-  test('for root, two hours long', async () => {
+  test('for root, valid for two hours', async () => {
     const { lifeMs, certificate } = await issued('root-issue');
     expect(certificate.toLegacyObject().subject.CN).toBe('root');
     expect(Math.abs(lifeMs - 2 * hourMs)).toBeLessThan(10 * 60_000);
   });
 
-  test('as files, of which the key is its owner’s', async () => {
+  test('as files, with the key readable only by its owner', async () => {
     const { exit, out } = await callE2d(
       ...['etcd', 'issue', '-output', 'file', '-ttl=1h', 'shop'],
       ...authority,
@@ -114,7 +114,7 @@ describe('a certificate is issued', () => {
   });
 });
 
-describe('refused is', () => {
+describe('refuses', () => {
   test.each([
     [['user-add'], /wrong number of arguments/],
     [['user-add', 'shop'], /wrong number of arguments/],
@@ -140,13 +140,13 @@ describe('refused is', () => {
     expect(err).toMatch(sentence);
   });
 
-  test('to issue anything without an authority', async () => {
+  test('to issue a certificate without a CA', async () => {
     const { exit, err } = await callE2d('etcd', 'root-issue');
     expect(exit).toBe(2);
     expect(err).toMatch(/An authority is needed .*: give --ca-cert, --ca-key\./);
   });
 
-  test('to demand users where no certificate tells them apart', async () => {
+  test('to enable authentication without certificates', async () => {
     const { exit, err } = await callE2d('etcd', 'auth', 'enable');
     expect(exit).toBe(1);
     expect(err).toMatch(/was given no certificates, so that etcd cannot be asked/);

@@ -27,7 +27,7 @@ async function e2d(...args: readonly string[]) {
   return { exit, out: out.join(''), err: err.join('') };
 }
 
-describe('everything that e2d says can be explained:', () => {
+describe('e2d explain knows every term:', () => {
   test.each(Object.entries(rules))('rule %s', (id, sentence) => {
     const [found] = findTopics(id, topics);
     expect(found).toMatchObject({ kind: 'rule', id, sentence });
@@ -54,7 +54,7 @@ describe('everything that e2d says can be explained:', () => {
     expect(findTopics(id, topics)[0]).toMatchObject({ kind: 'log word', id, sentence });
   });
 
-  test('every log word that the runbooks name, and they name each', () => {
+  test('the log words match the list in the runbooks', () => {
     const page = readFileSync('docs/runbooks.md', 'utf8');
     const [, section = ''] = page.split(/^## What happened in the night$|^## Hand over/m);
     const named = section.match(/(?<=^\| \w+ .*`)\w+\.\w+(?=`)/gm);
@@ -75,7 +75,7 @@ describe('everything that e2d says can be explained:', () => {
     expect(details.flat().length).toBeGreaterThan(0);
   });
 
-  test('and each has a sentence that ends', () => {
+  test('and each has a complete sentence', () => {
     expect(topics.filter(({ sentence }) => !/^\S.*[.?]$/.test(sentence))).toEqual([]);
     const tags = new Set(states.flatMap((state) => state.tags));
     expect(Object.keys(tagSentences).sort()).toEqual([...tags].sort());
@@ -106,7 +106,7 @@ describe('a word is found', () => {
     expect(named(word)).toEqual(found);
   });
 
-  test('or else told what it could be', () => {
+  test('or its candidates are listed if it is ambiguous', () => {
     expect(() => named('requesting')).toThrow(
       '"requesting" could be join.active.requesting or remove-dead-then-rejoin.active.requesting.',
     );
@@ -118,13 +118,13 @@ describe('a word is found', () => {
     ['S111', 'S11'],
     ['E2D_REFUSD', 'E2D_REFUSED'],
     ['gossip.chanegd', 'gossip.changed'],
-  ])('%s is taken for a slip', (word, meant) => {
+  ])('%s is treated as a typo', (word, meant) => {
     expect(() => named(word)).toThrow(`e2d knows nothing called "${word}". Did you mean ${meant}?`);
   });
 });
 
 describe('e2d explain', () => {
-  test('of a word says what it is, and more under headings', () => {
+  test('prints the definition of a word, then details under headings', () => {
     const topic: Topic = {
       kind: 'rule',
       id: 'S14',
@@ -146,7 +146,7 @@ transitions it guards
     [changeIsCapped] → capped`);
   });
 
-  test('of a rule names the transitions that serve it', () => {
+  test('lists the transitions that enforce a rule', () => {
     const [topic] = findTopics('S14', topics);
     expect(topic?.details['transitions it guards']).toContainEqual(
       expect.stringContaining('[changeIsCapped] (S14) → membership.active.capped'),
@@ -159,19 +159,19 @@ transitions it guards
     for (const line of lines.flat(2)) expect(line.length, line).toBeLessThanOrEqual(columns);
   });
 
-  test('of nothing lists all there is', async () => {
+  test('lists all topics without an argument', async () => {
     const { exit, out } = await e2d('explain');
     expect(exit).toBe(0);
     for (const { id } of topics.filter(({ kind }) => kind !== 'state')) expect(out).toContain(id);
   });
 
-  test('--json is for a program', async () => {
+  test('--json prints machine-readable output', async () => {
     const { exit, out } = await e2d('explain', 'S3', '--json');
     expect(exit).toBe(0);
     expect(JSON.parse(out)).toMatchObject([{ kind: 'rule', id: 'S3', sentence: rules.S3 }]);
   });
 
-  test('of an unknown word is refused', async () => {
+  test('refuses an unknown word', async () => {
     expect(await e2d('explain', 'xyzzy')).toEqual({
       exit: 2,
       out: '',
@@ -179,7 +179,7 @@ transitions it guards
     });
   });
 
-  test('is offered every rule and every code by the shell', () => {
+  test('offers rules and error codes for shell completion', () => {
     const offers = commands.find(({ words }) => words[0] === 'explain')?.argument?.offers ?? [];
     expect(offers.flatMap((word) => named(word))).toHaveLength(offers.length);
     expect(offers).toEqual(expect.arrayContaining(['S21', 'E2D_REFUSED']));

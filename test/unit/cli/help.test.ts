@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { commands } from '../../../src/cli/commands.ts';
 import { commandHelp, commandsAbout, firstHelp } from '../../../src/cli/help.ts';
 
-test('the flag by which help explains variables and the file is one of the command', () => {
+test('the example flag for variables and config keys belongs to the command', () => {
   const shown = commands.flatMap(({ words, flags, ...more }) => {
     const [, name] =
       /key of the --config file:\s+--([a-z0-9-]+)/.exec(commandHelp({ words, flags, ...more })) ??
@@ -13,9 +13,9 @@ test('the flag by which help explains variables and the file is one of the comma
   expect(shown.filter(({ isKnown }) => !isKnown)).toEqual([]);
 });
 
-test('the first help has one screen, and every command in it', () => {
+test('the top-level help fits on one screen and lists every command', () => {
   const lines = firstHelp(commands).split('\n');
-  // The last one, after the last line break, is for the prompt.
+  // The empty last line is for the shell prompt.
   expect(lines.length).toBeLessThanOrEqual(24);
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(80);
   const [, ...topics] = firstHelp(commands).split(/"e2d help (?=[a-z]+"\))/);

@@ -80,7 +80,7 @@ test.each<[string, Case, string]>([
     { flags: { 'peer-discovery': 'exec:cat addresses' }, found: ['10.0.0.3'] },
     outside.address,
   ],
-])('of several addresses a node takes %s', async (_, given, host) => {
+])('with several addresses, a node picks %s', async (_, given, host) => {
   expect(await hostOf(given)).toBe(host);
 });
 
@@ -115,25 +115,25 @@ describe('a member', () => {
   };
 
   test.each(['hetzner-labels:role=etcd', 'dns:etcd'])(
-    'starts at the address where it is known, without asking %s',
+    'starts at its known address without querying %s',
     async (source) => {
       expect(await startedAt({ flags: { 'peer-discovery': source } })).toBe('10.0.0.2');
     },
   );
 
-  test('waits for that address, which may be late at boot', async () => {
+  test('waits for its known address, which may come up late at boot', async () => {
     const late = { addresses: [outside] };
     await expect(startedAt(late)).rejects.toMatchObject({ code: 'E2D_NOT_READY' });
     expect(await startedAt({ ...late, awaitsKnown: false })).toBe(outside.address);
   });
 
-  test('returns to the address where it is listed, once that is there again', async () => {
+  test('returns to its listed address once that is available again', async () => {
     const movedFrom = 'http://172.17.0.1:2380';
     expect(await startedAt({ movedFrom })).toBe(bridge.address);
     expect(await startedAt({ movedFrom, addresses: [outside, inside] })).toBe(inside.address);
   });
 
-  test('whose peers have a network of their own keeps its other addresses', async () => {
+  test('with a separate peer network keeps its other addresses', async () => {
     const flags = { 'peer-addr': '10.0.0.2:2380' };
     expect(await startedAt({ flags })).toBe(outside.address);
   });

@@ -62,7 +62,7 @@ test('--wait ends when an unhealthy member needs an operator, but not for a stan
   expect(waitWith(() => [{ ...degraded, peers }, null])).toBeNull();
 });
 
-test('a member without e2d holds up restarts, but not the departure of another member', () => {
+test('a member without e2d blocks restarts, but not the removal of another member', () => {
   const report = { ...degraded, etcd: { ...degraded.etcd, memberId: '8e9e05c5216469m1' } };
   expect(unmanagedMember(report)).toBeNull();
   expect(unmanagedMember({ ...report, peers: [] })?.cause).toContain('does not run on m2');

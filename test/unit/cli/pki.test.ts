@@ -48,7 +48,7 @@ afterEach(async () => {
 });
 
 describe('e2d pki init', () => {
-  test('makes an authority once, and again with --force alone', async () => {
+  test('creates a CA, and overwrites it only with --force', async () => {
     expect(await init()).toContain(
       `Wrote ${at('ca.crt')} and its key ${at('ca.key')}: valid until`,
     );
@@ -84,7 +84,7 @@ describe('e2d pki init', () => {
 });
 
 describe('e2d pki gencerts', () => {
-  test('issues what a node needs, under the names of the first e2d', async () => {
+  test('issues a node’s certificates with the names that the Go e2d used', async () => {
     await init();
     await gencerts('--hosts', '10.9.8.7,db1.example', '--hosts', 'fd00::5,10.9.8.7');
     const [server, peer, client] = [
@@ -107,7 +107,7 @@ describe('e2d pki gencerts', () => {
     }
   });
 
-  test('writes nothing where one of the six is there, and names all that are', async () => {
+  test('writes nothing if any of the six files exists, and lists those that do', async () => {
     await init();
     await writeFile(at('peer.key'), 'mine');
     await writeFile(at('client.crt'), 'mine');
@@ -117,7 +117,7 @@ describe('e2d pki gencerts', () => {
     expect((await readdir(dir)).sort()).toEqual(['ca.crt', 'ca.key', 'client.crt', 'peer.key']);
   });
 
-  test('says when the authority cuts a lifetime short', async () => {
+  test('warns when the CA’s expiry shortens the lifetime', async () => {
     await init('--lifetime', '24h');
     const flags = [...authority(), '--output-dir', dir, '--lifetime', '48h'];
     const { exit, err } = await pki('gencerts', ...flags, '--hosts', '10.0.0.5');
@@ -140,7 +140,7 @@ describe('e2d pki gencerts', () => {
     expect(await readdir(dir)).toEqual(before);
   });
 
-  test('refuses a key that is not the authority’s', async () => {
+  test('refuses a key that does not belong to the CA', async () => {
     await init();
     await writeFile(at('ca.key'), new CertificateAuthority().key);
     const { exit, err } = await pki('gencerts', ...authority(), '--output-dir', dir);
@@ -175,7 +175,7 @@ describe('e2d pki issue', () => {
 });
 
 describe('e2d pki renew', () => {
-  test('replaces the certificates of a node by new ones that say the same', async () => {
+  test('replaces a node’s certificates and keeps their names and usages', async () => {
     await init();
     await gencerts('--hosts', 'a.example');
     const before = await read('server.crt');
@@ -188,7 +188,7 @@ describe('e2d pki renew', () => {
     expect(await done('status', '--dir', dir)).not.toContain('WRONG');
   });
 
-  test('renews none when one is of another authority', async () => {
+  test('renews nothing if one certificate is from another CA', async () => {
     await init();
     await gencerts();
     const stranger = new CertificateAuthority('stranger').issue('etcd peer', ['10.0.0.5']);
@@ -200,7 +200,7 @@ describe('e2d pki renew', () => {
     expect(await readFile(at('server.crt'), 'utf8')).toBe(before);
   });
 
-  test('takes files by name, and their keys beside them', async () => {
+  test('accepts certificate files by name, with their keys in the same directory', async () => {
     await init();
     await gencerts();
     await copyFile(at('client.crt'), at('alice.pem'));
@@ -218,7 +218,7 @@ describe('e2d pki renew', () => {
 });
 
 describe('with the configuration of a node', () => {
-  /** A node whose members have an authority of their own, and whose files have names of its own. */
+  /** The config of a node that has a separate peer CA and non-default file names. */
   async function nodeFile(): Promise<string> {
     await init();
     await gencerts();
@@ -235,7 +235,7 @@ describe('with the configuration of a node', () => {
     return at('e2d.yaml');
   }
 
-  test('lists what the node shows and trusts, each by its own authority', async () => {
+  test('lists the node’s certificates and CAs, and checks each against its own CA', async () => {
     const config = await nodeFile();
     expect(await askE2d('pki', 'status', '--config', config)).toMatchObject({
       files: ['ca.crt', 'members.crt', 'server.crt', 'members/peer.crt'].map((name) => ({
@@ -245,7 +245,7 @@ describe('with the configuration of a node', () => {
     });
   });
 
-  test('renews in place what the key at hand can sign, and tells what it cannot', async () => {
+  test('renews in place what the available CA key can sign, and warns about the rest', async () => {
     const config = await nodeFile();
     const serials = async () => [
       (await read('server.crt')).serial,
@@ -265,7 +265,7 @@ describe('with the configuration of a node', () => {
     await done('status', '--config', config);
   });
 
-  test('ends with 1 where the key at hand can sign none', async () => {
+  test('exits with 1 if the CA key can sign none of them', async () => {
     const config = await nodeFile();
     const key = ['--ca-key', at('own.pem')];
     const { exit, out, err } = await pki('renew', '--config', config, ...key);
@@ -273,7 +273,7 @@ describe('with the configuration of a node', () => {
     expect(err).toMatch(/^e2d: The key of the authority does not belong to its certificate\.$/m);
   });
 
-  test('keeps a key that a certificate has which is not renewed', async () => {
+  test('keeps a key that is shared with a certificate that is not renewed', async () => {
     const config = await nodeFile();
     const lines = await readFile(config, 'utf8');
     await writeFile(config, lines.replace(at('members/peer.key'), at('own.pem')));
@@ -282,7 +282,7 @@ describe('with the configuration of a node', () => {
     expect(await readFile(at('own.pem'), 'utf8')).toBe(key);
   });
 
-  test('renews certificates that share one key file for that very key', async () => {
+  test('keeps the key when it renews certificates that share one key file', async () => {
     await init();
     await gencerts();
     await rename(at('server.key'), at('node.key'));
@@ -302,7 +302,7 @@ describe('with the configuration of a node', () => {
 });
 
 describe('e2d pki status', () => {
-  test('lists what is there, for people and for programs', async () => {
+  test('lists the certificates as a table and as JSON', async () => {
     await init();
     await gencerts('--hosts', 'a.example');
     const lines = (await done('status', '--dir', dir)).split('\n');
@@ -319,14 +319,14 @@ describe('e2d pki status', () => {
     });
   });
 
-  test('keeps to a narrow terminal', async () => {
+  test('fits a narrow terminal', async () => {
     await init();
     onTestFinished(narrowTo(40));
     const [head] = (await done('status', '--dir', dir)).split('\n');
     expect(head).toMatch(/^FILE +NAME( +EXPIRES)? +LEFT$/);
   });
 
-  test('tells files of several folders apart', async () => {
+  test('distinguishes files from different directories', async () => {
     await init();
     const node = (name: string) => ['--output-dir', at(name), '--hosts', `${name}.example`];
     for (const name of ['db1', 'db2']) await done('gencerts', ...authority(), ...node(name));
@@ -357,7 +357,7 @@ describe('e2d pki status', () => {
       () => '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n',
       /cannot be read/,
     ],
-  ])('finds a certificate that is %s, and ends with 1', async (_, certificate, told) => {
+  ])('detects a certificate that is %s, and exits with 1', async (_, certificate, told) => {
     await init();
     await gencerts();
     await writeFile(at('server.crt'), certificate());
@@ -367,7 +367,7 @@ describe('e2d pki status', () => {
     expect((await pki('status', '--ca-cert', at('ca.crt'), at('peer.crt'))).exit).toBe(0);
   });
 
-  test('finds an authority’s key that is not its own, and one that all may read', async () => {
+  test('detects a CA key that does not match, and one that is world-readable', async () => {
     await init();
     await chmod(at('ca.key'), 0o644);
     expect((await pki('status', '--dir', dir)).out).toContain(`chmod 600 ${at('ca.key')}`);
@@ -377,7 +377,7 @@ describe('e2d pki status', () => {
     expect(out).toContain('The key of the authority does not belong to its certificate.');
   });
 
-  test('says what it cannot check, and what runs out soon', async () => {
+  test('warns about what it cannot check, and about what expires soon', async () => {
     await init('--lifetime', '10d');
     const soon = await pki('status', '--dir', dir);
     expect(soon).toMatchObject({ exit: 0, out: expect.stringMatching(/ca\.crt expires in 9d/) });

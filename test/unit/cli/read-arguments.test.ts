@@ -35,7 +35,7 @@ describe('forms of a flag', () => {
     expect(read(...args)).toEqual({ given: [expected], positionals: [], problems: [] });
   });
 
-  test('values stay the texts they are', () => {
+  test('values are kept as strings', () => {
     const value = fc.string({ minLength: 1 }).filter((text) => !text.startsWith('-'));
     fc.assert(
       fc.property(value, (text) => {
@@ -58,7 +58,7 @@ describe('forms of a flag', () => {
     expect(read('--verbose', 'x').positionals).toEqual(['x']);
   });
 
-  test('a switch may have a word that says what it does', () => {
+  test('a switch can take an optional keyword', () => {
     const flags = { wait: option(toggleWith('healthy'), { group: 'Output', help: '' }) };
     const told = (...args: string[]) => {
       const { given, positionals } = readArguments(args, flags);
@@ -70,12 +70,12 @@ describe('forms of a flag', () => {
     expect(flags.wait.kind.parse('well')).toBeUndefined();
   });
 
-  test('what follows -- is no flag', () => {
+  test('arguments after -- are positional', () => {
     expect(read('-v', '--', '--name', '-').positionals).toEqual(['--name', '-']);
   });
 });
 
-describe('what is wrong', () => {
+describe('invalid arguments', () => {
   test.each([
     [['--naem', 'x'], '--naem is not a flag of this command. Did you mean --name?'],
     [['--naem=x'], '--naem is not a flag of this command. Did you mean --name?'],
@@ -91,14 +91,14 @@ describe('what is wrong', () => {
     ]);
   });
 
-  test('is all found in one pass', () => {
+  test('are all found in one pass', () => {
     const { problems, given } = read('--aa', '1', '--name', '--bb', '-n', '3', '--host');
     expect(problems.map((problem) => problem.split(' ')[0])).toEqual(['--aa', '--host']);
-    // "--bb" is not ours, so that it may be meant as a value; as a name it is refused later.
+    // "--bb" is not a known flag, so it may be a value. It is rejected later as a name.
     expect(given).toEqual(['--name -> name=--bb', '-n -> required-cluster-size=3']);
   });
 
-  test('nothing makes it throw', () => {
+  test('never cause an exception', () => {
     const word = fc.oneof(fc.string(), fc.constantFrom('--name', '-n', '--', '-', '--=', '-v'));
     fc.assert(
       fc.property(fc.array(word), (args) => {
@@ -111,7 +111,7 @@ describe('what is wrong', () => {
   });
 });
 
-test('a former spelling is understood with a warning', () => {
+test('an old flag name is accepted with a warning', () => {
   expect(readArguments(['--healthcheck-timeout=1m'], options).warnings).toEqual([
     '--healthcheck-timeout is the former name of --health-check-timeout; please use the new one.',
   ]);

@@ -53,13 +53,13 @@ async function replay(...args: readonly string[]) {
 }
 
 describe('the check', () => {
-  test('of what replays the same ends with 0', async () => {
+  test('exits with 0 if the log replays identically', async () => {
     const { exit, out, err } = await replay('removal.jsonl');
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
     expect(out).toMatch(/^a: 67 entries replay the same, over 1m3.13s/);
   });
 
-  test('takes the recording of the node that the configuration names', async () => {
+  test('uses the event log of the node in the config file', async () => {
     const events = join(folder, 'n1', 'events');
     await mkdir(events, { recursive: true });
     await writeFile(join(events, 'a.jsonl'), textOf(removalRun()));
@@ -69,7 +69,7 @@ describe('the check', () => {
     expect(out).toMatch(/^a: 67 entries replay the same/);
   });
 
-  test('of a doctored log ends with 1, and names entry, states and the effect', async () => {
+  test('exits with 1 for a modified log, and names the entry, states and effect', async () => {
     await write('doctored.jsonl', removalRun(), (entry) =>
       entry.seq === 66 ? { ...entry, state: 'active.running', effects: [] } : entry,
     );
@@ -120,7 +120,7 @@ describe('the check', () => {
     expect(out).toContain('replay it with a build of commit f079c4e5');
   });
 
-  test('reads compressed logs, puts up with a torn end, and says so', async () => {
+  test('reads compressed logs, and warns about a truncated last line', async () => {
     const text = textOf(removalRun());
     await writeFile(join(folder, 'whole.jsonl.gz'), gzipSync(text));
     expect((await replay('whole.jsonl.gz')).exit).toBe(0);
@@ -130,7 +130,7 @@ describe('the check', () => {
     expect(err).toContain('ends in the middle of line 68');
   });
 
-  test('of a log without entries has nothing to say', async () => {
+  test('reports a log without entries', async () => {
     const [header = ''] = textOf(settledRun()).split('\n');
     await writeFile(join(folder, 'begun.jsonl'), `${header}\n`);
     const { exit, out } = await replay('begun.jsonl');
@@ -153,7 +153,7 @@ describe('--states', () => {
     );
   });
 
-  test('begins and ends where it is told to', async () => {
+  test('respects --from and --until', async () => {
     const seqs = async (...args: string[]) => {
       const { lines } = await replay('--states', ...args, 'removal.jsonl');
       return lines.map((line) => Number(line.slice(26, 33)));
@@ -164,7 +164,7 @@ describe('--states', () => {
     expect(await seqs('--from', '2026-01-02T10:01:00Z')).toEqual([66]);
   });
 
-  test('is JSON lines for a program', async () => {
+  test('prints JSON lines with --format json', async () => {
     const { lines } = await replay('--states', '--format', 'json', 'removal.jsonl');
     const records = lines.map((line) => JSON.parse(line));
     expect(records).toHaveLength(6);
@@ -173,7 +173,7 @@ describe('--states', () => {
 });
 
 describe('--why', () => {
-  test('tells the event, the decision with its facts and rule, and what changed', async () => {
+  test('shows the event, the decision with its facts and rule, and what changed', async () => {
     const { exit, out } = await replay('--why', '66', 'removal.jsonl');
     expect(exit).toBe(0);
     expect(out).toContain('2 of 3 members answered to the sweep.');
@@ -187,7 +187,7 @@ describe('--why', () => {
     expect(json).toMatchObject({ seq: 66, decision: { rule: 'S9' }, decidedAtSeq: 2 });
   });
 
-  test('behind a divergence tells what was recorded', async () => {
+  test('shows the recorded entry after a divergence', async () => {
     await write('early.jsonl', removalRun(), (entry) =>
       entry.seq === 3 ? { ...entry, effects: [] } : entry,
     );
@@ -197,7 +197,7 @@ describe('--why', () => {
   });
 });
 
-describe('a picture', () => {
+describe('a diagram', () => {
   test('marks the states that were active', async () => {
     const { out } = await replay(
       '--format',
@@ -218,7 +218,7 @@ describe('a picture', () => {
     expect(await readFile(file, 'utf8')).toBe(svg);
   });
 
-  test('is of one node', async () => {
+  test('requires the logs of a single node', async () => {
     await write('c.jsonl', settledRun({}, 'c'));
     const { exit, err } = await replay('--svg', 'removal.jsonl', 'c.jsonl');
     expect([exit, err]).toEqual([2, expect.stringContaining('these logs are of a, c')]);
@@ -235,14 +235,14 @@ describe('--what-if', () => {
     expect(out).toMatch(/Effects, with --what-if\n {2}start remove \(S11: .*20 s/);
   });
 
-  test('says for how many entries nothing differs', async () => {
+  test('reports the number of entries if nothing differs', async () => {
     const { exit, out } = await replay('--what-if', 'learner-timeout=1h', 'removal.jsonl');
     const said = 'Nothing would have differed in 67 entries, with learner-timeout=1h.\n';
     expect([exit, out]).toEqual([0, said]);
   });
 });
 
-describe('bad input ends with 2 and a clear sentence', () => {
+describe('bad input exits with 2 and a clear message', () => {
   test.each([
     [['--data-dir', '/nowhere'], 'The event log /nowhere/e2d/events cannot be read'],
     [['--until', 'soon', 'removal.jsonl'], '--until "soon" must be a sequence number'],
@@ -262,7 +262,7 @@ describe('bad input ends with 2 and a clear sentence', () => {
     expect(err).toContain(sentence);
   });
 
-  test('an entry of two runs must say whose it is', async () => {
+  test('an entry number that is in two runs needs a run label', async () => {
     await write('two.jsonl', settledRun({}, 'a', '2026-01-02T11:00:00.000Z'));
     const { exit, err } = await replay('--why', '3', 'removal.jsonl', 'two.jsonl');
     expect([exit, err]).toEqual([2, expect.stringContaining('Entry 3 is in 2 runs: a#1, a#2.')]);
@@ -271,7 +271,7 @@ describe('bad input ends with 2 and a clear sentence', () => {
   });
 });
 
-test('a run is one line for each segment file given, in any order', async () => {
+test('the segment files of one run give one line, in any order', async () => {
   const run = removalRun().cut();
   run.after(10).send(probe());
   const [first, second] = run.segments;

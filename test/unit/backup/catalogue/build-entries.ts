@@ -100,7 +100,7 @@ export const singleEntry: SnapshotEntry = {
   storedBytes: 9,
 };
 
-/** The objects of a complete snapshot, as e2d leaves them in a store. */
+/** The objects that e2d writes to the backup store for a complete snapshot. */
 export function objectsOf(record: SnapshotRecord): Record<string, string> {
   const { id, lineage, takenAt, etcdVersion, stored } = record;
   const takenAtSeconds = Date.parse(takenAt) / 1000;

@@ -35,8 +35,8 @@ function check(wanted: readonly SnapshotEntry[], force = false): void {
   checkDeletion({ entries, wanted, nowMs: NOW_MS, force, forced: 'e2d snapshot delete X --force' });
 }
 
-describe('by name', () => {
-  test('what is not the best of its lineage may go', () => {
+describe('deleting a snapshot by name', () => {
+  test('allows snapshots that are not the newest of their lineage', () => {
     expect(() => check([plain, oldest])).not.toThrow();
   });
 
@@ -44,12 +44,12 @@ describe('by name', () => {
     ['the newest', newest, /the newest of its lineage\./],
     ['the newest that was proven', proven, /the newest of its lineage that was proven\./],
     ['the only one of another lineage', ofFir, /the newest of its lineage\./],
-  ])('%s stays, but for force', (_, one, said) => {
+  ])('keeps %s unless forced', (_, one, said) => {
     expect(() => check([plain, one])).toThrow(said);
     expect(() => check([plain, one], true)).not.toThrow();
   });
 
-  test('what e2d did not put there stays, force or not', () => {
+  test('keeps a snapshot that e2d did not write, even if forced', () => {
     expect(() => check([single], true)).toThrow(/e2d did not put it there/);
   });
 });

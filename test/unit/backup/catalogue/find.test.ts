@@ -28,31 +28,31 @@ describe('a snapshot is found', () => {
     expect(findEntry(entries, text)).toBe(entry);
   });
 
-  test('by its whole id, though another begins so', () => {
+  test('by its full id, even if another id starts with it', () => {
     const longer = { ...etcdManagerEntry, id: `${etcdManagerEntry.id}7` };
     expect(findEntry([longer, etcdManagerEntry], etcdManagerEntry.id)).toBe(etcdManagerEntry);
   });
 });
 
-describe('the latest is what a lost cluster would be restored from', () => {
+describe('"latest" is the snapshot that a lost cluster would be restored from', () => {
   const ofTheFuture = buildEntry({ takenAtMs: NOW_MS + 400 * 86_400_000, revision: 50 });
   const rolledBack = buildEntry({ takenAtMs: NOW_MS + 1000, revision: 60, ordinal: 1 });
   const ofOther = buildEntry({ takenAtMs: NOW_MS + 2000, revision: 999, lineage: 'fir' });
 
-  test('whatever a clock said', () => {
+  test('regardless of a wrong clock', () => {
     expect(findEntry(inOrder([ofTheFuture, ...entries]), 'latest')).toBe(newest);
   });
 
-  test('where the cluster was rolled back, and went on at lower revisions', () => {
+  test('after the cluster was rolled back and continued at lower revisions', () => {
     expect(findEntry(inOrder([rolledBack, ...entries]), 'latest')).toBe(rolledBack);
   });
 
-  test('which is not one that is known to be bad', () => {
+  test('skipping a snapshot that is known to be damaged', () => {
     const truncated = { ...newest, storedBytes: 1 };
     expect(findEntry([truncated, before], 'latest')).toBe(before);
   });
 
-  test('and of several lineages that of the cluster, or none', () => {
+  test('with several lineages, from the cluster’s lineage or not at all', () => {
     expect(findEntry([ofOther, ...entries], 'latest', 'oak')).toBe(newest);
     expect(errorOf('latest', [ofOther, ...entries]).message).toBe(
       'The store holds lineages fir, oak, and "latest" could be of any.',
@@ -77,11 +77,11 @@ describe('a snapshot is not found', () => {
     expect({ message: errorOf(text).message, remedy: error.remedy }).toEqual({ message, remedy });
   });
 
-  test('by an empty text, even where there is only one', () => {
+  test('by an empty string, even if there is only one snapshot', () => {
     expect(errorOf('', [newest]).code).toBe('E2D_SNAPSHOT_UNKNOWN');
   });
 
-  test('among many that begin so, of which only some are named', () => {
+  test('by an ambiguous prefix, and only some matches are listed', () => {
     const many = [0, 1, 2, 3, 4].map((n) => buildEntry({ takenAtMs: NOW_MS + n * 1000 }));
     expect(errorOf('2026', many).remedy).toMatch(/^Did you mean 2026.*\? \(and 2 more\)$/);
   });

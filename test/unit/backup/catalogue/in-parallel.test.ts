@@ -5,7 +5,7 @@ import { inParallel } from '../../../../src/backup/catalogue/in-parallel.ts';
 
 const signal = new AbortController().signal;
 
-test('the results are in order, and no more is done at once than was allowed', async () => {
+test('keeps the order of results and respects the concurrency limit', async () => {
   const property = fc.asyncProperty(
     fc.array(fc.integer({ min: 0, max: 5 }), { maxLength: 20 }),
     fc.integer({ min: 1, max: 6 }),
@@ -26,7 +26,7 @@ test('the results are in order, and no more is done at once than was allowed', a
   await fc.assert(property, { numRuns: 100 });
 });
 
-test('many requests may listen to its signal without a warning of Node', async () => {
+test('many requests can listen to the signal without a Node warning', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const work = async (_: number, either: AbortSignal) => {
     for (let at = 0; at < 20; at += 1) either.addEventListener('abort', () => at);
@@ -37,7 +37,7 @@ test('many requests may listen to its signal without a warning of Node', async (
 });
 
 describe('the first failure', () => {
-  test('is thrown when the others have ended, which it aborts', async () => {
+  test('aborts the other items and is thrown after they finish', async () => {
     const ended: string[] = [];
     const work = async (item: string, either: AbortSignal): Promise<void> => {
       await setImmediate();
@@ -54,7 +54,7 @@ describe('the first failure', () => {
 });
 
 describe('the signal', () => {
-  test('ends it before it begins', async () => {
+  test('prevents any work if it is already aborted', async () => {
     const begun: number[] = [];
     const work = async (item: number) => begun.push(item);
     const all = inParallel([1, 2], work, { atMost: 1, signal: AbortSignal.abort(Error('no')) });
@@ -62,7 +62,7 @@ describe('the signal', () => {
     expect(begun).toEqual([]);
   });
 
-  test('ends it between two items, whatever the work makes of it', async () => {
+  test('stops between two items, even if the work ignores it', async () => {
     const aborting = new AbortController();
     const begun: number[] = [];
     const work = async (item: number): Promise<void> => {
@@ -74,7 +74,7 @@ describe('the signal', () => {
     expect(begun).toEqual([1, 2]);
   });
 
-  test('is the reason, though the work fails in another way because of it', async () => {
+  test('supplies the error, even if the abort makes the work fail differently', async () => {
     const aborting = new AbortController();
     const work = async (): Promise<void> => {
       aborting.abort(new Error('enough'));

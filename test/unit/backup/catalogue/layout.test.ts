@@ -14,12 +14,12 @@ import { isProofFile, proofKey } from '../../../../src/backup/catalogue/layout.t
 describe('the id of a snapshot', () => {
   const parts = { takenAtMs: Date.parse('2026-11-21T10:00:00Z'), revision: 12345 };
 
-  test('tells the time, the revision and six digits by chance', () => {
+  test('contains the time, the revision and six random digits', () => {
     const id = makeSnapshotId({ ...parts, suffix: 'a1b2c3' });
     expect(id).toBe('2026-11-21T10:00:00Z-000000012345-a1b2c3');
   });
 
-  test('is read back as it was made, and sorts by time and then by revision', () => {
+  test('round-trips, and sorts by time and then by revision', () => {
     const anyParts = fc.record({
       takenAtMs: fc.integer({ min: 0, max: 4_000_000_000 }).map((seconds) => seconds * 1000),
       revision: fc.integer({ min: 0, max: 1e12 - 1 }),
@@ -43,7 +43,7 @@ describe('the id of a snapshot', () => {
     '2026-11-21T10:00:00Z-000000012345-A1B2C3',
     '2026-11-21T10:00:00Z-000000012345-a1b2c3 ',
     'x/2026-11-21T10:00:00Z-000000012345-a1b2c3',
-  ])('is not made of "%s"', (name) => {
+  ])('is not parsed from "%s"', (name) => {
     expect(parseSnapshotId(name)).toBeNull();
   });
 
@@ -51,19 +51,19 @@ describe('the id of a snapshot', () => {
     ['2019-05-07T18:28:01Z-000977', '2019-05-07T18:28:01.000Z'],
     ['2019-05-07T18:28:01Z-', '2019-05-07T18:28:01.000Z'],
     ['2019-05-07T18:28:01Z-by hand', '2019-05-07T18:28:01.000Z'],
-  ])('of any tool tells the time: %s', (name, time) => {
+  ])('gives the time, whichever tool wrote it: %s', (name, time) => {
     expect(new Date(timeOfName(name) ?? 0).toISOString()).toBe(time);
   });
 
   test.each(['control', '2019-05-07T18:28:01Z', '2019-15-07T18:28:01Z-1'])(
-    'of no tool tells none: %s',
+    'gives no time in an unknown format: %s',
     (name) => {
       expect(timeOfName(name)).toBeNull();
     },
   );
 });
 
-test('a proof is told by its name', () => {
+test('a restore test record is recognized by its file name', () => {
   const key = proofKey('id', Date.parse('2026-11-21T10:00:00Z'));
   expect(key).toBe('id/e2d.proof-20261121T100000Z.json');
   expect(isProofFile('e2d.proof-20261121T100000Z.json')).toBe(true);
@@ -74,7 +74,7 @@ test('a proof is told by its name', () => {
 const spec = { memberCount: 3, etcdVersion: '3.5.7' };
 
 describe('_etcd_backup.meta', () => {
-  test('is written to the byte as etcd-manager writes it', () => {
+  test('is byte-identical to what etcd-manager writes', () => {
     const text = renderBackupMeta({
       etcdVersion: '3.5.7',
       takenAtSeconds: 1560935018,
@@ -90,7 +90,7 @@ describe('_etcd_backup.meta', () => {
 }`);
   });
 
-  test('leaves out what is zero', () => {
+  test('omits zero values', () => {
     const empty = { etcdVersion: '3.5.7', takenAtSeconds: 0, clusterSpec: null };
     expect(renderBackupMeta(empty)).toBe('{\n  "etcdVersion": "3.5.7"\n}');
     const noCount = { ...empty, clusterSpec: { memberCount: 0, etcdVersion: '3.5.7' } };
@@ -123,7 +123,7 @@ describe('_etcd_backup.meta', () => {
     expect(backupMetaSchema.parse(message)).toEqual(meta);
   });
 
-  test('is read back as it was written', () => {
+  test('round-trips', () => {
     expect(backupMetaSchema.parse(JSON.parse(renderBackupMeta(full)))).toEqual(full);
   });
 

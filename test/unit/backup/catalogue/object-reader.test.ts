@@ -12,7 +12,7 @@ function readerOf(text: string) {
   return { store, reader: new ObjectReader(store, schema) };
 }
 
-test('an object is read once, and again when it was forgotten', async () => {
+test('an object is read once, and again after it is evicted from the cache', async () => {
   const { store, reader } = readerOf('{"name":"oak"}');
   const object = { key: 'a', sizeBytes: 14 };
   const expected = { ok: true, value: { name: 'oak' } };
@@ -25,7 +25,7 @@ test('an object is read once, and again when it was forgotten', async () => {
   expect(store.calls).toEqual(['read a', 'read a']);
 });
 
-test('what does not parse is asked for again, at once and the next time', async () => {
+test('an unparsable object is read again immediately and is not cached', async () => {
   const { store, reader } = readerOf('{}');
   const object = { key: 'a', sizeBytes: 2 };
   const first = await reader.read(object, bounds);
@@ -43,12 +43,12 @@ test('a large object is not read at all', async () => {
   expect(store.calls).toEqual([]);
 });
 
-test('an object that is larger than it was said to be is not read to its end', async () => {
+test('stops reading an object that is larger than its listed size', async () => {
   const { reader } = readerOf(`{"name":"oak"}${' '.repeat(MAX_BYTES)}`);
   expect(await reader.read({ key: 'a', sizeBytes: 14 }, bounds)).toEqual(tooLarge);
 });
 
-test('one that cannot be read is a problem of the moment, and of no other object', async () => {
+test('a read failure is temporary and affects only that object', async () => {
   const { store, reader } = readerOf('{"name":"oak"}');
   const object = { key: 'a', sizeBytes: 14 };
   store.fail('read', 'E2D_STORE_MISSING', { times: 1 });

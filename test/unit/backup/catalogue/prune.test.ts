@@ -49,7 +49,7 @@ function keysOf(...records: ReturnType<typeof buildRecord>[]): string[] {
 }
 
 describe('pruning', () => {
-  test('removes the folders that the plan lets go, and nothing else', async () => {
+  test('removes only the directories that the plan selects', async () => {
     const store = fill(newest, middle, oldest, ofOther);
     store.put(proofKey(oldest.id, NOW_MS), '{}');
     const { removed, failed, plan } = await prune(store);
@@ -60,7 +60,7 @@ describe('pruning', () => {
     expect(plan.verdicts).toHaveLength(3);
   });
 
-  test('removes all changes behind a snapshot or none, and those of one that is gone', async () => {
+  test('removes a change log completely or not at all, including orphaned logs', async () => {
     const store = fill(newest, middle, oldest, ofOther);
     const segment = ({ id, lineage }: typeof newest, name: string) => {
       const key = `e2d.chain/${lineage}/${id}/${name}`;
@@ -70,7 +70,7 @@ describe('pruning', () => {
     const kept = [segment(newest, '1'), segment(middle, '1'), segment(ofOther, '1')];
     const gone = buildRecord({ takenAtMs: NOW_MS - 4 * HOUR_MS, revision: 5 });
     const going = [segment(oldest, '1'), segment(oldest, '2'), segment(gone, '1')];
-    // The one behind the newest began an hour ago, and the one before it two hours ago.
+    // The change log of the newest snapshot started an hour ago, the previous one two hours ago.
     const policy = { ...nothing, hourlyMs: HOUR_MS / 2 };
     const { reachableFrom, removed } = await prune(store, { policy });
     expect(removed.map(({ id }) => id)).toEqual([oldest.id]);
@@ -80,7 +80,7 @@ describe('pruning', () => {
     expect(removals).toEqual([going[1], going[0], going[2]].map((key) => `remove ${key}`));
   });
 
-  test('leaves the changes behind a snapshot that comes meanwhile', async () => {
+  test('keeps the change log of a snapshot that appears during pruning', async () => {
     const store = fill(newest);
     const latest = buildRecord({ takenAtMs: NOW_MS, revision: 40 });
     const key = `e2d.chain/oak/${latest.id}/1`;
@@ -95,7 +95,7 @@ describe('pruning', () => {
     expect(store.keys).toContain(key);
   });
 
-  test('goes by the policy of the latest snapshot when asked to, and lists the store once', async () => {
+  test('can use the policy of the latest snapshot, and lists the store once', async () => {
     const latest = buildRecord({ takenAtMs: NOW_MS, revision: 40, retention: usualPolicy });
     const store = fill(latest, newest, oldest);
     const { removed } = await prune(store, { asLatest: true, dryRun: true });
@@ -104,7 +104,7 @@ describe('pruning', () => {
     expect((await prune(store, { dryRun: true })).removed).toHaveLength(2);
   });
 
-  test('takes first what makes it a snapshot, and last what tells the upload', async () => {
+  test('removes the snapshot’s metadata first and the upload marker last', async () => {
     const store = fill(newest, oldest);
     await prune(store);
     const removals = store.calls.filter((call) => call.startsWith('remove '));
@@ -112,7 +112,7 @@ describe('pruning', () => {
     expect(removals).toEqual(inOrder.map((key) => `remove ${key}`));
   });
 
-  test('removes nothing in a dry run, and tells the same', async () => {
+  test('removes nothing in a dry run, and reports the same snapshots', async () => {
     const store = fill(newest, middle, oldest);
     const dry = await prune(store, { dryRun: true });
     expect(store.keys).toEqual(keysOf(newest, middle, oldest));
@@ -131,7 +131,7 @@ describe('pruning', () => {
     expect(store.keys).toEqual(keysOf(newest, middle, oldest));
   });
 
-  test('removes nothing when the plan is refused, and goes on by force', async () => {
+  test('removes nothing when the plan is refused, unless forced', async () => {
     const minutes = [1, 2, 3, 4, 5, 6];
     const records = minutes.map((n) => buildRecord({ takenAtMs: NOW_MS - n * 1000, revision: n }));
     const store = fill(...records);
@@ -142,7 +142,7 @@ describe('pruning', () => {
     expect((await prune(store, { force: true })).removed).toHaveLength(5);
   });
 
-  test('leaves a snapshot alone whose record cannot be read', async () => {
+  test('keeps a snapshot whose record cannot be read', async () => {
     const store = fill(newest, oldest);
     store.put(recordKey(oldest.id), '{');
     const { removed, problems } = await prune(store);
@@ -151,7 +151,7 @@ describe('pruning', () => {
     expect(store.keys).toEqual(keysOf(newest, oldest));
   });
 
-  test('tells what could not be removed, and removes the others', async () => {
+  test('reports what could not be removed, and removes the others', async () => {
     const store = fill(newest, middle, oldest);
     store.fail('remove', 'E2D_STORE_DENIED', { prefix: dataKey(oldest.id) });
     const { removed, failed } = await prune(store);
@@ -162,7 +162,7 @@ describe('pruning', () => {
     expect(store.text(begunKey(oldest.id))).toBeDefined();
   });
 
-  test('gives up on a store that is no longer there', async () => {
+  test('stops when the backup store is unreachable', async () => {
     const many = Array.from({ length: 40 }, (_, n) =>
       buildRecord({ takenAtMs: NOW_MS - (n + 1) * HOUR_MS, revision: 100 - n, retention: nothing }),
     );
@@ -173,7 +173,7 @@ describe('pruning', () => {
     expect(failed).toHaveLength(8);
   });
 
-  test('ends with its signal', async () => {
+  test('stops when its signal is aborted', async () => {
     const aborting = new AbortController();
     const pruning = prune(fill(newest, oldest), { signal: aborting.signal });
     aborting.abort(new Error('enough'));
@@ -181,7 +181,7 @@ describe('pruning', () => {
   });
 });
 
-test('a prune that is cut off between two removals rejects with the reason', async () => {
+test('a prune that is aborted between two removals rejects with the abort reason', async () => {
   const aborting = new AbortController();
   const store = fill(newest, oldest);
   const { remove } = store;
@@ -193,7 +193,7 @@ test('a prune that is cut off between two removals rejects with the reason', asy
   expect(store.text(dataKey(oldest.id))).toBeDefined();
 });
 
-describe('what an upload left behind', () => {
+describe('an unfinished upload', () => {
   const old = buildRecord({ takenAtMs: NOW_MS - 3 * DAY_MS, revision: 5 });
   const young = buildRecord({ takenAtMs: NOW_MS - DAY_MS, revision: 28 });
   const since = [1, 2].map((days) =>
@@ -208,7 +208,7 @@ describe('what an upload left behind', () => {
     return store;
   }
 
-  test('is removed when days of snapshots were taken since', async () => {
+  test('is removed when later snapshots span several days', async () => {
     const store = cutOff(old, fill(newest, ...since));
     const { removed } = await prune(store, { policy });
     const reason = 'Its upload was begun over a day ago and never finished.';
@@ -216,7 +216,7 @@ describe('what an upload left behind', () => {
     expect(store.keys).toEqual(keysOf(newest, ...since));
   });
 
-  test('stays when only a clock says that it is old', async () => {
+  test('is kept when only the clock says that it is old', async () => {
     const store = cutOff(young, fill(newest, ...since));
     const nowMs = NOW_MS + 400 * DAY_MS;
     expect((await prune(store, { policy, nowMs })).removed).toEqual([]);
@@ -226,26 +226,26 @@ describe('what an upload left behind', () => {
     ['is younger', young, {}],
     ['is going on', old, { inProgress: new Set([old.id]) }],
     ['is of another lineage', old, { lineage: 'fir' }],
-  ])('stays when it %s', async (_, record, given) => {
+  ])('is kept when it %s', async (_, record, given) => {
     const store = cutOff(record, fill(newest, ...since));
     const before = store.keys;
     expect((await prune(store, { policy, ...given })).removed).toEqual([]);
     expect(store.keys).toEqual(before);
   });
 
-  test('stays when it does not tell its lineage', async () => {
+  test('is kept when its lineage is unknown', async () => {
     const store = cutOff(old, fill(newest, ...since));
     store.put(begunKey(old.id), '{}');
     expect((await prune(store, { policy })).removed).toEqual([]);
   });
 
-  test('stays when its name is none of e2d', async () => {
+  test('is kept when its name is not an e2d snapshot id', async () => {
     const store = fill(newest);
     store.put('by-hand/e2d.begun.json', '{"lineage":"oak","begunAt":"2020-01-01T00:00:00Z"}');
     expect((await prune(store)).removed).toEqual([]);
   });
 
-  test('stays when it was finished after all', async () => {
+  test('is kept when it finished after the listing', async () => {
     const store = cutOff(old, fill(newest, ...since));
     const catalogue = new Catalogue(store.open());
     const listing = await catalogue.list({ signal });
@@ -256,7 +256,7 @@ describe('what an upload left behind', () => {
   });
 });
 
-test('a snapshot that the service has locked stays, and is no failure', async () => {
+test('a snapshot under an object lock is kept and is not a failure', async () => {
   const store = fill(newest, oldest);
   store.fail('remove', 'E2D_STORE_LOCKED', { prefix: oldest.id });
   const { removed, failed, locked } = await prune(store);
@@ -265,7 +265,7 @@ test('a snapshot that the service has locked stays, and is no failure', async ()
   expect(store.keys).toEqual(keysOf(newest, oldest));
 });
 
-test('a snapshot that is half removed shows no more, and can be removed again', async () => {
+test('a partly removed snapshot is no longer listed, and the removal can be retried', async () => {
   const store = fill(newest, oldest);
   store.fail('remove', 'E2D_STORE_FAILED', { prefix: dataKey(oldest.id), times: 1 });
   await expect(removeSnapshot(store, oldest.id, { signal })).rejects.toMatchObject({

@@ -14,7 +14,7 @@ import { buildProof, buildRecord, HOUR_MS, NOW_MS, objectsOf } from './build-ent
 
 const signal = new AbortController().signal;
 
-/** As a kops cluster of 2019 left it, its oldest backup written by an older release. */
+/** The backup store of a kops cluster from 2019. An older release wrote the oldest backup. */
 const etcdManagerStore = {
   'control/etcd-cluster-created': '{"timestamp":1547480961703914946}',
   'control/etcd-cluster-spec': '{\n  "memberCount": 3,\n  "etcdVersion": "3.5.7"\n}',
@@ -46,7 +46,7 @@ describe('a listing', () => {
     expect(await listingOf(new MemoryStore())).toEqual(empty);
   });
 
-  test('shows the snapshots of an etcd-manager, and takes nothing else for one', async () => {
+  test('shows etcd-manager snapshots and ignores its other files', async () => {
     const { entries, problems } = await listingOf(new MemoryStore(etcdManagerStore));
     expect(entries).toEqual([
       {
@@ -70,7 +70,7 @@ describe('a listing', () => {
   test.each([
     ['the name, if it tells', '2019-05-07T18:28:01Z-000977', '2019-05-07T18:28:01Z'],
     ['the meta, if the name does not tell', 'before-the-move', '2019-06-19T18:30:18Z'],
-  ])('takes the time of others from %s', async (_, name, takenAt) => {
+  ])('takes the time of a foreign snapshot from %s', async (_, name, takenAt) => {
     const store = new MemoryStore({
       [`${name}/etcd.backup.gz`]: 'gzip',
       [`${name}/_etcd_backup.meta`]: '{"etcdVersion":"3.5.7","timestamp":"1560969018"}',
@@ -78,7 +78,7 @@ describe('a listing', () => {
     expect((await listingOf(store)).entries).toMatchObject([{ id: name, takenAt }]);
   });
 
-  test('shows which lineage has stored changes since another began from it', async () => {
+  test('shows that a lineage has stored changes since another branched from it', async () => {
     const origin = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
     const parent = { lineage: 'oak', snapshotId: origin.id, revision: 850 };
     const drill = buildRecord({ takenAtMs: NOW_MS, lineage: 'elm', revision: 900, parent });
@@ -98,7 +98,7 @@ describe('a listing', () => {
     expect(await listed()).toMatchObject({ changesUpTo: 870 });
   });
 
-  test('shows those of e2d with their latest proof, the latest first', async () => {
+  test('shows e2d snapshots with their latest restore test, newest first', async () => {
     const early = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
     const late = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
     const store = new MemoryStore({ ...objectsOf(early), ...objectsOf(late) });
@@ -140,7 +140,7 @@ describe('a listing', () => {
     ]);
   });
 
-  test('shows a snapshot from its record on, whatever else is there', async () => {
+  test('shows a snapshot that has a record, even if its other files are missing', async () => {
     const { id, ...record } = buildRecord();
     const store = new MemoryStore(objectsOf({ id, ...record }));
     await store.remove(metaKey(id), { signal });
@@ -150,7 +150,7 @@ describe('a listing', () => {
     expect([...problems, ...unfinished]).toEqual([]);
   });
 
-  test('shows no snapshot before its record is there, and names the upload', async () => {
+  test('reports a snapshot without a record as an unfinished upload', async () => {
     const { id, ...record } = buildRecord();
     const store = new MemoryStore(objectsOf({ id, ...record }));
     await store.remove(metaKey(id), { signal });
@@ -160,7 +160,7 @@ describe('a listing', () => {
     expect(unfinished).toMatchObject([{ id, begun: { key: begunKey(id) } }]);
   });
 
-  test('takes nothing that lies deeper, or has no name of its own, for a snapshot', async () => {
+  test('ignores nested objects and objects without a proper directory name', async () => {
     const foreign = Object.entries(objectsOf(buildRecord())).flatMap(([key, text]) => [
       [`other-cluster/${key}`, text],
       [`./${key.split('/')[1]}`, text],
@@ -175,7 +175,7 @@ describe('a listing', () => {
   });
 });
 
-describe('a snapshot that cannot be used is left out with a sentence', () => {
+describe('an unusable snapshot is skipped with a message', () => {
   const record = buildRecord();
   const { id } = record;
   const other = buildRecord({ suffix: 'ffffff' });
@@ -213,7 +213,7 @@ describe('a snapshot that cannot be used is left out with a sentence', () => {
   test.each([
     ['S1: a later e2d wrote its record', { version: 2, format: 'new' }, 1],
     ['its record is of this version, and malformed', { version: 1 }, 0],
-  ])('and holds an older one back when %s', async (_, content, doubts) => {
+  ])('and may cast doubt on an older one when %s', async (_, content, doubts) => {
     const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 50 });
     const store = new MemoryStore({ ...objectsOf(older), ...objectsOf(record) });
     store.put(recordKey(id), JSON.stringify(content));
@@ -224,7 +224,7 @@ describe('a snapshot that cannot be used is left out with a sentence', () => {
     expect(inDoubt).toHaveLength(doubts);
   });
 
-  test('when its record is denied, and the others are listed', async () => {
+  test('when access to its record is denied, and the others are listed', async () => {
     const store = new MemoryStore({ ...objectsOf(record), ...objectsOf(other) });
     store.fail('read', 'E2D_STORE_DENIED', { prefix: recordKey(id) });
     const { entries, problems, unknown } = await listingOf(store);
@@ -234,7 +234,7 @@ describe('a snapshot that cannot be used is left out with a sentence', () => {
     expect(unknown).toEqual([told]);
   });
 
-  test('S1: when its folder may not be looked into, which others’ folders may well be', async () => {
+  test('S1: when its directory is unreadable, unlike unrelated directories', async () => {
     const store = new MemoryStore(objectsOf(other));
     const objects = await store.list('', { signal });
     const closed = [`${id}/`, 'private/'].map((key) => ({ key, sizeBytes: 0, problem: 'EACCES' }));
@@ -258,7 +258,7 @@ describe('a snapshot that cannot be used is left out with a sentence', () => {
   test.each([
     ['whole', false],
     ['cut short, as while it is copied', true],
-  ])('S1: when the newest that was seen there is %s', async (_, isMissed) => {
+  ])('S1: only if incomplete, when the newest one seen earlier is %s', async (_, isMissed) => {
     const newest = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
     const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
     const data = isMissed ? { [dataKey(newest.id)]: 'x' } : {};
@@ -282,14 +282,14 @@ describe('a snapshot that cannot be used is left out with a sentence', () => {
     expect(problems[0]).toContain('its e2d.json went away while it was read.');
   });
 
-  test('when nothing tells when it was taken', async () => {
+  test('when its time is unknown', async () => {
     const meta = { 'by-hand/_etcd_backup.meta': '{"etcdVersion":"3.5.7"}' };
     const store = new MemoryStore({ 'by-hand/etcd.backup.gz': 'x', ...meta });
     const { problems } = await listingOf(store);
     expect(problems).toEqual(['Snapshot by-hand is left out: nothing says when it was taken.']);
   });
 
-  test('but a proof that cannot be read leaves its snapshot, and the proof before it', async () => {
+  test('but an unreadable restore test record keeps the snapshot and the previous test', async () => {
     const store = new MemoryStore(objectsOf(record));
     store.put(proofKey(id, NOW_MS), JSON.stringify(buildProof('proven')));
     store.put(proofKey(id, NOW_MS + 1000), '{');
@@ -313,13 +313,13 @@ describe('the catalogue', () => {
     await expect(listingOf(store)).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
   });
 
-  test('rejects when the single object cannot be looked at', async () => {
+  test('rejects when the single object cannot be checked', async () => {
     const single = () => Promise.reject(new Error('down'));
     const catalogue = new Catalogue({ objects: full(), single });
     await expect(catalogue.list({ signal })).rejects.toThrow('down');
   });
 
-  test('rejects when a record cannot be read at present, and reads no more', async () => {
+  test('rejects and stops reading when a record is temporarily unreadable', async () => {
     const store = full();
     store.fail('read', 'E2D_STORE_UNREACHABLE', { prefix: records[3]?.id ?? '' });
     const catalogue = new Catalogue(store.open());
@@ -330,7 +330,7 @@ describe('the catalogue', () => {
     expect((await catalogue.list({ signal })).entries).toHaveLength(30);
   });
 
-  test('reads eight at a time, and each only once', async () => {
+  test('reads eight records at a time, and each only once', async () => {
     const store = full();
     const catalogue = new Catalogue(store.open());
     const first = await catalogue.list({ signal });
@@ -343,7 +343,7 @@ describe('the catalogue', () => {
     expect(second.entries.slice(1)).toEqual(first.entries);
   });
 
-  test('ends with its signal', async () => {
+  test('stops when its signal is aborted', async () => {
     const aborting = new AbortController();
     const listing = new Catalogue(full().open()).list({ signal: aborting.signal });
     aborting.abort(new Error('enough'));

@@ -8,7 +8,7 @@ const bounds = { signal: new AbortController().signal };
 const idOf = (minute: number) =>
   makeSnapshotId({ takenAtMs: minute * 60_000, revision: minute, suffix: 'abcdef' });
 
-/** A store with so many snapshots, of which all have been seen, and the sizes of its listings. */
+/** A backup store with `count` snapshots that were all listed once. Records later listing sizes. */
 async function seen(count: number) {
   const store = new MemoryStore({ 'e2d.store.json': '{}' });
   for (let minute = 0; minute < count; minute += 1) store.put(metaKey(idOf(minute)), '{}');
@@ -22,14 +22,14 @@ async function seen(count: number) {
   return { store, clock, objects, sizes, keys };
 }
 
-test.each([100, 1_000])('of %i snapshots only the latest are asked for', async (count) => {
+test.each([100, 1_000])('lists only the latest of %i snapshots', async (count) => {
   const { store, sizes, keys } = await seen(count);
   store.put(metaKey(idOf(count)), '{}');
   expect(await keys()).toEqual(store.keys);
   expect(await sizes()).toEqual([66]);
 });
 
-test('after an hour, and after a removal, all are asked for', async () => {
+test('lists everything after an hour and after a removal', async () => {
   const { store, clock, objects, sizes, keys } = await seen(100);
   await store.remove(metaKey(idOf(3)), bounds);
   expect(await keys()).not.toEqual(store.keys);
@@ -40,7 +40,7 @@ test('after an hour, and after a removal, all are asked for', async () => {
   expect(await sizes()).toEqual([65, 100, 100]);
 });
 
-test('a store that lacks the latest is asked for all of it', async () => {
+test('lists everything if the latest snapshots are missing', async () => {
   const { store, keys } = await seen(100);
   for (const key of store.keys) await store.remove(key, bounds);
   expect(await keys()).toEqual([]);

@@ -56,7 +56,7 @@ describe('stored changes', () => {
     expect(objects.keys.some((name) => objects.text(name)?.includes('key 12'))).toBe(false);
   });
 
-  test('have each lease with the revision that it appears in, whichever part of that it is', async () => {
+  test('keep each lease with its revision, whichever part of the revision has it', async () => {
     const objects = new MemoryStore();
     const part = (name: string, id: string) => {
       const leases = [{ id, grantedSeconds: 9 }];
@@ -70,7 +70,7 @@ describe('stored changes', () => {
     expect(found.map(({ leases }) => leases.map(({ id }) => id))).toEqual([['1', '2'], []]);
   });
 
-  test('may be stored by several nodes, cut in other places', async () => {
+  test('can be stored by several nodes with different segment boundaries', async () => {
     const objects = new MemoryStore();
     const written = { from: start, key: null };
     await stored(objects, range(11, 15), written);
@@ -81,7 +81,7 @@ describe('stored changes', () => {
     );
   });
 
-  test('are refused where two nodes stored different ones', async () => {
+  test('are refused if two nodes stored conflicting changes', async () => {
     const objects = new MemoryStore();
     const written = { from: start, key: null };
     const common = await stored(objects, range(11, 12), written);
@@ -98,7 +98,7 @@ describe('stored changes', () => {
     });
   });
 
-  test('are read from any segment on, without those before', async () => {
+  test('can be read from any segment without reading the earlier ones', async () => {
     const [objects, key] = [new MemoryStore(), keyOf(7)];
     const hash = await stored(objects, range(11, 12), { from: start, key });
     await stored(objects, range(13, 14), { from: start, key, hash });
@@ -110,7 +110,7 @@ describe('stored changes', () => {
     expect(found).toEqual(range(13, 14));
   });
 
-  test('name the newest revision that can be reached when a segment is damaged', async () => {
+  test('report the newest restorable revision when a segment is damaged', async () => {
     const objects = new MemoryStore();
     const hash = await stored(objects, range(11, 12), { from: start, key: null });
     await stored(objects, range(13, 14), { from: start, key: null, hash });

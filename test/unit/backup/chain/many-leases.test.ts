@@ -7,7 +7,7 @@ import { readSegment } from '../../../../src/backup/chain/read-segment.ts';
 import { RunningHash } from '../../../../src/backup/chain/running-hash.ts';
 import { SegmentWriter } from '../../../../src/backup/chain/segment-writer.ts';
 
-test('the second part of a revision can have more leases than a function has arguments', async () => {
+test('the second part of a revision can have more leases than the function argument limit', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-segment-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const start = { lineage: 'oak', snapshotId: 'full', revision: 1 };

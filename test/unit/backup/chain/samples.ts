@@ -27,7 +27,7 @@ export interface Written {
   readonly hash?: RunningHash;
 }
 
-/** Stores these revisions as one segment, and returns the hash to go on with. */
+/** Stores the revisions as one segment, and returns the hash for the next segment. */
 export async function stored(
   objects: ObjectStore,
   revisions: readonly StoredRevision[],

@@ -13,7 +13,7 @@ const revisions = [revisionOf(11), revisionOf(12)];
 describe.each([
   ['plain', null],
   ['encrypted', { id: '0123456789abcdef', bytes: randomBytes(32) }],
-])('a %s segment whose name is taken', (_, key) => {
+])('a %s segment whose name already exists', (_, key) => {
   const written = { from: start, key };
 
   async function storeWithSegment() {
@@ -35,23 +35,26 @@ describe.each([
     expect(objects.text(name)).toBe(before);
   });
 
-  test.each(['empty', 'truncated', 'of other events'])('is refused if that is %s', async (how) => {
-    const { objects, name } = await storeWithSegment();
-    const other = new MemoryStore();
-    const otherEvents = [revisionOf(11), revisionOf(12, [putOf('other', 'value')])];
-    await stored(other, how === 'truncated' ? revisions : otherEvents, written);
-    const { signal } = new AbortController();
-    const bytes = Buffer.concat(
-      await (await other.read(other.keys[0] ?? '', { signal })).toArray(),
-    );
-    objects.put(
-      name,
-      how === 'empty' ? '' : bytes.subarray(0, how === 'truncated' ? -30 : undefined),
-    );
-    await expect(stored(objects, revisions, written)).rejects.toMatchObject({
-      code: 'E2D_CHAIN_BROKEN',
-    });
-  });
+  test.each(['empty', 'truncated', 'of other events'])(
+    'is refused if the existing object is %s',
+    async (how) => {
+      const { objects, name } = await storeWithSegment();
+      const other = new MemoryStore();
+      const otherEvents = [revisionOf(11), revisionOf(12, [putOf('other', 'value')])];
+      await stored(other, how === 'truncated' ? revisions : otherEvents, written);
+      const { signal } = new AbortController();
+      const bytes = Buffer.concat(
+        await (await other.read(other.keys[0] ?? '', { signal })).toArray(),
+      );
+      objects.put(
+        name,
+        how === 'empty' ? '' : bytes.subarray(0, how === 'truncated' ? -30 : undefined),
+      );
+      await expect(stored(objects, revisions, written)).rejects.toMatchObject({
+        code: 'E2D_CHAIN_BROKEN',
+      });
+    },
+  );
 
   test('does not count as stored while it cannot be read', async () => {
     const { objects } = await storeWithSegment();

@@ -41,11 +41,11 @@ const leasedBy = (leaseId: string): WatchedEvent => ({
     leaseId,
   },
 });
-/** A change whose lease is asked for: then this follower is stopped. */
+/** The follower is stopped when it looks up the lease of this change. */
 const leased = leasedBy('7');
 const held = { ...told([]), events: [leasedBy('8')] };
 
-/** Follows a watch that answers so and breaks off, as often as there are answers. */
+/** Runs the follower once for each list of responses. Each watch fails after its last response. */
 async function follow(...watches: (readonly WatchAnswer[])[]) {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-follower-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
@@ -131,7 +131,7 @@ test.each<[string, WatchAnswer[][], object]>([
   expect(await follow(...watches)).toMatchObject(expected);
 });
 
-test('etcd is asked for its users only if the raft log shows a reason, and not too often', async () => {
+test('queries etcd’s users only if the raft log suggests a change, and rate-limits that', async () => {
   let [asked, nowMs, mark] = [0, 0, '1'];
   const usersMark = async () => {
     asked += 1;
@@ -178,7 +178,7 @@ test.each([
   expect(losesDeletions(version)).toBe(expected);
 });
 
-test('a month is reckoned by the last hour', () => {
+test('monthly usage is extrapolated from the last hour', () => {
   let nowMs = 0;
   const use = new StoreUse({ nowMs: () => nowMs });
   expect(use.monthly()).toEqual({ requests: 0, bytes: 0 });

@@ -1,6 +1,6 @@
 const pageBytes = 4096;
 
-/** The two meta pages of a bbolt database, for one of so many pages. */
+/** The two meta pages of a bbolt database that has `pages` pages. */
 export function metaPages(pages: number): Buffer {
   const bytes = Buffer.alloc(2 * pageBytes);
   for (const [number, transaction] of [7n, 6n].entries()) {

@@ -6,7 +6,7 @@ import { chunksOf, joined } from './samples.ts';
 
 const key = new SnapshotKey(Uint8Array.from({ length: 32 }, (_, at) => at));
 const iv = Uint8Array.from({ length: 16 }, (_, at) => 0xa0 + at);
-/** What the first e2d makes of `testing` with this key and IV. */
+/** The output of the Go version of e2d for `testing` with this key and IV. */
 const golden = Buffer.from(
   '454e435259505445443a0ea0a1a2a3a4a5a6a7a8a9aaabacadaeafa8fa72891fd61bf6d312803e27081872dfaced6e' +
     'd8ec348ab24d25bc10d8c27790332e650f05b2',
@@ -15,13 +15,13 @@ const golden = Buffer.from(
 const options = { pickKey: () => key, maxPlainBytes: 1_000_000 };
 
 describe('the encrypted layout', () => {
-  test('is written byte by byte as the first e2d wrote it', async () => {
+  test('is byte-identical to what the Go e2d wrote', async () => {
     const chunks = chunksOf(Buffer.from('testing'), [3]);
     expect(await joined(encrypt(chunks, { key, plainBytes: 7, iv }))).toEqual(golden);
   });
 
   test.each([[[1]], [[7, 2]], [[100]]])(
-    'is read as the first e2d wrote it, in %j',
+    'is read as the Go e2d wrote it, in chunks of %j',
     async (sizes) => {
       const plain = await joined(decrypt(chunksOf(golden, sizes), options));
       expect(plain.toString()).toBe('testing');
@@ -40,7 +40,7 @@ describe('the encrypted layout', () => {
     expect(await joined(decrypt(chunksOf(bytes), options))).toEqual(plain);
   });
 
-  test('holds what openssl decrypts', async () => {
+  test('can be decrypted with openssl', async () => {
     const plain = Buffer.from('a text of more than one block of AES');
     const bytes = await joined(encrypt(chunksOf(plain), { key, plainBytes: plain.length, iv }));
     const args = ['enc', '-d', '-aes-256-ctr', '-K', key.bytes.toString('hex')];
@@ -49,7 +49,7 @@ describe('the encrypted layout', () => {
     expect(execFileSync('openssl', [...args, '-iv', ivHex], { input })).toEqual(plain);
   });
 
-  test('takes another IV each time', async () => {
+  test('uses a new IV each time', async () => {
     const write = () => joined(encrypt(chunksOf(Buffer.from('x')), { key, plainBytes: 1 }));
     const [one, other] = [await write(), await write()];
     expect(one.subarray(11, 27)).not.toEqual(other.subarray(11, 27));
@@ -60,7 +60,7 @@ describe('the encrypted layout', () => {
     await expect(writing).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
   });
 
-  test('is refused cut short anywhere, changed anywhere, and with more behind it', async () => {
+  test('is refused if truncated, modified or followed by extra bytes', async () => {
     const read = (bytes: Uint8Array) => joined(decrypt(chunksOf(bytes, [5]), options));
     const corrupt = { code: 'E2D_SNAPSHOT_CORRUPT' };
     for (let at = 0; at < golden.length; at += 1) {

@@ -14,7 +14,7 @@ describe.each([
   ['gzip', gzip],
   ['gzipStored', gzipStored],
 ])('%s', (_, write) => {
-  test('writes what zlib and gzip(1) read, whatever the chunks', async () => {
+  test('writes what zlib and gzip(1) can read, for any chunk sizes', async () => {
     const content = fc.oneof(
       fc.uint8Array({ maxLength: 300 }),
       fc.integer({ min: 65_530, max: 131_080 }).map((length) => Buffer.alloc(length, 'abc')),
@@ -33,7 +33,7 @@ describe.each([
     expect(execFileSync('gzip', ['-dc'], { input: zipped }).equals(text)).toBe(true);
   });
 
-  test('hands on what its source throws', async () => {
+  test('propagates an error from its source', async () => {
     async function* failing() {
       yield text;
       throw new Error('the source broke');
@@ -41,7 +41,7 @@ describe.each([
     await expect(joined(write(failing()))).rejects.toThrow('the source broke');
   });
 
-  test('closes its source when nobody reads on', async () => {
+  test('closes its source when the reader stops', async () => {
     let closed = false;
     async function* endless() {
       try {
@@ -60,7 +60,7 @@ describe.each([
 });
 
 describe('gunzip', () => {
-  test('reads every level of others, and headers with a name, a comment and a checksum', async () => {
+  test('reads other compression levels, and headers with a name, a comment and a checksum', async () => {
     for (const level of [0, 1, 6, 9]) {
       expect((await joined(gunzip(chunksOf(gzipSync(text, { level }), [1000])))).equals(text)).toBe(
         true,
@@ -74,7 +74,7 @@ describe('gunzip', () => {
     }
   });
 
-  test.each([0, 6])('refuses a stream of level %i that is cut short anywhere', async (level) => {
+  test.each([0, 6])('refuses a stream of level %i that is truncated anywhere', async (level) => {
     const zipped = gzipSync(text.subarray(0, 600), { level });
     for (let at = 0; at < zipped.length; at += 1) {
       const reading = joined(gunzip(chunksOf(zipped.subarray(0, at), [64])));
@@ -97,7 +97,7 @@ describe('gunzip', () => {
     ['garbage', Buffer.from('garbage')],
     ['another stream', gzipSync('x')],
     ['the start of another', Buffer.from([0x1f, 0x8b])],
-  ])('refuses %s behind the end, or leaves it out', async (_, behind) => {
+  ])('refuses %s after the end, or ignores it on request', async (_, behind) => {
     const longer = Buffer.concat([gzipSync(text), behind]);
     for (const size of [7, longer.length - behind.length, 100_000]) {
       const chunks = () => chunksOf(longer, [size]);
@@ -123,7 +123,7 @@ describe('gunzip', () => {
     }
   });
 
-  test('hands on what its source throws', async () => {
+  test('propagates an error from its source', async () => {
     async function* failing() {
       yield gzipSync(text).subarray(0, 50);
       throw new Error('the source broke');

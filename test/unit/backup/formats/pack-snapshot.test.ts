@@ -23,7 +23,7 @@ const compressions = ['gzip', 'none'] as const;
 const signal = new AbortController().signal;
 
 describe('a packed snapshot', () => {
-  test('unpacks to what it was made of, whatever the layers and the chunks', async () => {
+  test('round-trips for any compression, encryption and chunk sizes', async () => {
     const folder = await temporaryFolder();
     const content = fc
       .tuple(fc.integer({ min: 2, max: 12 }), fc.string(), fc.boolean())
@@ -53,7 +53,7 @@ describe('a packed snapshot', () => {
     );
   });
 
-  test('is a gzip stream whatever is in it', async () => {
+  test('is always a gzip stream', async () => {
     const content = withTrailer(databaseOf(30));
     const layers = async (compression: 'gzip' | 'none', key = false) => {
       const { stored } = await packed(content, { compression, key: key ? keyOf(1) : null });
@@ -73,7 +73,7 @@ describe('a packed snapshot', () => {
     }
   });
 
-  test('is refused when its content is not the database that was announced', async () => {
+  test('is refused when its content is not a valid database of the declared size', async () => {
     const database = databaseOf(3);
     const pack = (bytes: Uint8Array, contentBytes = bytes.length, key = false) =>
       joined(
@@ -95,7 +95,7 @@ describe('a packed snapshot', () => {
     await expect(pack(Buffer.alloc(4096, 'text'))).rejects.toMatchObject(corrupt);
   });
 
-  test('has no summary before its end', async () => {
+  test('has no summary until it is fully packed', async () => {
     const content = databaseOf(3);
     const options = { compression: 'none', key: null, contentBytes: content.length } as const;
     const pack = packSnapshot(chunksOf(content), options);

@@ -17,7 +17,7 @@ export function goFile(name: string): Promise<Buffer> {
   return readFile(new URL(name, fixtures));
 }
 
-/** The pairs that a snapshot of the first e2d holds. */
+/** The key-value pairs in a snapshot written by the Go version of e2d. */
 export async function goPairs(name: string): Promise<string[][]> {
   const text = (await goFile(`${name}.keys`)).toString('utf8');
   return text
@@ -26,7 +26,7 @@ export async function goPairs(name: string): Promise<string[][]> {
     .map((line) => line.split(' '));
 }
 
-/** A temporary folder that is gone after the test. */
+/** A temporary directory that is removed after the test. */
 export async function temporaryFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-formats-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
@@ -54,12 +54,12 @@ export function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-/** What etcd puts behind a database. */
+/** Appends the SHA-256 trailer, as etcd does. */
 export function withTrailer(database: Uint8Array): Buffer {
   return Buffer.concat([database, createHash('sha256').update(database).digest()]);
 }
 
-/** What is stored of `content`. */
+/** Packs `content`, and returns the stored bytes and their summary. */
 export async function packed(
   content: Uint8Array,
   options: Pick<PackOptions, 'compression' | 'key'>,

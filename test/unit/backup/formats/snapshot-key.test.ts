@@ -19,8 +19,8 @@ async function fileOf(content: string | Uint8Array): Promise<string> {
   return path;
 }
 
-describe('the key of a CA key', () => {
-  test('is SHA-512/256 of its PKCS#1 DER, in every form it comes in', async () => {
+describe('the key derived from a CA key', () => {
+  test('is SHA-512/256 of its PKCS#1 DER, for every encoding', async () => {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const der = privateKey.export({ type: 'pkcs1', format: 'der' });
     const expected = createHash('sha512-256').update(der).digest();
@@ -61,7 +61,7 @@ describe('the key of a CA key', () => {
     },
   );
 
-  test('is not made of anything else', () => {
+  test('cannot be derived from other input', () => {
     const { privateKey } = generateKeyPairSync('ed25519');
     const other = Buffer.from(privateKey.export({ type: 'pkcs8', format: 'pem' }));
     for (const content of [other, Buffer.from('no key'), Buffer.alloc(0), bytes]) {
@@ -99,7 +99,7 @@ describe('the key in a file', () => {
     if (content.length > 0) expect(told).not.toContain(Buffer.from(content).toString('latin1'));
   });
 
-  test('has to be there', async () => {
+  test('is reported if the file is missing', async () => {
     const path = join(await temporaryFolder(), 'missing');
     await expect(keyFromFile(path)).rejects.toMatchObject({
       code: 'E2D_SNAPSHOT_KEY',
@@ -109,7 +109,7 @@ describe('the key in a file', () => {
 });
 
 describe('a key', () => {
-  test('is named by an id that is its own, and does not show itself', () => {
+  test('has a stable, distinct id and never prints its bytes', () => {
     const key = new SnapshotKey(bytes);
     expect(key.id).toMatch(/^[0-9a-f]{16}$/);
     expect(new SnapshotKey(bytes).id).toBe(key.id);

@@ -26,7 +26,7 @@ const never = new AbortController().signal;
 const database = databaseOf(3);
 const content = withTrailer(database);
 
-/** Unpacks into a new folder; after a failure nothing may be left in it. */
+/** Unpacks into a new directory, and checks that a failure leaves it empty. */
 async function unpack(stored: Uint8Array, options: Options = {}, sizes = [4096]) {
   const folder = await temporaryFolder();
   const to = join(folder, 'db');
@@ -52,7 +52,7 @@ function flipped(bytes: Uint8Array, at: number): Buffer {
   return changed;
 }
 
-describe('a snapshot of the first e2d', () => {
+describe('a snapshot from the Go e2d', () => {
   test.each([
     ['plain', 'none', false],
     ['gzip', 'gzip', false],
@@ -82,7 +82,7 @@ describe('a snapshot of the first e2d', () => {
     expect((await unpack(stored)).bytes).toEqual(stored);
   });
 
-  test('that was written over a longer one is refused, or read on demand', async () => {
+  test('that was written over a longer one is refused, unless trailing bytes are ignored', async () => {
     const keys = [await goKey()];
     for (const name of ['gzip', 'encrypted']) {
       const longer = Buffer.concat([await goFile(name), Buffer.from('the end of another')]);
@@ -92,7 +92,7 @@ describe('a snapshot of the first e2d', () => {
     }
   });
 
-  test.each(['plain', 'gzip', 'encrypted'])('that is %s is refused cut short', async (name) => {
+  test.each(['plain', 'gzip', 'encrypted'])('that is %s is refused if truncated', async (name) => {
     const stored = await goFile(name);
     const keys = [await goKey()];
     const step = Math.ceil(stored.length / 60);
@@ -104,7 +104,7 @@ describe('a snapshot of the first e2d', () => {
     await refused(Buffer.alloc(0), 'E2D_SNAPSHOT_EMPTY', { keys });
   });
 
-  test('that is encrypted is refused changed anywhere', async () => {
+  test('that is encrypted is refused if modified anywhere', async () => {
     const stored = await goFile('encrypted');
     const keys = [await goKey()];
     const readable = { keys, expectedKeyId: keys[0]?.id ?? null };
@@ -115,14 +115,14 @@ describe('a snapshot of the first e2d', () => {
     await refused(flipped(stored, iv), 'E2D_SNAPSHOT_KEY', { keys });
   });
 
-  test('that is gzip is refused changed in its header, data, checksum or length', async () => {
+  test('that is gzip is refused if its header, data, checksum or length is modified', async () => {
     const stored = await goFile('gzip');
     for (const at of [0, 2, 10, 30, 500, stored.length - 8, stored.length - 1]) {
       await refused(flipped(stored, at), 'E2D_SNAPSHOT_CORRUPT', {}, `at ${at}`);
     }
   });
 
-  test('that is encrypted is not read with no key or another', async () => {
+  test('that is encrypted is refused with no key or the wrong key', async () => {
     const stored = await goFile('encrypted');
     await refused(stored, 'E2D_SNAPSHOT_KEY');
     await refused(stored, 'E2D_SNAPSHOT_KEY', { keys: [keyOf(1), keyOf(2)] });
@@ -134,7 +134,7 @@ describe('unpacking', () => {
   const stored = async (key: SnapshotKey | null = null) =>
     (await packed(content, { compression: 'none', key })).stored;
 
-  test('is held to what is known of the snapshot', async () => {
+  test('verifies the expected sizes and hashes', async () => {
     const { stored: bytes, summary } = await packed(content, { compression: 'gzip', key: null });
     const expected = { ...summary };
     expect((await unpack(bytes, { expected })).result).toMatchObject({ ...summary });
@@ -149,7 +149,7 @@ describe('unpacking', () => {
     }
   });
 
-  test('for scratch is held to the known content alone, and to all else where none is known', async () => {
+  test('for scratch use skips the stored hash only if the content hash is known', async () => {
     const scratch = { isScratch: true } as const;
     const { stored: bytes, summary } = await packed(content, { compression: 'none', key: null });
     const expected = { ...summary };
@@ -173,7 +173,7 @@ describe('unpacking', () => {
     }
   });
 
-  test('leaves the checksum of gzip alone only where a SHA-256 vouches for the content', async () => {
+  test('skips the gzip checksum only for scratch use with a known SHA-256', async () => {
     const { stored, summary: expected } = await packed(content, { compression: 'none', key: null });
     const bytes = flipped(stored, stored.length - 8);
     expect((await unpack(bytes, { isScratch: true, expected })).bytes).toEqual(content);
@@ -181,14 +181,14 @@ describe('unpacking', () => {
     await refused(bytes, 'E2D_SNAPSHOT_CORRUPT', { expected }, 'where it is not for scratch');
   });
 
-  test('refuses a database that does not match the hash etcd put behind it', async () => {
+  test('refuses a database that does not match etcd’s hash trailer', async () => {
     for (const at of [10_000, content.length - 1]) {
       const zipped = gzipSync(flipped(content, at));
       await expect(unpack(zipped)).rejects.toThrow('does not match the SHA-256');
     }
   });
 
-  test('refuses what is no database, is not whole, or is empty', async () => {
+  test('refuses content that is not a database, is incomplete, or is empty', async () => {
     const key = keyOf(1);
     await refused(gzipSync(Buffer.alloc(8192, 'text')), 'E2D_SNAPSHOT_CORRUPT');
     await refused(gzipSync(withTrailer(Buffer.alloc(8192))), 'E2D_SNAPSHOT_CORRUPT');
@@ -199,13 +199,13 @@ describe('unpacking', () => {
     await refused(emptyEncrypted, 'E2D_SNAPSHOT_EMPTY', { keys: [key] });
   });
 
-  test('takes the other meta page when the last one written is torn', async () => {
+  test('uses the other meta page when the last one written is torn', async () => {
     const torn = flipped(database, 70);
     expect((await unpack(torn)).bytes).toEqual(torn);
     await expect(unpack(flipped(torn, 4096 + 70))).rejects.toThrow('no meta page');
   });
 
-  test('ends a stream that would fill the disk', async () => {
+  test('aborts a stream that would fill the disk', async () => {
     const bomb = gzipSync(Buffer.concat([database, Buffer.alloc(20_000_000)]));
     const maxContentBytes = 100_000;
     await expect(unpack(bomb, { maxContentBytes })).rejects.toThrow('more than the 100000 bytes');
@@ -216,7 +216,7 @@ describe('unpacking', () => {
     await expect(unpack(huge, limited)).rejects.toThrow('more than the 100000 bytes');
   });
 
-  test('replaces a file, and leaves it as it is after a failure', async () => {
+  test('replaces a file, but leaves it unchanged after a failure', async () => {
     const folder = await temporaryFolder();
     const to = join(folder, 'db');
     await writeFile(to, 'before');
@@ -230,12 +230,12 @@ describe('unpacking', () => {
     expect(await readdir(folder)).toEqual(['db']);
   });
 
-  test('tells a folder that is not there', async () => {
+  test('reports a missing output directory', async () => {
     const to = join(await temporaryFolder(), 'missing', 'db');
     await expect(unpack(await stored(), { to })).rejects.toMatchObject({ code: 'E2D_OUTPUT_FILE' });
   });
 
-  test('tells its progress in stored bytes', async () => {
+  test('reports progress in stored bytes', async () => {
     const bytes = await stored();
     const seen: number[] = [];
     await unpack(bytes, { onProgress: (count) => seen.push(count) });
@@ -243,7 +243,7 @@ describe('unpacking', () => {
     expect(seen.at(-1)).toBeGreaterThan(bytes.length - 100);
   });
 
-  test('hands on what its source throws, and leaves nothing', async () => {
+  test('propagates an error from its source, and leaves no files', async () => {
     const bytes = await stored(keyOf(1));
     async function* failing() {
       yield bytes.subarray(0, 6000);
@@ -256,7 +256,7 @@ describe('unpacking', () => {
   });
 
   test.each(['none', 'gzip'] as const)(
-    'leaves nothing when it is aborted while its source of %s hangs',
+    'leaves no files when it is aborted while its source (%s) hangs',
     async (compression) => {
       const key = compression === 'none' ? keyOf(1) : null;
       const { stored: bytes } = await packed(databaseOf(200), { compression, key });

@@ -14,7 +14,7 @@ import { probed, settledVoter } from '../../../support/chart-run.ts';
 const snapshotsOnly = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
 const continuous = { ...snapshotsOnly, backupDelayMs: 5_000, fullIntervalMs: 86_400_000 };
 
-/** A node at revision 900. If it leads, it has just taken the snapshot `s1`. */
+/** A node at revision 900. If it is the leader, it has just taken the snapshot `s1`. */
 function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = {}) {
   let nowMs = 0;
   let read: RestorePoints | null = null;
@@ -25,7 +25,7 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
   const log: string[] = [];
   const report = () => health.report(run.snapshot.context);
   const step = () => log.push(...health.noteStep(run.snapshot).map(({ news }) => news));
-  /** Lets time pass, and then reports etcd's revision. Returns the figure in seconds. */
+  /** Advances the clock and reports etcd's revision. Returns the backup lag in seconds. */
   const at = (seconds: number, revision: number) => {
     nowMs = seconds * 1_000;
     run.send(probed({ status: status('a', { revision, leaderId }) }));
@@ -74,7 +74,7 @@ test('R7: retries on a full state disk do not reset the age', () => {
   expect(log).toEqual(['backup.behind']);
 });
 
-test('R7: an upload that hangs shows in the status and the log, and so does its end', () => {
+test('R7: a hanging upload and its recovery appear in the status and the log', () => {
   const { run, at, follows, log, shown } = node();
   at(10, 905);
   follows({ revision: 905, waits: true });
@@ -109,7 +109,7 @@ test('a failed restore test counts on an idle cluster, on every node', () => {
   expect(at(301, 905)).toBe(291);
 });
 
-test('another node reports what it last read, and counts on once reads fail or show a backlog', () => {
+test('a follower reports its last reading, and the lag grows once reads fail or show a backlog', () => {
   const { at, reads, report, shown } = node({ leaderId: 'mb' });
   at(7, 901);
   at(10, 902);
@@ -122,7 +122,7 @@ test('another node reports what it last read, and counts on once reads fail or s
   expect(snapshotWarnings(shown())).toHaveLength(1);
 });
 
-test('another node reads the backup store more often before the limit is reached', () => {
+test('a follower reads the backup store more often before the limit is reached', () => {
   const { at, reads, readOften } = node({ leaderId: 'mb' });
   at(5, 901);
   for (const [seconds, isOften] of [

@@ -42,18 +42,18 @@ const withProof = (changes: Partial<SnapshotProof> = {}) =>
 const warningsOf = (run: ChartRun, wall?: string) =>
   snapshotWarnings(snapshotReport(run.snapshot, clock(5_000, wall)));
 
-describe('what a node says of snapshots', () => {
-  test('is nothing without a store', () => {
+describe('the snapshot status of a node', () => {
+  test('is null without a backup store', () => {
     expect(snapshotReport(settledVoter().snapshot, clock(0))).toBeNull();
     expect(snapshotWarnings(null)).toEqual([]);
   });
 
-  test('is that another takes them, while it does not lead', () => {
+  test('is idle while the node is not the leader', () => {
     const before = new ChartRun(withStore).done('prepare', prepared({ identity: identity() }));
     expect(snapshotReport(before.snapshot, clock(0))).toMatchObject({ state: 'idle', last: null });
   });
 
-  test('is the state of the chart, and ages by its clocks', () => {
+  test('has the chart’s state, and ages from the node’s clocks', () => {
     const run = taking();
     expect(snapshotReport(run.snapshot, clock(0))?.state).toBe('taking');
     run.done('takeSnapshot', taken).done('thinStore', pruned);
@@ -83,7 +83,7 @@ describe('what a node says of snapshots', () => {
 });
 
 describe('an operator is warned', () => {
-  test('while snapshots fail, with how often', () => {
+  test('while snapshots fail, with the number of failures', () => {
     const run = taking().fails('takeSnapshot');
     expect(warningsOf(run)).toEqual([
       'the latest snapshot failed; the cluster goes on without (rule S19): takeSnapshot failed',
@@ -95,13 +95,13 @@ describe('an operator is warned', () => {
     expect(warningsOf(run)).toEqual([]);
   });
 
-  test('of a proof that failed', () => {
+  test('of a failed restore test', () => {
     expect(warningsOf(withProof({ outcome: 'failed', sentence: 'a hash differs.' }))).toEqual([
       'snapshot s-800 could not be proven: a hash differs.',
     ]);
   });
 
-  test('once of a proof that failed, which the node sees in the store, too', () => {
+  test('only once of a failed restore test that the node also sees in the store', () => {
     const run = withProof({ outcome: 'failed', sentence: 'a hash differs.' });
     const { warnings } = statusReport(run.snapshot, {
       processId: 1,
@@ -117,7 +117,7 @@ describe('an operator is warned', () => {
     expect(warnings).toEqual(warningsOf(run));
   });
 
-  test('of a proof that is older than twice what it may be', () => {
+  test('when the last restore test is older than twice the interval', () => {
     const run = withProof();
     const at = (wall: string) => snapshotReport(run.snapshot, clock(0, wall))?.proofOverdue;
     expect(at('2026-11-23T04:00:00Z')).toBe(false);
@@ -127,12 +127,12 @@ describe('an operator is warned', () => {
     ]);
   });
 
-  test('of attempts at a proof that come to nothing', () => {
+  test('when a restore test cannot be run', () => {
     const run = taking().elapse('proofPause').fails('readProofs');
     expect(warningsOf(run)).toEqual(['no snapshot could be put to the proof: readProofs failed']);
   });
 
-  test('of a retention that refuses', () => {
+  test('when retention refuses to prune', () => {
     const refusal = 'most of them would go';
     const run = taking()
       .done('takeSnapshot', taken)
@@ -140,7 +140,7 @@ describe('an operator is warned', () => {
     expect(warningsOf(run)).toEqual([`retention removed no snapshot: ${refusal}`]);
   });
 
-  test('of nothing by a node that leads no more', () => {
+  test('of nothing by a node that is no longer the leader', () => {
     const run = taking().fails('takeSnapshot');
     run.send(probed({ status: { code: 'deadline', message: 'no answer' } }));
     expect(snapshotReport(run.snapshot, clock(0))).toMatchObject({ state: 'idle', failures: 1 });
@@ -148,7 +148,7 @@ describe('an operator is warned', () => {
   });
 });
 
-test('changes are told with how far the store is behind, and warned of while it lacks them', () => {
+test('reports the lag of the change log, and warns while changes are not uploaded', () => {
   const snapshots = {
     intervalMs: 60_000,
     verifyIntervalMs: null,

@@ -11,13 +11,13 @@ function warningBeside(...peers: readonly ReturnType<typeof peer>[]): string | n
   return storeWarning({ ...initialContext(own), identity: identity('a'), peers });
 }
 
-test('nodes that look for snapshots in different places are told of both', () => {
+test('warns when nodes use different backup stores, and names both', () => {
   expect(warningBeside(peer('b', { storeUrl }), peer('c'))).toBe(
     'the nodes have different snapshot stores: a uses file:///mnt/bakcup, b uses file:///mnt/backup; give all of them the same --snapshot-backup-url',
   );
 });
 
-test('nobody is told of a node that is gone, that does not say, or that looks here too', () => {
+test('does not warn about a peer that has failed, reports no store, or uses the same one', () => {
   const same = peer('d', { storeUrl: 'file:///mnt/bakcup' });
   const gone = peer('b', { storeUrl, liveness: 'failed' });
   expect(warningBeside(gone, peer('c'), same)).toBeNull();

@@ -28,7 +28,7 @@ async function emptyNode() {
   return { config, binaries, clock: systemClock, signal };
 }
 
-test('S4: a restore that is declined leaves what an earlier one has yet to install', async () => {
+test('S4: a declined restore keeps the staged data of an earlier one', async () => {
   const parts = await emptyNode();
   const { dataDir, stateDir } = parts.config;
   const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, isByHand: true } as const;

@@ -10,7 +10,7 @@ const older = built.snapshot(100, { raftIndex: 200 });
 const newer = built.snapshot(150, { raftIndex: 250 });
 const backup = await built.reader();
 
-/** A store with both snapshots, of which these are damaged. */
+/** A backup store with both snapshots, where the listed ones are damaged. */
 function store(damaged: readonly string[], foundFit: readonly string[] | null = null) {
   return {
     backup,
@@ -29,7 +29,7 @@ function store(damaged: readonly string[], foundFit: readonly string[] | null = 
   };
 }
 
-test('the newest sound snapshot is chosen, and what was passed over is told', async () => {
+test('chooses the newest intact snapshot and reports the skipped ones', async () => {
   expect((await chooseFromListing(null, store([]))).choice.id).toBe(newer.id);
   const { choice, passedOver } = await chooseFromListing(null, store([newer.id]));
   expect(choice.id).toBe(older.id);
@@ -38,18 +38,18 @@ test('the newest sound snapshot is chosen, and what was passed over is told', as
   expect(await findFit(store([newer.id, older.id]))).toBeNull();
 });
 
-test('S4: a newer one is not given up at the word of one node among others', async () => {
+test('S4: does not skip a newer snapshot on the evidence of only one of several nodes', async () => {
   const alone = chooseFromListing(null, store([newer.id], []));
   await expect(alone).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_UNCONFIRMED' });
 });
 
-test('S4: an order takes the snapshot that it names, and no other', async () => {
+test('S4: a request uses only the snapshot that it names', async () => {
   const order = { kind: 'approve', snapshotId: newer.id, lineage: 'oak' } as const;
   const named = chooseFromListing(order, store([newer.id]));
   await expect(named).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
 });
 
-test('S2: no snapshot is opened while a member that it names still answers', async () => {
+test('S2: no snapshot is opened while one of its members is still reachable', async () => {
   const refuseWhileAnswering = async () => {
     throw new E2dError('It answers.', { code: 'E2D_DATA_AT_STAKE' });
   };
@@ -57,7 +57,7 @@ test('S2: no snapshot is opened while a member that it names still answers', asy
   await expect(choice).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
 });
 
-test('S5: revisions seen here count, though the store knows nothing of them', async () => {
+test('S5: locally seen revisions count, even if the backup store lacks them', async () => {
   const jumpsOf = async (parts: Partial<Parameters<typeof chooseFromListing>[1]>) =>
     (await chooseFromListing(null, { ...store([]), ...parts })).choice.jumps;
   expect(await jumpsOf({})).toBeUndefined();

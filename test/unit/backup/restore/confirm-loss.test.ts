@@ -6,9 +6,9 @@ import { scriptedEndpoint, scriptedPool } from '../../etcd/scripted-endpoint.ts'
 import { nodeOn } from '../../node/scripted-host.ts';
 
 interface Etcd {
-  /** The leader that it names; undefined while it does not answer. */
+  /** The leader that etcd reports, or undefined if etcd does not respond. */
   readonly leader?: string | null;
-  /** Whether a read through quorum succeeds, look by look; the last one for good. */
+  /** The result of each successive quorum read. The last result repeats. */
   readonly reads?: readonly boolean[];
   readonly pid?: number | null;
   readonly hasServed?: boolean;
@@ -51,7 +51,7 @@ test.each<[string, Etcd]>([
   ['answers, and knows no leader', { leader: null }],
   ['was started, and serves its peers only', { hasServed: false }],
   ['does not run', { pid: null, hasServed: false, signs: hung }],
-])('S15: quorum is lost where our etcd %s', async (_, etcd) => {
+])('S15: quorum is lost if the local etcd %s', async (_, etcd) => {
   expect(await confirm(etcd)).toEqual({ outcome: 'lost', looks: 1 });
 });
 
@@ -67,7 +67,7 @@ test.each<[string, Etcd]>([
   expect(looks).toBe(5);
 });
 
-test('nothing is rebuilt that has quorum again, if only at the second look', async () => {
+test('refuses a rebuild if quorum is back, even if only at the second check', async () => {
   const { outcome, looks } = await confirm({ reads: [false, true] });
   expect(outcome).toContain('has quorum again');
   expect(looks).toBe(2);
@@ -89,14 +89,14 @@ describe('a member of a lost cluster', () => {
     ['answers', async () => ({ memberId: 'm9' })],
     ['does not trust this node', refusing('unavailable', 'unable to verify the certificate')],
     ['answers its users only', refusing('unauthenticated', 'no user')],
-  ])('S2: is back where it %s', async (_, status) => {
+  ])('S2: counts as present if it %s', async (_, status) => {
     await expect(look(status)).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
   });
 
   test.each([
     ['nobody answers', refusing('unavailable', 'no connection')],
     ['another one has its address', async () => ({ memberId: 'm1' })],
-  ])('is away where %s', async (_, status) => {
+  ])('counts as absent if %s', async (_, status) => {
     await expect(look(status)).resolves.toBeNull();
   });
 });

@@ -12,7 +12,7 @@ const signal = new AbortController().signal;
 
 const logTo = (logEnd: LogEnd): OwnData => ({ kind: 'readable', member: owner, logEnd });
 
-/** A rebuild is chosen while the data is as at first, and installed while it is as it is then. */
+/** Chooses a rebuild while the log ends at `from`, and installs it when the data is `to`. */
 async function rebuild({ from, to }: { readonly from: LogEnd; readonly to: OwnData }) {
   const { resources } = await nodeOn({});
   let data = logTo(from);
@@ -21,7 +21,7 @@ async function rebuild({ from, to }: { readonly from: LogEnd; readonly to: OwnDa
     ...resources.host,
     surveyData: async () => hostSurvey({ data }),
     chooseSnapshot: async () => {
-      // What comes while the copy is made may be in it, or not.
+      // Writes that arrive while the copy is made may or may not be included in it.
       data = to;
       return { choice, passedOver: [] };
     },
@@ -34,7 +34,7 @@ async function rebuild({ from, to }: { readonly from: LogEnd; readonly to: OwnDa
   return installSnapshot({ plan, reason }, signal);
 }
 
-test('a cluster that has not written since is rebuilt', async () => {
+test('a cluster without later writes is rebuilt', async () => {
   const from = { term: 4, index: 90, revision: 70 };
   expect(await rebuild({ from, to: logTo({ term: 4, index: 90 }) })).toEqual({
     movedTo: 'member.x',
@@ -52,7 +52,7 @@ test.each([
   });
 });
 
-test('S1: nor is one whose log cannot be seen then, and it is said why', async () => {
+test('S1: a rebuild is refused, with the cause, if the log is unreadable by then', async () => {
   const to = { kind: 'unknown', problem: 'the disk has not answered for 10 s' } as const;
   await expect(rebuild({ from: { term: 4, index: 90 }, to })).rejects.toMatchObject({
     code: 'E2D_DISK',
@@ -60,7 +60,7 @@ test('S1: nor is one whose log cannot be seen then, and it is said why', async (
   });
 });
 
-test('the data that is still in place is taken again without a move', async () => {
+test('data that is still in place is reused without being moved', async () => {
   const snapshot = {
     id: 's1',
     sha256: 'ff',

@@ -15,7 +15,7 @@ const members = ['1', '2'].map((at) => ({
 }));
 const at = async (host: string) => ({ config: await load({ flags: { host } }), identity: null });
 
-test('a member by its address has mates, also where etcd did not write their client URLs', async () => {
+test('finds the peers of a member by its address, even if etcd stored no client URLs', async () => {
   expect(matesAmong(members, await at('10.0.0.1'))).toMatchObject([
     { id: 'm1', clientUrls: ['http://10.0.0.1:2379'] },
     { id: 'm2', clientUrls: ['http://10.0.0.2:2379'] },
@@ -25,7 +25,7 @@ test('a member by its address has mates, also where etcd did not write their cli
   expect(matesAmong(members, moved)).toHaveLength(2);
 });
 
-test('a restore leaves out the other members, unless they are restored with it (S2)', async () => {
+test('a restore excludes the other members, unless they are restored with it (S2)', async () => {
   const here = await at('10.0.0.1');
   const own = { peerUrl: 'http://10.0.0.1:2380' };
   expect(matesLeftOut(members, [own], here)).toEqual(['n2 at http://10.0.0.2:2380']);
@@ -33,11 +33,11 @@ test('a restore leaves out the other members, unless they are restored with it (
   expect(matesLeftOut(members.slice(0, 1), [own], here)).toEqual([]);
 });
 
-test('a machine of its own has none: a drill may go on', async () => {
+test('a separate machine has no peers, so a restore drill can continue', async () => {
   expect(matesAmong(members, await at('10.0.0.9'))).toEqual([]);
 });
 
-test('the members are read from a snapshot or a database, and what is none tells of none', async () => {
+test('reads the members from a database, and none from any other file', async () => {
   const fixture = new URL('../../../fixtures/e2d-go-snapshots/plain', import.meta.url);
   expect(await membersOf(fileURLToPath(fixture))).toEqual([
     {

@@ -9,7 +9,7 @@ const members = [
 const snapshot = { id: 'one', sha256: 'a'.repeat(64), revision: 7 };
 const plan = handPlan({ token: 'token', members, snapshot });
 
-test('is the same on every node, in whatever order the members are named', () => {
+test('the plan is the same on every node, regardless of member order', () => {
   expect(handPlan({ token: 'token', members: [...members].reverse(), snapshot })).toEqual(plan);
   expect(plan.members.map(({ name }) => name)).toEqual(['a', 'b']);
   expect(plan.coordinator).toBe(plan.members[0]?.nodeId);
@@ -22,23 +22,23 @@ test.each([
   ['content', { token: 'token', members, snapshot: { ...snapshot, sha256: 'b'.repeat(64) } }],
   ['rise of revisions', { token: 'token', members, snapshot: { ...snapshot, jumps: 0 } }],
   ['members', { token: 'token', members: members.slice(1), snapshot }],
-])('another %s makes another cluster', (_, request) => {
+])('a different %s gives a different cluster', (_, request) => {
   expect(handPlan(request).id).not.toBe(plan.id);
 });
 
-test('what a node gives up for it does not: others may have nothing to give up', () => {
+test('the replaced lineage does not affect the plan id, because other nodes may have none', () => {
   const replacing = { ...snapshot, replaces: 'oak' };
   expect(handPlan({ token: 'token', members, snapshot: replacing }).id).toBe(plan.id);
 });
 
-test('S5: revisions are raised beyond those of the store, and of a node that is restored alone', () => {
+test('S5: revisions are raised above those of the store, and of a node restored alone', () => {
   const raised = (of: typeof members, ownRevision: number | null, ...lineages: string[]) => {
     const entries = lineages.map((lineage) => buildEntry({ lineage, revision: 1_000_000_084 }));
     return raisedByHand({ token: 'token', members: of, snapshot }, { ownRevision, entries }).jumps;
   };
   expect(raised(members.slice(1), 1_000_000_084)).toBe(2);
   expect(raised(members, null, 'elm')).toBe(2);
-  // What only one of several nodes can see would have it begin at another revision.
+  // If one of several nodes used what only it can see, it would start at a different revision.
   expect(raised(members, 1_000_000_084)).toBeUndefined();
   expect(raised(members, null, plan.id)).toBeUndefined();
 });

@@ -43,22 +43,22 @@ async function proofOf(contentBytes: number, etcdVersion = binaries.version) {
   return { proof, workDir };
 }
 
-test('a proof that leaves etcd no room to write its database anew is not begun (S19)', async () => {
+test('a restore test does not start if etcd would lack disk space to rewrite its database (S19)', async () => {
   const { bavail, bsize } = await statfs(tmpdir());
-  // The proof itself would fit: it writes the database twice.
+  // The restore test alone would fit: it writes the database twice.
   const { proof, workDir } = await proofOf(0.4 * bavail * bsize);
   await expect(proof).rejects.toMatchObject({ code: 'E2D_DISK_FULL' });
   expect(await readdir(workDir)).toEqual([]);
 });
 
-test('a proof with room enough is begun: it asks the store for the snapshot', async () => {
+test('a restore test with enough disk space starts and fetches the snapshot', async () => {
   const { bavail, bsize } = await statfs(tmpdir());
-  // The database twice, and once more for etcd.
+  // The test needs space for two copies of the database, and etcd needs one more.
   const { proof } = await proofOf(0.26 * bavail * bsize);
   await expect(proof).rejects.toMatchObject({ code: 'E2D_STORE_MISSING' });
 });
 
-test('an older etcd than the one of a snapshot proves nothing against it (S23)', async () => {
+test('an etcd older than the snapshot’s version does not run the restore test (S23)', async () => {
   const { proof, workDir } = await proofOf(1_000, '3.7.1');
   await expect(proof).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_NEWER' });
   expect(await readdir(workDir)).toEqual([]);

@@ -33,7 +33,7 @@ const record = {
   parent: { lineage: 'l0', snapshotId: 's-1', revision: 800 },
 };
 
-test('the node writes what became of an order, whether or not anybody watches', async () => {
+test('the node writes a receipt for a request, whether or not a client is waiting', async () => {
   manager.expect({ from: 801, to: 880 });
   await manager.begin(installed());
   await manager.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
@@ -57,7 +57,7 @@ test('the node writes what became of an order, whether or not anybody watches', 
   expect(await manager.read('l2')).toBeNull();
 });
 
-test('only the node that coordinates knows the fresh snapshot, and only going back has one', async () => {
+test('only the coordinator records the fresh snapshot, and only for a rollback', async () => {
   await manager.begin({ ...installed(), nodeId: 'n-2' });
   expect((await manager.read('l1'))?.receipt.freshSnapshot).toBeNull();
   await manager.begin(installed({ ...snapshot, isRebuild: true, id: 'data-of-8e9e' }));
@@ -68,7 +68,7 @@ test('only the node that coordinates knows the fresh snapshot, and only going ba
   });
 });
 
-test('what a receipt of a restore by hand has besides stays in it', async () => {
+test('the extra fields of a manual restore’s receipt are preserved', async () => {
   await manager.begin(installed());
   const begun = (await manager.read('l1'))?.receipt;
   if (begun === undefined) throw new Error('there is a receipt');
@@ -80,7 +80,7 @@ test('what a receipt of a restore by hand has besides stays in it', async () => 
   });
 });
 
-test('a restore by hand that e2d finishes keeps its receipt, with what was moved aside', async () => {
+test('a manual restore that e2d finishes keeps its receipt and lists what was moved aside', async () => {
   await manager.begin({ ...installed(), movedTo: null });
   const begun = (await manager.read('l1'))?.receipt;
   if (begun === undefined) throw new Error('there is a receipt');
@@ -94,7 +94,7 @@ test('a restore by hand that e2d finishes keeps its receipt, with what was moved
   });
 });
 
-test('the receipt of a restore by hand that an earlier e2d wrote is read, and completed', async () => {
+test('a manual restore’s receipt from an earlier e2d is read and completed', async () => {
   const first = {
     version: 1,
     plan: { id: 'l1', coordinator: 'n-1', members: [] },
@@ -125,7 +125,7 @@ test('the receipt of a restore by hand that an earlier e2d wrote is read, and co
   });
 });
 
-test('no receipt is no reason to fail, and no lineage leads out of the folder', async () => {
+test('an unwritable receipt is not fatal, and a lineage name cannot escape the directory', async () => {
   await writeFile(join(stateDir, 'receipts'), '');
   await manager.begin(installed());
   expect(problems).toEqual([expect.stringContaining('cannot be written')]);

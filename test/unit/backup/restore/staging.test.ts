@@ -9,7 +9,7 @@ import { moveAside } from '../../../../src/etcd/data-dir/move-aside.ts';
 const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, replaces: 'l0' };
 const plan = { id: 'p1', coordinator: 'a', members: [], snapshot };
 
-/** A data dir with data in it, and with restored data that is to take its place. */
+/** A data directory with existing data, and staged data that will replace it. */
 async function staged() {
   const dataDir = await mkdtemp(join(tmpdir(), 'e2d-staging-'));
   onTestFinished(() => rm(dataDir, { recursive: true }));
@@ -20,20 +20,20 @@ async function staged() {
   return { dataDir, staging };
 }
 
-test('S3: an installation that was cut short still tells what it had moved aside', async () => {
+test('S3: an interrupted installation still reports what it moved aside', async () => {
   const { dataDir, staging } = await staged();
-  // In another second than the next attempt: each has a name of its own.
+  // Use a different second than the next attempt, so that the two names differ.
   const movedTo = await moveAside(dataDir, 'restored', new Date(Date.now() + 60_000));
   expect(await staging.install(plan)).toEqual({ movedTo });
 });
 
-test('what an earlier restore moved aside is not taken for it', async () => {
+test('data that an earlier restore moved aside is not reported', async () => {
   const { dataDir, staging } = await staged();
   await moveAside(dataDir, 'restored', new Date('2026-01-01T00:00:00Z'));
   expect(await staging.install(plan)).toEqual({ movedTo: null });
 });
 
-test('what plans that were called off have left makes room for the next one', async () => {
+test('leftovers of cancelled plans are removed before the next plan', async () => {
   const { staging } = await staged();
   await mkdir(join(staging.folder, 'p2', 'member'), { recursive: true });
   await writeFile(join(staging.folder, 'fetched'), 'a content');

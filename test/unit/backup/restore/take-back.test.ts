@@ -20,19 +20,19 @@ function dataDirWith(...names: readonly string[]): string {
   return folder;
 }
 
-test('takes the data of before a restore into its place', async () => {
+test('moves the data from before a restore back into place', async () => {
   const dataDir = dataDirWith(restored);
   expect(await takeDataBack(dataDir, now)).toEqual({ memberId: '3', clusterId: '5' });
   expect(readdirSync(dataDir)).toEqual(['member']);
 });
 
-test('leaves that of an earlier restore alone: it may be of another cluster', async () => {
+test('ignores data from an earlier restore, which may belong to another cluster', async () => {
   const dataDir = dataDirWith(restored, 'member.20261201T095930Z.damaged');
   await expect(takeDataBack(dataDir, now)).rejects.toThrow('is not in');
   expect(readdirSync(dataDir)).toHaveLength(2);
 });
 
-describe('a way back that was cut short', () => {
+describe('an interrupted undo of a restore', () => {
   const unfollowed = 'member.20261201T100000Z.unfollowed';
   test.each([
     ['between its renames', [restored, unfollowed]],
@@ -43,7 +43,7 @@ describe('a way back that was cut short', () => {
     expect(readdirSync(dataDir).sort()).toEqual(['member', unfollowed]);
   });
 
-  test('is not begun anew for what was restored since', async () => {
+  test('is not repeated for data that was restored later', async () => {
     const dataDir = dataDirWith('member', unfollowed, 'member.20261201T110000Z.restored');
     expect(await resumeTakingBack(dataDir)).toBeNull();
   });

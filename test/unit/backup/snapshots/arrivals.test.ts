@@ -3,7 +3,7 @@ import { Arrivals, type Look } from '../../../../src/backup/snapshots/arrivals.t
 
 const minute = 60_000;
 
-/** What is told at each look, by a node that takes a snapshot each minute. */
+/** The result of each check, on a node that takes a snapshot every minute. */
 function told(looks: readonly (readonly [atMinute: number, revision: number, newest: number])[]) {
   const arrivals = new Arrivals(minute);
   return looks.map(([atMinute, revision, newest]) => {
@@ -61,6 +61,6 @@ test.each<[string, Parameters<typeof told>[0], boolean]>([
     ],
     false,
   ],
-])('a new snapshot is missed or not: %s', (_, looks, isMissed) => {
+])('detects whether a new snapshot is overdue: %s', (_, looks, isMissed) => {
   expect(told(looks).at(-1) !== null).toBe(isMissed);
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { backupsIn, refuseEncrypted } from '../../../../src/backup/snapshots/backup-names.ts';
 import { buildEntry, NOW_MS } from '../catalogue/build-entries.ts';
 
-test('snapshots have the names of CKE, the oldest first, and one for each second', () => {
+test('snapshots get CKE names, oldest first, at most one per second', () => {
   const entries = [
     buildEntry({ takenAtMs: NOW_MS, revision: 3 }),
     buildEntry({ takenAtMs: NOW_MS - 1_000, revision: 2 }),
@@ -13,7 +13,7 @@ test('snapshots have the names of CKE, the oldest first, and one for each second
   expect(names).toEqual(['snapshot-20261121_102959.db.gz', 'snapshot-20261121_103000.db.gz']);
 });
 
-test('what is encrypted is not given as a database', () => {
+test('an encrypted snapshot is not served as a database', () => {
   expect(() => refuseEncrypted(buildEntry())).not.toThrow();
   const encrypted = buildEntry({ encryptionKeyId: 'k1' });
   expect(() => refuseEncrypted(encrypted)).toThrow(/is encrypted/);

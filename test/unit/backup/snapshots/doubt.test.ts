@@ -26,7 +26,7 @@ describe('a newer snapshot is given up', () => {
     expect(refused(null)).toBeNull();
   });
 
-  test('never while a node knows that it was whole: the store may be half a copy', () => {
+  test('never while a node knows that it was intact: the store may be a partial copy', () => {
     const isWhole = 'the newer s2 was whole when a node last saw it';
     expect(refused(['s1', 's2'])).toContain(isWhole);
     expect(refused(['s1'], insteadOf, 's2')).toContain(isWhole);
@@ -34,7 +34,7 @@ describe('a newer snapshot is given up', () => {
     expect(refused(['s1'], insteadOf, 's0')).toBeNull();
   });
 
-  test('and where nothing is newer nobody is asked', () => {
+  test('but no confirmation is needed if there is no newer snapshot', () => {
     expect(refused([], [])).toBeNull();
   });
 });
@@ -50,11 +50,11 @@ describe('a snapshot that seems to be damaged', () => {
     return { calls, result: blamingOnlySteadyFaults(fetch, { signal }) };
   }
 
-  test('is fetched again, and may be whole', async () => {
+  test('is fetched again, and may turn out to be intact', async () => {
     expect(await answering(corrupt('a'), corrupt('b'), 'whole').result).toBe('whole');
   });
 
-  test('is damaged when each attempt finds the very same', async () => {
+  test('is damaged when every attempt gives the same error', async () => {
     const { result } = answering(corrupt('a'), corrupt('a'), corrupt('a'), 'whole');
     await expect(result).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
   });
@@ -64,7 +64,7 @@ describe('a snapshot that seems to be damaged', () => {
     await expect(result).rejects.toMatchObject({ code: 'E2D_STORE_FAILED' });
   });
 
-  test('is asked for once where another answer cannot help', async () => {
+  test('is fetched only once if a retry cannot help', async () => {
     const { result, calls } = answering(noKeyFits('no key'), 'whole');
     await expect(result).rejects.toThrow('no key');
     expect(calls).toHaveLength(1);

@@ -6,7 +6,7 @@ import { buildRecord, HOUR_MS, NOW_MS, objectsOf } from '../catalogue/build-entr
 
 const bounds = { signal: new AbortController().signal };
 
-test('all snapshots are looked at only where another node has taken the latest', async () => {
+test('lists all snapshots again only if another node took the latest one', async () => {
   const store = new MemoryStore();
   const put = (revision: number) => {
     const record = buildRecord({

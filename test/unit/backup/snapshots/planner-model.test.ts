@@ -55,7 +55,7 @@ class World {
     this.#spool.push({ value, seen: { fromMs: sinceMs - slackMs, toMs: sinceMs + slackMs } });
   }
 
-  /** Uploads the spool, or an idle record. Long spells without this are store outages. */
+  /** Uploads the spool, or an idle record. Long periods without this model store outages. */
   async upload(): Promise<void> {
     const [followed, writes, { revision }] = [this.#followed, this.#spool, this.now];
     if (followed === null) return;
@@ -191,7 +191,7 @@ test.each(seeds)(
       return writes;
     };
     const check = async (request: RestoreRequest, state: State | undefined, isCovered: boolean) => {
-      // A fresh reader has listed nothing yet, and one that is kept has listed too much.
+      // A new reader has listed nothing yet, and a reused one has listed more than it needs.
       if (world.below(4) === 0) backup = await world.store.reader();
       const outcome = await backup.plan(request, seeker);
       const asked = JSON.stringify(request);

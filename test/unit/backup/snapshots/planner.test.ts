@@ -96,7 +96,7 @@ describe('a plan', () => {
     expect(await planOf(store, latest, { unusable })).toMatchObject({ revision: 40, skipped: [] });
   });
 
-  test('takes another way when a segment or a snapshot fails', async () => {
+  test('uses another path when a segment or a snapshot fails', async () => {
     const { store, newer } = await twoLogs();
     store.objects.put(store.segmentKey(newer, 21), 'damaged');
     const backup = await store.reader();
@@ -113,7 +113,7 @@ describe('a plan', () => {
     expect(base).toMatchObject({ record: { revision: 10 } });
   });
 
-  test('S15: a segment that joins nothing stops "latest", but costs no writes', async () => {
+  test('S15: a conflicting segment blocks "latest", but loses no writes', async () => {
     const store = new BuiltBackup();
     const only = store.snapshot(10);
     await store.log(only, 30);
@@ -274,7 +274,7 @@ describe('S26: a time', () => {
   });
 });
 
-test('the log and the ranges show what is stored, and what is not', async () => {
+test('the log and the ranges show what is stored and what is missing', async () => {
   const store = new BuiltBackup();
   await store.log(store.snapshot(10), 20);
   await store.log(store.snapshot(18), 23);
@@ -341,7 +341,7 @@ test('a node sees the end of a log that continued, and forgets it after a rollba
   expect(await look('elm')).toBe(10);
 });
 
-test('what a restored cluster left behind in its former lineage stays there', () => {
+test('changes that a restore discarded stay in the former lineage', () => {
   const entry = buildEntry({ revision: 100 });
   const heir = (revision: number, more = {}) =>
     buildEntry({

@@ -8,8 +8,8 @@ function provenAt(atMs: number) {
   return { ...buildProof('proven'), provenAt: new Date(atMs).toISOString() };
 }
 
-describe('how far the snapshots of a lineage are proven', () => {
-  test('nothing is, before the first proof', () => {
+describe('the restore test status of a lineage', () => {
+  test('is empty before the first test', () => {
     const newest = buildEntry();
     expect(proofStatus([newest], now)).toEqual({
       latest: null,
@@ -18,7 +18,7 @@ describe('how far the snapshots of a lineage are proven', () => {
     });
   });
 
-  test('the newest snapshot with a proof counts, whatever a wrong clock dated an older one', () => {
+  test('uses the newest tested snapshot, even if a wrong clock dated an older test later', () => {
     const [newest, proven, older] = [
       buildEntry({ revision: 300 }),
       buildEntry({ revision: 200, proof: provenAt(NOW_MS - HOUR_MS) }),
@@ -31,7 +31,7 @@ describe('how far the snapshots of a lineage are proven', () => {
     });
   });
 
-  test('S21: a proof that is dated in the future does not put off the next one', () => {
+  test('S21: a test that is dated in the future does not delay the next one', () => {
     const dated = buildEntry({ proof: provenAt(NOW_MS + 300 * DAY_MS) });
     expect(proofStatus([dated], now).ageMs).toBe(300 * DAY_MS);
   });

@@ -34,7 +34,7 @@ async function managerOf(problems: string[], flags = {}) {
   return { manager, store };
 }
 
-test('S5: a machine knows how far a restored cluster came that has no snapshot yet', async () => {
+test('S5: a machine remembers the revision of a restored cluster that has no snapshot yet', async () => {
   const problems: string[] = [];
   const { manager, store } = await managerOf(problems);
   const { catalogue } = await manager.open();
@@ -51,7 +51,7 @@ test('S5: a machine knows how far a restored cluster came that has no snapshot y
   expect(problems).toHaveLength(1);
 });
 
-test('any interval will do', async () => {
+test('accepts any snapshot interval', async () => {
   const { manager } = await managerOf([], { 'snapshot-interval': '1234ms' });
   expect(manager.scheduledAtMs()).toBeNull();
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SnapshotSchedule } from '../../../../src/backup/snapshots/schedule.ts';
 
-test('a run is due once for each time, a little late, whatever the clock of the day does', () => {
+test('each scheduled time fires once, after the offset, even if the wall clock changes', () => {
   const minuteMs = 60_000;
   let [nowMs, wallMs] = [1_000, Date.UTC(2026, 10, 21, 2, 59)];
   const clock = { nowMs: () => nowMs, wallTime: () => new Date(wallMs) };
@@ -16,7 +16,7 @@ test('a run is due once for each time, a little late, whatever the clock of the 
   pass(minuteMs / 2);
   const firstMs = nowMs;
   expect(schedule.latestMs()).toBe(firstMs);
-  // Somebody puts the clock back: the same time is no second one.
+  // The clock is set back. The same scheduled time must not fire again.
   wallMs -= 10 * minuteMs;
   pass(11 * minuteMs);
   expect(schedule.latestMs()).toBe(firstMs);

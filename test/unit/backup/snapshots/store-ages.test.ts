@@ -4,7 +4,7 @@ import { buildEntry, buildProof, HOUR_MS, NOW_MS } from '../catalogue/build-entr
 
 const clock = { nowMs: () => 50_000, wallTime: () => new Date(NOW_MS) };
 
-test('a snapshot that failed its proof is not the newest proven one', () => {
+test('a snapshot that failed its restore test is not the newest verified one', () => {
   const takenBefore = (hours: number) => ({ takenAtMs: NOW_MS - hours * HOUR_MS });
   const own = [
     buildEntry(takenBefore(1)),

@@ -4,14 +4,14 @@ import { StoreWatch } from '../../../../src/backup/snapshots/store-watch.ts';
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
 import { buildEntry, buildProof } from '../catalogue/build-entries.ts';
 
-/** The store is looked at without a pause, until the watch is stopped. */
+/** Makes the watch poll the backup store without a pause until it is stopped. */
 const hasty: Clock = {
   ...systemClock,
   setTimeout: (run) => setImmediate(run),
   clearTimeout: (timer) => clearImmediate(timer as NodeJS.Immediate),
 };
 
-test('every node warns that the latest proof failed, whoever takes the snapshots', async () => {
+test('every node warns that the latest restore test failed, not only the leader', async () => {
   const failed = buildEntry({ revision: 200, proof: buildProof('failed') });
   const listing = { entries: [buildEntry({ revision: 300 }), failed], unknown: [] };
   const watch = new StoreWatch(

@@ -28,7 +28,7 @@ function etcdAt(revision: number): EtcdEndpoint {
   });
 }
 
-test('a cluster that is behind its stored changes was rolled back', async () => {
+test('detects a rollback when the cluster is behind its stored changes', async () => {
   const before = buildEntry({ revision: 100 });
   const objects = new MemoryStore();
   const from = { snapshotId: before.id, lineage: 'oak', revision: 100 };

@@ -8,7 +8,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** A call that hangs until `answer` is called, and whether it was made. */
+/** A mock call that hangs until `answer` is called. */
 function hanging() {
   let answer = () => {};
   const answered = new Promise<void>((resolve) => {
@@ -17,7 +17,7 @@ function hanging() {
   return { call: vi.fn(() => answered), answer };
 }
 
-test('a third call waits for one of the two before it', async () => {
+test('a third call waits until one of the first two finishes', async () => {
   const limits = new CallLimits();
   const [one, two, three] = [hanging(), hanging(), hanging()];
   const made = [one, two, three].map(({ call }) => limits.make(call));
@@ -27,7 +27,7 @@ test('a third call waits for one of the two before it', async () => {
   expect(three.call).toHaveBeenCalled();
 });
 
-test('while a call is overdue no other is made, and once it has come back they are', async () => {
+test('refuses new calls while one is overdue, and accepts them after it returns', async () => {
   const limits = new CallLimits();
   const [stuck, behind, later] = [hanging(), hanging(), hanging()];
   const late = vi.fn();
@@ -43,7 +43,7 @@ test('while a call is overdue no other is made, and once it has come back they a
   expect(await limits.make(async () => 'there again')).toBe('there again');
 });
 
-test('what is to be released is released once there are answers again', async () => {
+test('runs deferred cleanup calls once the store responds again', async () => {
   const limits = new CallLimits();
   const [stuck, close] = [hanging(), hanging()];
   const refused = expect(limits.make(stuck.call)).rejects.toThrow(NoAnswer);

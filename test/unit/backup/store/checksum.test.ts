@@ -10,13 +10,13 @@ function sumOf(...parts: readonly Uint8Array[]): string {
   return checksum.finish();
 }
 
-test('is the same however the bytes are cut', () => {
+test('does not depend on chunk boundaries', () => {
   for (let at = 0; at <= bytes.length; at += 1) {
     expect(sumOf(bytes.subarray(0, at), bytes.subarray(at))).toBe(sumOf(bytes));
   }
 });
 
-test('is another for each byte that differs, and for zeros before or behind', () => {
+test('changes with any modified byte, and with leading or trailing zeros', () => {
   const flipped = [...bytes.keys()].map((at) => bytes.map((byte, i) => byte ^ Number(i === at)));
   const zeros = new Uint8Array(16);
   const sums = [sumOf(bytes), sumOf(zeros, bytes), sumOf(bytes, zeros)];

@@ -12,7 +12,7 @@ async function* megabytes(count: number): AsyncGenerator<Uint8Array> {
   for (let number = 0; number < count; number += 1) yield new Uint8Array(megabyte).fill(number);
 }
 
-/** A file in a folder of its own, whose syncs of data are counted and may fail. */
+/** A file in its own directory. Its data syncs are counted and can be made to fail. */
 async function temporary(sync: () => Promise<void> = async () => undefined) {
   const root = await mkdtemp(join(tmpdir(), 'e2d-file-writing-'));
   const { path, file } = await openTemporary(root, []);
@@ -27,7 +27,7 @@ async function temporary(sync: () => Promise<void> = async () => undefined) {
   return { path, file, seen, end: () => file.close().then(() => rm(root, { recursive: true })) };
 }
 
-test('the disk takes a large body while it is written, not all of it at the end', async () => {
+test('syncs a large body while writing it, not only at the end', async () => {
   const { path, file, seen, end } = await temporary();
   await writeBody(file, megabytes(40), { signal, guard });
   expect(seen.syncs).toBe(2);
@@ -38,20 +38,20 @@ test('the disk takes a large body while it is written, not all of it at the end'
   await end();
 });
 
-test('a disk that cannot keep what it was given ends the writing', async () => {
+test('stops writing when a sync fails', async () => {
   const { file, seen, end } = await temporary(() => Promise.reject(new Error('EIO')));
   await expect(writeBody(file, megabytes(200), { signal, guard })).rejects.toThrow('EIO');
   expect(seen.syncs).toBe(1);
   await end();
 });
 
-test('a failure behind the last of these syncs is not lost', async () => {
+test('reports a failure of the last intermediate sync', async () => {
   const { file, end } = await temporary(() => Promise.reject(new Error('EIO')));
   await expect(writeBody(file, megabytes(20), { signal, guard })).rejects.toThrow('EIO');
   await end();
 });
 
-test('a file that reads differently than it was written is refused', async () => {
+test('refuses a file that reads back differently', async () => {
   const { path, file, end } = await temporary();
   async function* damaged() {
     yield* megabytes(10);
@@ -67,7 +67,7 @@ test('a file that reads differently than it was written is refused', async () =>
   await end();
 });
 
-test('a file with more than was written is refused', async () => {
+test('refuses a file that is longer than what was written', async () => {
   const { path, file, end } = await temporary();
   async function* lengthened() {
     yield* megabytes(2);

@@ -9,8 +9,9 @@ import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { anyTime, textOf } from '../../../support/store-contract.ts';
 
 /**
- * A store whose links block as on a share whose server is away: each takes one of Node's threads
- * for files, until `answer` is called. To open a pipe that nobody writes to does just that.
+ * A backup store whose link calls block, as on a network share whose server is down. Each call
+ * occupies one of Node's file system threads until `answer` is called. Opening a pipe that has no
+ * writer has exactly that effect.
  */
 async function hungStore() {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-hung-share-'));
@@ -22,7 +23,7 @@ async function hungStore() {
   return { folder, objects, link, answer };
 }
 
-test('a share that hangs leaves e2d its own disk, and is used again once it answers (S19)', async () => {
+test('a hung share does not block local disk access, and is used again after it recovers (S19)', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const { folder, objects, link, answer } = await hungStore();
   onTestFinished(async () => {

@@ -4,8 +4,8 @@ import { RenewedCredentials } from '../../../../src/backup/store/renewed-credent
 const minuteMs = 60_000;
 
 /**
- * Gives key 1, then key 2 and so on, or the one that `only` names; fails while `isAway`, and never
- * answers while it `hangs`.
+ * Provides key 1, then key 2 and so on, or always the key in `only`. The provider fails while
+ * `isAway` is set, and does not respond while `hangs` is set.
  */
 function given(expiresInMs: number | null) {
   const state = { nowMs: 0, opened: 0, isAway: false, hangs: false, only: '' };
@@ -31,7 +31,9 @@ function given(expiresInMs: number | null) {
     },
   );
   const { source } = credentials;
-  /** The key of a request at this time, and of one after all questions are answered. */
+  /**
+   * Returns the key that a request gets at this time, and the key after pending renewals finish.
+   */
   const keysAt = async (minutes: number) => {
     state.nowMs = minutes * minuteMs;
     const first = (await source()).accessKeyId;
@@ -66,7 +68,7 @@ test.each([
   expect(keys).toEqual(expected);
 });
 
-test('credentials are kept while nobody gives others', async () => {
+test('keeps the credentials while the provider is unavailable', async () => {
   const { state, keyAt } = given(null);
   await keyAt(0);
   state.isAway = true;
@@ -75,7 +77,7 @@ test('credentials are kept while nobody gives others', async () => {
   expect(await keyAt(8)).toBe('2');
 });
 
-test('expired credentials do not serve while others are asked for; lasting ones do', async () => {
+test('waits for a renewal if the credentials have expired, but not if they have no expiry', async () => {
   const session = given(60 * minuteMs);
   await session.keyAt(0);
   expect(await session.keysAt(61)).toEqual(['2', '2']);
@@ -84,7 +86,7 @@ test('expired credentials do not serve while others are asked for; lasting ones 
   expect(await lasting.keysAt(61)).toEqual(['1', '2']);
 });
 
-test('those that the store accepted come back when it refuses the new ones', async () => {
+test('falls back to accepted credentials when the store rejects the new ones', async () => {
   const { state, credentials, keyAt } = given(null);
   await keyAt(0);
   credentials.accept('1');
@@ -96,7 +98,7 @@ test('those that the store accepted come back when it refuses the new ones', asy
   expect(state.opened).toBe(3);
 });
 
-test('a refusal has others asked for, at most once a minute', async () => {
+test('a rejection triggers a renewal, at most once a minute', async () => {
   const { state, credentials, source, keyAt } = given(60 * minuteMs);
   await keyAt(0);
   expect(credentials.refuse('1')).toBe(false);
@@ -108,7 +110,7 @@ test('a refusal has others asked for, at most once a minute', async () => {
   expect(state.opened).toBe(2);
 });
 
-test('a question that hangs ends, and is asked again', async () => {
+test('a hanging renewal times out and is retried', async () => {
   const { state, source, keyAt, endPatience } = given(null);
   state.hangs = true;
   const denied = expect(source()).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
@@ -120,7 +122,7 @@ test('a question that hangs ends, and is asked again', async () => {
   expect(await keyAt(3)).toBe('2');
 });
 
-test('an answer that comes late serves the next request', async () => {
+test('a late response is used for the next request', async () => {
   const { state, source, endPatience, answerLate } = given(null);
   state.hangs = true;
   const denied = expect(source()).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
@@ -130,7 +132,7 @@ test('an answer that comes late serves the next request', async () => {
   expect((await source()).accessKeyId).toBe('1');
 });
 
-test('credentials serve while a question for others hangs', async () => {
+test('keeps using the credentials while a renewal hangs', async () => {
   const { state, keyAt, endPatience } = given(null);
   await keyAt(0);
   state.hangs = true;

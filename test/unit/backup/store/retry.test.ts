@@ -4,7 +4,7 @@ import { retrying, untilAborted } from '../../../../src/backup/store/retry.ts';
 const never = new AbortController().signal;
 const quick = { signal: never, mayPass: () => true, minMs: 1, maxMs: 3 };
 
-/** Fails so many times, then gives how often it was called. */
+/** Fails `times` times, then returns the number of calls. */
 function failing(times: number) {
   let calls = 0;
   return async () => {
@@ -14,23 +14,23 @@ function failing(times: number) {
   };
 }
 
-describe('work that may fail for a while', () => {
-  test('is done again until it succeeds', async () => {
+describe('retrying', () => {
+  test('repeats the work until it succeeds', async () => {
     expect(await retrying(failing(0), quick)).toBe(1);
     expect(await retrying(failing(3), quick)).toBe(4);
   });
 
-  test('is given up after so many attempts, with the last failure', async () => {
+  test('throws the last error after the maximum number of attempts', async () => {
     expect(await retrying(failing(4), { ...quick, attempts: 5 })).toBe(5);
     await expect(retrying(failing(5), { ...quick, attempts: 5 })).rejects.toThrow('failure 5');
   });
 
-  test('is not done again when the failure will not pass', async () => {
+  test('does not retry after a permanent error', async () => {
     const mayPass = (error: unknown) => error instanceof Error && error.message !== 'failure 2';
     await expect(retrying(failing(9), { ...quick, mayPass })).rejects.toThrow('failure 2');
   });
 
-  test('ends with the reason of an abort, in the middle of a long delay', async () => {
+  test('rejects with the abort reason in the middle of a long delay', async () => {
     const control = new AbortController();
     const reason = new Error('shut down');
     const hour = 3_600_000;
@@ -43,7 +43,7 @@ describe('work that may fail for a while', () => {
     await expect(retrying(failing(0), bounds)).rejects.toBe(reason);
   });
 
-  test('tells of the abort rather than of the failure that it caused', async () => {
+  test('reports the abort rather than the failure that it caused', async () => {
     const control = new AbortController();
     const reason = new Error('shut down');
     const work = async () => {
@@ -55,7 +55,7 @@ describe('work that may fail for a while', () => {
 });
 
 describe('waiting until an abort', () => {
-  test('gives what the work gives', async () => {
+  test('passes on the result or error of the work', async () => {
     expect(await untilAborted(Promise.resolve(7), never)).toBe(7);
     await expect(untilAborted(Promise.reject(new Error('no')), never)).rejects.toThrow('no');
   });

@@ -7,14 +7,14 @@ test.each([
   ['AccessDenied', 403, '403 AccessDenied'],
   ['CredentialsProviderError', null, 'CredentialsProviderError'],
   ['<b>hunter2</b>', 500, '500 no reason given'],
-])('S20: %s is told without the sentence beside it', (name, httpStatusCode, told) => {
+])('S20: %s is reported without the error’s message text', (name, httpStatusCode, told) => {
   const answer = { name, $metadata: httpStatusCode === null ? {} : { httpStatusCode } };
   const { message } = s3Error(Object.assign(new Error('token hunter2'), answer), act);
   expect(message).toContain(`(${told})`);
   expect(message).not.toContain('hunter2');
 });
 
-test('a network that fails is told in the words of the system', () => {
+test('a network failure is reported with the system’s message', () => {
   const problem = Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
   expect(s3Error(problem, act).message).toContain('connect ECONNREFUSED');
 });

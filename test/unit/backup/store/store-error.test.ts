@@ -4,8 +4,8 @@ import { storeError } from '../../../../src/backup/store/store-error.ts';
 
 const fault = { place: 's3://b/p', doing: 'list "a/"' };
 
-describe('an error of a store', () => {
-  test('is a sentence with the place, the act and the cause', () => {
+describe('a backup store error', () => {
+  test('names the location, the operation and the cause', () => {
     const cause = new Error('connect ECONNREFUSED 127.0.0.1:9000.');
     const error = storeError('unreachable', { ...fault, cause });
     expect(error.message).toBe(
@@ -18,7 +18,7 @@ describe('an error of a store', () => {
     );
   });
 
-  test('tells a remedy of its own, or the one that is known better', () => {
+  test('has a default remedy and cause text, which the caller can override', () => {
     expect(storeError('denied', fault).remedy).toContain('credentials');
     expect(storeError('denied', { ...fault, remedy: 'Ask.' }).remedy).toBe('Ask.');
     expect(storeError('denied', { ...fault, cause: new Error('x'), detail: 'y' }).message).toMatch(
@@ -37,17 +37,17 @@ describe('an error of a store', () => {
     ['EIO', 'FAILED'],
     ['ESTALE', 'FAILED'],
     ['', 'FAILED'],
-  ])('stands for %s of the system as E2D_STORE_%s', (code, word) => {
+  ])('maps the system error %s to E2D_STORE_%s', (code, word) => {
     const cause = Object.assign(new Error('failed'), { code });
     expect(fileFault(cause, fault.place, fault.doing).code).toBe(`E2D_STORE_${word}`);
   });
 
-  test('on a disk that is read-only asks for no other owner, but names the unit of systemd', () => {
+  test('suggests a systemd unit setting for a read-only file system', () => {
     const cause = Object.assign(new Error('failed'), { code: 'EROFS' });
     expect(fileFault(cause, fault.place, fault.doing).remedy).toContain('ReadWritePaths=');
   });
 
-  test('stays what it is', () => {
+  test('is not wrapped a second time', () => {
     const error = storeError('full', fault);
     expect(fileFault(error, 'elsewhere', 'do it')).toBe(error);
   });

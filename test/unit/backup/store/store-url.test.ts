@@ -20,7 +20,7 @@ const spaces = {
   place: 'https://nyc3.digitaloceanspaces.com/backups',
 };
 
-describe('the URL of a store', () => {
+describe('a backup store URL', () => {
   test.each([
     ['file://relative', 'relative'],
     ['file://relative/deep/', 'relative/deep'],
@@ -110,7 +110,7 @@ describe('the URL of a store', () => {
     expect(error.remedy).not.toBe('');
   });
 
-  test('says where a bucket in the host name belongs', () => {
+  test('suggests the correct URL when the bucket is in the host name', () => {
     expect(refusalOf('https://backups.nyc3.digitaloceanspaces.com/p').remedy).toBe(
       'Write https://nyc3.digitaloceanspaces.com/backups/p.',
     );
@@ -124,7 +124,7 @@ describe('the URL of a store', () => {
     ['s3://backups/p?key=hidden'],
     ['s3://backups/p#hidden'],
     ['nonsense?hidden\nhidden'],
-  ])('%j is refused without its secret', (url) => {
+  ])('%j is refused without showing its secret', (url) => {
     const { message, remedy } = refusalOf(url);
     expect(`${message} ${remedy}`).not.toContain('hidden');
     expect(message).toMatch(/backups|nonsense/);

@@ -33,7 +33,7 @@ const content = Buffer.concat([database, createHash('sha256').update(database).d
 
 const member = { id: 'a1', name: 'one', peerUrls: ['p'], clientUrls: ['c'], learner: false };
 
-/** A source whose stream says whether it was ended. */
+/** A source that records its calls and the abort signal of each stream. */
 function scriptedSource(pieces: readonly Buffer[] = [content]) {
   const calls: string[] = [];
   const streamSignals: AbortSignal[] = [];
@@ -86,7 +86,7 @@ function optionsFor(objects: ObjectStore, more: Partial<SaveSnapshotOptions> = {
 type Act = 'create' | 'read' | 'remove';
 type Override = (key: string, real: () => Promise<unknown>) => Promise<unknown>;
 
-/** The store in memory with one of its acts replaced. */
+/** The in-memory backup store with one operation overridden. */
 function storeWith(memory: MemoryStore, act: Act, override: Override): ObjectStore {
   const bent = (key: string, real: () => Promise<unknown>) => override(key, real) as Promise<never>;
   return {
@@ -111,7 +111,7 @@ function storeWith(memory: MemoryStore, act: Act, override: Override): ObjectSto
 }
 
 describe('saving a snapshot', () => {
-  test('writes, reads back and shows it in this order', async () => {
+  test('writes the data, reads it back, and then publishes the metadata', async () => {
     const memory = new MemoryStore();
     await saveSnapshot(optionsFor(memory));
     expect(memory.calls).toEqual([
@@ -123,14 +123,14 @@ describe('saving a snapshot', () => {
     ]);
   });
 
-  test('asks etcd for what must be in the snapshot before it is taken', async () => {
+  test('queries etcd’s status, members and hash before it streams the snapshot', async () => {
     const { source, calls } = scriptedSource();
     const saved = await saveSnapshot(optionsFor(new MemoryStore(), { source, withHashKv: true }));
     expect(calls).toEqual(['status', 'members', 'hashKv', 'stream']);
     expect(saved.hashKv).toEqual({ revision: 12_345, compactRevision: -1, hash: 42 });
   });
 
-  test('does without the hash that etcd does not give in time, and says so (S19)', async () => {
+  test('continues without the hash if etcd times out, and reports that (S19)', async () => {
     const late = new Error('etcd did not answer within 300 s');
     const source = { ...scriptedSource().source, hashKv: () => Promise.reject(late) };
     const onHashMissed = vi.fn();
@@ -141,7 +141,7 @@ describe('saving a snapshot', () => {
     expect(memory.keys).toHaveLength(files.length);
   });
 
-  test('is not taken when it is called off while etcd hashes', async () => {
+  test('writes nothing if it is aborted while etcd computes the hash', async () => {
     const stopping = new AbortController();
     const hashKv = async () => {
       stopping.abort(new Error('the leader changed'));
@@ -155,7 +155,7 @@ describe('saving a snapshot', () => {
     expect(memory.calls).toEqual([]);
   });
 
-  test('names the machine of a dead member as the last snapshot did', async () => {
+  test('copies the machine id of a dead member from the previous snapshot', async () => {
     const known = { ...member, peerUrls: ['p'], clientUrls: ['c'], machine: 'i-1' };
     const past = { newest: buildEntry({ members: [known] }), isInDoubt: false };
     const options = optionsFor(new MemoryStore(), { past });
@@ -173,7 +173,7 @@ describe('saving a snapshot', () => {
     expect(await named(), 'nobody says').toEqual([undefined, undefined]);
   });
 
-  test('records what it is, for e2d and for etcd-manager', async () => {
+  test('writes metadata for both e2d and etcd-manager', async () => {
     const memory = new MemoryStore();
     const saved = await saveSnapshot(optionsFor(memory));
     const stored = Buffer.from(await bytesOf(memory, data));
@@ -204,7 +204,7 @@ describe('saving a snapshot', () => {
     });
   });
 
-  test('tells how far it is', async () => {
+  test('reports progress', async () => {
     const told: SaveProgress[] = [];
     const onProgress = (progress: SaveProgress) => told.push(progress);
     await saveSnapshot(optionsFor(new MemoryStore(), { onProgress, withHashKv: true }));
@@ -215,7 +215,7 @@ describe('saving a snapshot', () => {
   });
 });
 
-describe('a cluster that was rolled back is told by the newest snapshot of its lineage', () => {
+describe('a rollback is detected by comparing with the newest snapshot of the lineage', () => {
   const now = { revision: 12_345, raftTerm: 3, raftIndex: 77 };
   test.each([
     ['goes on', { revision: 12_000, raftTerm: 2, raftIndex: 60 }, 4],
@@ -223,7 +223,7 @@ describe('a cluster that was rolled back is told by the newest snapshot of its l
     ['is at a lower revision', { ...now, revision: 12_346 }, 5],
     ['has passed its revision, in fewer terms', { ...now, revision: 9, raftTerm: 4 }, 5],
     ['has passed its revision, in fewer entries', { ...now, revision: 9, raftIndex: 78 }, 5],
-  ])('where it %s', async (_, before, ordinal) => {
+  ])('when the cluster %s', async (_, before, ordinal) => {
     const newest = buildEntry({ ...before, ordinal: 4 });
     const ordinalWith = async (isInDoubt: boolean) => {
       const past = { newest, isInDoubt };
@@ -247,7 +247,7 @@ describe('a snapshot that fails', () => {
     expect(streamSignals.every(({ aborted }) => aborted)).toBe(true);
   });
 
-  test.each(files)('although %s was written is removed, what shows it first', async (failing) => {
+  test.each(files)('although %s was written is removed, metadata first', async (failing) => {
     const memory = new MemoryStore();
     const store = storeWith(memory, 'create', async (key, real) => {
       await real();
@@ -260,7 +260,7 @@ describe('a snapshot that fails', () => {
     expect(removals).toEqual(written.reverse().map((key) => `remove ${key}`));
   });
 
-  test('stays whole where what shows it can no longer be removed', async () => {
+  test('stays complete if its metadata cannot be removed', async () => {
     const memory = new MemoryStore();
     memory.fail('remove', 'E2D_STORE_UNREACHABLE', { prefix: meta });
     const store = storeWith(memory, 'create', async (key, real) => {
@@ -274,17 +274,20 @@ describe('a snapshot that fails', () => {
     expect(left).toEqual([...files].reverse());
   });
 
-  test.each(files.slice(0, 3))('does not show when nothing can be removed (at %s)', async (key) => {
-    const memory = new MemoryStore();
-    memory.fail('create', 'E2D_STORE_FAILED', { prefix: files[files.indexOf(key) + 1] ?? '' });
-    memory.fail('remove', 'E2D_STORE_FAILED');
-    const left: string[] = [];
-    const onLeftBehind = (one: string) => left.push(one);
-    const saving = saveSnapshot(optionsFor(memory, { onLeftBehind }));
-    await expect(saving).rejects.toMatchObject({ code: 'E2D_STORE_FAILED' });
-    expect(memory.keys).not.toContain(meta);
-    expect(left).toContain(key);
-  });
+  test.each(files.slice(0, 3))(
+    'is not published when nothing can be removed (at %s)',
+    async (key) => {
+      const memory = new MemoryStore();
+      memory.fail('create', 'E2D_STORE_FAILED', { prefix: files[files.indexOf(key) + 1] ?? '' });
+      memory.fail('remove', 'E2D_STORE_FAILED');
+      const left: string[] = [];
+      const onLeftBehind = (one: string) => left.push(one);
+      const saving = saveSnapshot(optionsFor(memory, { onLeftBehind }));
+      await expect(saving).rejects.toMatchObject({ code: 'E2D_STORE_FAILED' });
+      expect(memory.keys).not.toContain(meta);
+      expect(left).toContain(key);
+    },
+  );
 
   test.each([
     ['with a bit flipped', (bytes: Buffer) => bytes.fill(bytes.readUInt8(99) ^ 1, 99, 100)],
@@ -313,7 +316,7 @@ describe('a snapshot that fails', () => {
     ['is cut short', [content.subarray(0, 4_000)]],
     ['does not match its own hash', [content.subarray(0, -1), Buffer.of(0)]],
     ['comes to nothing', []],
-  ])('because the stream of etcd %s is removed', async (_, pieces) => {
+  ])('because etcd’s stream %s is removed', async (_, pieces) => {
     const memory = new MemoryStore();
     const { source } = scriptedSource(pieces);
     const saving = saveSnapshot(optionsFor(memory, { source }));
@@ -329,21 +332,24 @@ describe('a snapshot that fails', () => {
     expect(memory.calls).toEqual([]);
   });
 
-  test.each(['create', 'read'] as const)('by its signal, in a %s, is removed', async (act) => {
-    for (const key of act === 'create' ? files : [data]) {
-      const memory = new MemoryStore();
-      const stopping = new AbortController();
-      const store = storeWith(memory, act, (at, real) => {
-        if (at === key) stopping.abort(new Error('the leader changed'));
-        return real();
-      });
-      const saving = saveSnapshot(optionsFor(store, { signal: stopping.signal }));
-      await expect(saving).rejects.toThrow('the leader changed');
-      expect(memory.keys).toEqual([]);
-    }
-  });
+  test.each(['create', 'read'] as const)(
+    'because it is aborted during a %s is removed',
+    async (act) => {
+      for (const key of act === 'create' ? files : [data]) {
+        const memory = new MemoryStore();
+        const stopping = new AbortController();
+        const store = storeWith(memory, act, (at, real) => {
+          if (at === key) stopping.abort(new Error('the leader changed'));
+          return real();
+        });
+        const saving = saveSnapshot(optionsFor(store, { signal: stopping.signal }));
+        await expect(saving).rejects.toThrow('the leader changed');
+        expect(memory.keys).toEqual([]);
+      }
+    },
+  );
 
-  test('because another drew the same name leaves that one alone', async () => {
+  test('because its id already exists leaves the existing one intact', async () => {
     const memory = new MemoryStore();
     await saveSnapshot(optionsFor(memory));
     const before = memory.keys.map((key) => memory.text(key));
@@ -364,11 +370,11 @@ function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-describe('S19: a store that holds etcd up', () => {
+describe('S19: a backup store that blocks etcd', () => {
   test.each([
     ['etcd answers nobody', true, 15_000, 'etcd answers nobody until it is through'],
     ['it hardly takes anything', false, 601_000, 'it took 0 MiB of it in ten minutes'],
-  ])('has the snapshot given up once %s', async (_, isSilent, afterMs, why) => {
+  ])('causes the snapshot to be aborted once %s', async (_, isSilent, afterMs, why) => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     onTestFinished(() => void vi.useRealTimers());
     const { source, streamSignals } = scriptedSource();

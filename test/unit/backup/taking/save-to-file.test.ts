@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { saveToFile } from '../../../../src/backup/taking/save-to-file.ts';
 import type { SnapshotSource } from '../../../../src/backup/taking/snapshot-source.ts';
 
-test('S19: a file that holds etcd up is given up, and etcd’s stream with it', async () => {
+test('S19: aborts the save and etcd’s stream when the output file blocks etcd', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-save-'));
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(async () => {

@@ -11,7 +11,7 @@ import {
 import { readCertificates } from '../../../../src/pki/read-certificates.ts';
 
 export const dayMs = 86_400_000;
-/** Of these tests; certificates are valid around it. */
+/** The current time in these tests. Certificates are valid before and after it. */
 export const now = new Date();
 
 export interface TestAuthority extends KeyPair {
@@ -54,7 +54,7 @@ export function rotationOf(
   return { ...change, phase, warrant, beganAt: at, phaseBeganAt: at };
 }
 
-/** What a node tells that has one file of authorities, and shows one certificate for everything. */
+/** The report of a node that has one CA bundle and uses one certificate for every role. */
 export function reportOf(
   rotation: Rotation,
   facts: {

@@ -14,7 +14,7 @@ const [old, fresh] = [await testAuthority('old'), await testAuthority('new')];
 const { certificate } = await issue(fresh, 'peer');
 const bounds = { timeoutMs: 1_000 };
 
-/** Each member, and whom it trusts since before a restore that forgot the change of authorities. */
+/** The CAs that each member still trusts after a restore erased the rotation state. */
 const trusted = {
   a: [fresh.fingerprint],
   c: [old.fingerprint, fresh.fingerprint],
@@ -27,7 +27,7 @@ const members: readonly Member[] = Object.keys(trusted).map((name) => ({
   clientUrls: ['https://127.0.0.1:2379'],
 }));
 
-test('a change that is begun again amid drop-old goes on to there, and cannot be called off', async () => {
+test('a rotation restarted during drop-old advances to drop-old and cannot be aborted', async () => {
   const endpoint = new Keys().endpoint(members, async () => undefined);
   const parts = { endpoint, authority: fresh.authority, mayDropOld: true, now: () => now, bounds };
   const told = async () => {

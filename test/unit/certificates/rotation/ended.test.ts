@@ -12,14 +12,14 @@ test.each([
   ['done', fresh, old],
   ['aborted', old, fresh],
 ] as const)(
-  'after a change that is %s an authority that a person brings back stays, and is warned about',
+  'after a rotation is %s, a CA that an operator adds back is kept, with a warning',
   async (phase, kept, gone) => {
     const disk = new Map([['ca', both]]);
     disk.set('peer', (await issue(kept, 'peer')).certificate);
     const own = new Keys().endpoint([], async () => undefined);
     await own.put(rotationKey, JSON.stringify(rotationOf(old, fresh, phase)));
     const warnings: string[] = [];
-    /** One look of an e2d that was just started, and the work that it finds. */
+    /** Runs one check of the follower, and returns the work that it finds. */
     const workOf = async (follower: RotationFollower) => {
       await follower.look();
       return (await firstValueFrom(follower.demand$))?.work ?? null;

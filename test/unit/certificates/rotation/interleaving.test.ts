@@ -96,7 +96,7 @@ function trusts(trusted: string, certificate: string): boolean {
   return known;
 }
 
-/** Who shows whom something that is not trusted. */
+/** Lists every case where one party presents a certificate that another does not trust. */
 function refusals(machines: readonly TestMachine[]): readonly string[] {
   return machines.flatMap((one, i) =>
     machines.flatMap((other, j) => {
@@ -145,7 +145,7 @@ function addNode(
   );
 }
 
-/** Whoever holds the key of the new authority, and may think better of it. */
+/** An operator who holds the key of the new CA and may abort the rotation. */
 async function operate(endpoint: EtcdEndpoint, mayAbort: () => boolean): Promise<void> {
   const state = await readRotationState(endpoint, bounds);
   const { rotation } = state;
@@ -177,7 +177,7 @@ async function world(seed: number, { separatePeers = false, aborts = false } = {
     const everybody = Array.from({ length: stage.size }, (_, index) => index);
     let awake: readonly number[] = everybody;
     for (let step = 0; step < count; step += 1) {
-      // Whoever sleeps for long lets the others run far ahead.
+      // Pausing some actors for a long time lets the others run far ahead.
       if (crashes && step % 40 === 0) awake = everybody.filter(() => draw(2) === 0);
       const index = awake[draw(awake.length)] ?? draw(stage.size);
       if (crashes && draw(20) === 0) stage.crash(index);
@@ -211,8 +211,8 @@ function shown(machines: readonly TestMachine[], by: TestAuthority): number {
 
 const seeds = Array.from({ length: randomRuns(3) }, (_, index) => index + 1);
 
-describe('nobody shows what another does not trust, whoever crashes wherever', () => {
-  test.each(seeds)('and the new authority is the only one in the end (%i)', async (seed) => {
+describe('every presented certificate stays trusted, wherever a crash happens', () => {
+  test.each(seeds)('and only the new CA remains (%i)', async (seed) => {
     const { machines, keys, end, phases } = await live(seed);
     expect(end).toBe('done');
     expect(phases).toEqual(['trust-both', 'reissue', 'drop-old', 'done']);
@@ -223,7 +223,7 @@ describe('nobody shows what another does not trust, whoever crashes wherever', (
     expect(keys.texts.filter((text) => text.includes('PRIVATE KEY'))).toEqual([]);
   });
 
-  test.each(seeds.slice(0, 2))('and members keep an authority of their own (%i)', async (seed) => {
+  test.each(seeds.slice(0, 2))('and a separate peer CA is kept (%i)', async (seed) => {
     const { machines, end } = await live(seed, { separatePeers: true });
     expect(end).toBe('done');
     for (const machine of machines) {
@@ -234,7 +234,7 @@ describe('nobody shows what another does not trust, whoever crashes wherever', (
   });
 
   test.each(seeds.slice(0, 2))(
-    'or the old one is again, where it is called off (%i)',
+    'and only the old CA remains if the rotation is aborted (%i)',
     async (seed) => {
       const { machines, end } = await live(seed, { aborts: true });
       const only = end === 'done' ? fresh : old;

@@ -7,16 +7,16 @@ import type {
 } from '../../../../src/etcd/client/endpoint.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
 
-/** Something that does one thing after the other, each when it is its turn. */
+/** A task that runs in steps, and waits for its turn before each step. */
 interface Actor {
   readonly act: (turn: () => Promise<void>) => Promise<unknown>;
   readonly onCrash: () => void;
-  /** What it is about to do; null: it has yet to begin. */
+  /** Starts the next step. Null if the actor has not started yet. */
   release: (() => void) | null;
   life: number;
 }
 
-/** Has actors take turns, one step of one of them at a time; a crashed one goes on no more. */
+/** Interleaves actors, one step at a time. A crashed actor never finishes its current run. */
 export class Stage {
   readonly #actors: Actor[] = [];
   #settled: () => void = () => undefined;
@@ -29,7 +29,7 @@ export class Stage {
     return this.#actors.length;
   }
 
-  /** Until the actor is about to do the next thing, or has ended and may begin anew. */
+  /** Runs the actor until it waits for its next turn, or until it finishes and can start again. */
   async step(index: number): Promise<void> {
     const actor = this.#actors[index];
     if (actor === undefined) throw new Error(`there is no actor ${index}`);
@@ -42,7 +42,7 @@ export class Stage {
     await settled;
   }
 
-  /** Whatever it is about to do is never done. */
+  /** Drops the actor's pending step. */
   crash(index: number): void {
     const actor = this.#actors[index];
     if (actor === undefined) return;
@@ -70,12 +70,12 @@ export class Stage {
   }
 }
 
-/** The keys of an etcd, with the transactions that are made here. */
+/** A fake etcd key space that supports the transactions used in these tests. */
 export class Keys {
   readonly #pairs = new Map<string, KeyValue>();
   #revision = 0;
 
-  /** As one member serves them: each call waits for its turn. */
+  /** An endpoint of one member. Each write or transaction waits for its turn. */
   endpoint(members: readonly Member[], turn: () => Promise<void>): EtcdEndpoint {
     return scriptedEndpoint('https://member', {
       memberList: async () => ({ clusterId: 'c', members: [...members] }),

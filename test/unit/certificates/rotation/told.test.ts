@@ -4,7 +4,7 @@ import { pkiNodesPrefix } from '../../../../src/etcd/membership/keys.ts';
 import { now } from './authorities.ts';
 import { Keys } from './stage.ts';
 
-test('a node tells once whom it trusts, and again when somebody has deleted that', async () => {
+test('a node reports its trusted CAs once, and again if the report is deleted', async () => {
   const keys = new Keys();
   let takenUp = 0;
   const own = keys.endpoint([], async () => undefined);

@@ -11,7 +11,7 @@ const third = await testAuthority('third');
 const leaf = await issue(old, 'peer');
 const anew = fresh.authority.reissue(leaf.certificate, { trusted: old.certificate, now });
 
-describe('a file of authorities', () => {
+describe('a CA bundle', () => {
   const rotation = rotationOf(old, fresh);
   const remark = '# ours since 2024\n';
   const both = `${remark}${old.certificate}${fresh.certificate}`;
@@ -19,7 +19,7 @@ describe('a file of authorities', () => {
   test.each([
     ['trust-both', `${remark}${old.certificate}`, both],
     ['trust-both', `${remark}${old.certificate.trimEnd()}`, both],
-    // An old order that is written again must not bring back what is gone.
+    // An old request that is written again must not bring back a removed CA.
     ['trust-both', fresh.certificate, fresh.certificate],
     ['drop-new', fresh.certificate, fresh.certificate],
     ['trust-both', both, both],
@@ -37,7 +37,7 @@ describe('a file of authorities', () => {
   });
 });
 
-describe('the next move', () => {
+describe('the next rotation step', () => {
   const [o, n] = [old.fingerprint, fresh.fingerprint];
   const member = {
     id: 'a1',
@@ -97,7 +97,7 @@ describe('the next move', () => {
     expect(before).toEqual({ move: { kind: 'wait' }, steps: ['unheard'] });
   });
 
-  test('lets the old authority go only once every member shows certificates of the new one', () => {
+  test('allows dropping the old CA only when every member presents certificates of the new one', () => {
     const mayGo = (phase: 'trust-both' | 'reissue' | 'drop-old', shown: string) => {
       const rotation = rotationOf(old, fresh, phase);
       const report = reportOf(rotation, { trusted: [o, n], certificate: shown });
@@ -111,7 +111,7 @@ describe('the next move', () => {
     expect(mayGo('drop-old', anew.certificate)).toBe(true);
   });
 
-  test('issues what verifies under the old authority and is of the member', () => {
+  test('reissues a certificate that belongs to the member and verifies under the old CA', () => {
     const { move } = moveFor('reissue', { trusted: [o, n], certificate });
     expect(move).toMatchObject({
       kind: 'reissue',
@@ -119,7 +119,7 @@ describe('the next move', () => {
     });
   });
 
-  test('issues nothing for another host, of another authority, or past its time', async () => {
+  test('does not reissue a certificate for another host, from another CA, or after expiry', async () => {
     const foreign = await issue(old, 'peer', ['10.9.9.9']);
     const client = await issue(old, 'client');
     for (const one of [foreign, client]) {
@@ -143,7 +143,7 @@ describe('the next move', () => {
   });
 });
 
-test('an authority whose certificate alone is new confirms what the old one did', async () => {
+test('a renewed CA with the same key accepts the existing certificates as new', async () => {
   const rotation = rotationOf(old, old);
   const report = reportOf(rotation, { trusted: [old.fingerprint], certificate: leaf.certificate });
   expect(readProgress(report, rotation).certificates).toEqual(['new']);

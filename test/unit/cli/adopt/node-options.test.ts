@@ -15,7 +15,7 @@ function optionsOf(flags: Record<string, string>, members = three) {
   return nodeOptions(new Map(Object.entries({ ...ownFlags, ...flags })), { own, members });
 }
 
-/** As kubeadm writes them. */
+/** The flags as kubeadm writes them. */
 const ofKubeadm = {
   'advertise-client-urls': 'https://10.0.0.4:2379',
   'cert-file': '/etc/kubernetes/pki/etcd/server.crt',
@@ -34,14 +34,14 @@ const ofKubeadm = {
   'trusted-ca-file': '/etc/kubernetes/pki/etcd/ca.crt',
 };
 
-test('a member that speaks TLS is not gone on with in plain HTTP', () => {
+test('refuses to adopt a TLS member with plain HTTP', () => {
   const plain = { peerUrls: ['http://10.0.0.4:2380'], clientUrls: ['http://10.0.0.4:2379'] };
   expect(refuseSecured({ own: member('a', plain) })).toBeUndefined();
   expect(() => refuseSecured({ own: listed('a', '10.0.0.4') })).toThrow(/speaks TLS, and nothing/);
 });
 
-describe('the options of a node that goes on with a member', () => {
-  test('are what kubeadm started it with', () => {
+describe('the options for adopting a member', () => {
+  test('match the flags that kubeadm used', () => {
     expect(optionsOf(ofKubeadm)).toEqual({
       name: 'a',
       'data-dir': '/var/lib/etcd',
@@ -62,7 +62,7 @@ describe('the options of a node that goes on with a member', () => {
     });
   });
 
-  test('are what etcd-manager started it with, which has an authority for each side', () => {
+  test('match the flags of etcd-manager, which has separate client and peer CAs', () => {
     const options = optionsOf({
       ...ofKubeadm,
       'advertise-client-urls': 'https://10.0.0.4:4001',
@@ -80,19 +80,19 @@ describe('the options of a node that goes on with a member', () => {
     expect(options['etcd-extra-args']).not.toContain('--enable-v2=false');
   });
 
-  test('have room for an odd number of members', () => {
+  test('round the cluster size up to an odd number', () => {
     expect(optionsOf({}, three.slice(0, 2))['required-cluster-size']).toBe('3');
     expect(optionsOf({}, three.slice(0, 1))).not.toHaveProperty('bootstrap-addrs');
   });
 
-  test('have clients look where peers do, not at localhost', () => {
+  test('advertise the peer host to clients instead of localhost', () => {
     const hidden = { 'advertise-client-urls': 'http://localhost:2379' };
     expect(optionsOf(hidden)['client-addr']).toBe(':2379');
     const apart = { 'advertise-client-urls': 'https://10.1.0.4:4001' };
     expect(optionsOf(apart)['client-addr']).toBe('10.1.0.4:4001');
   });
 
-  test('keep values with blanks together', () => {
+  test('quote values that contain spaces', () => {
     const extra = optionsOf({ cors: 'a b' })['etcd-extra-args'];
     expect(extra).toEqual(["'--cors=a b'"]);
   });

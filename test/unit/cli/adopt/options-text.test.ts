@@ -6,7 +6,7 @@ import { openFindings } from '../../../../src/config/given.ts';
 const restart = 'systemctl restart e2d';
 
 describe('the options of an adopted node', () => {
-  test('are written so that e2d reads them as they are', () => {
+  test('are written so that e2d reads the same values back', () => {
     const options = { name: 'true', 'bootstrap-addrs': ['a', 'b'], 'client-addr': ':2379' };
     const read = fromFile('e2d.yaml', withOptions(null, options, restart), openFindings());
     expect(read.map(({ option, text }) => [option, text])).toEqual([
@@ -16,7 +16,7 @@ describe('the options of an adopted node', () => {
     ]);
   });
 
-  test('come into the file that is there, which keeps its comments and all else', () => {
+  test('are merged into an existing file, keeping its comments and other keys', () => {
     const before = '# Mine\n#zone: a\nsnapshot-interval: 5m # often\ndata-dir: /other\n';
     const text = withOptions(before, { 'data-dir': '/var/lib/etcd', name: 'n1' }, restart);
     expect(text).toBe(

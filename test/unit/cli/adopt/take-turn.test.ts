@@ -9,7 +9,7 @@ const { signal } = new AbortController();
 const value = JSON.stringify({ by: 'ann', why: 'moving racks' });
 const pause = { key: pauseKey, value, createRevision: '1', modRevision: '1' };
 
-/** The only member of a cluster; tells which leases were ended. */
+/** The only member of a cluster. Records which leases were revoked. */
 function lonelyEtcd(found: Awaited<ReturnType<EtcdEndpoint['transact']>>['found'], isFull = false) {
   const ended: string[] = [];
   const own = scriptedEndpoint('http://a:1', {
@@ -24,7 +24,7 @@ function lonelyEtcd(found: Awaited<ReturnType<EtcdEndpoint['transact']>>['found'
   return { ended, leaving: { own, name: 'a', look } };
 }
 
-test('S14: no etcd is taken over by a restart while its cluster is paused', async () => {
+test('S14: refuses to adopt by restart while the cluster is paused', async () => {
   const { ended, leaving } = lonelyEtcd([[], [], [pause], []]);
   await expect(takeTurn(leaving, signal)).rejects.toMatchObject({
     code: 'E2D_ADOPT_REFUSED',
@@ -34,7 +34,7 @@ test('S14: no etcd is taken over by a restart while its cluster is paused', asyn
   expect(ended, 'the turn is given back').toEqual(['7']);
 });
 
-test('S14: nor while nobody can be kept from another restart', async () => {
+test('S14: refuses to adopt by restart if the restart lock cannot be taken', async () => {
   await expect(takeTurn(lonelyEtcd([], true).leaving, signal)).rejects.toMatchObject({
     code: 'E2D_ADOPT_REFUSED',
     message: expect.stringContaining('the database is full'),

@@ -14,7 +14,7 @@ afterAll(() => rmSync(vcap, { recursive: true, force: true }));
 test.each([
   [['e2d-0'], ''],
   [['e2d-0', 'e2d-1', 'e2d-2'], 'node leave e2d-0 --yes --wait\n'],
-])('a machine of %j that is deleted has its member leave, unless it is the last', (names, left) => {
+])('deleting a machine of %j removes its member, unless it is the last', (names, left) => {
   const requiredSize = names.length;
   const [shown = ''] = inWords(
     { record: { lineage: 'oak', requiredSize }, orders: [] },

@@ -18,7 +18,7 @@ async function printedWith(leaseAt: (seconds: number) => { readonly leaseId?: st
   return printed;
 }
 
-test('--wait names a lock that stays, once', async () => {
+test('--wait reports a long-held lock once', async () => {
   expect(await printedWith(() => ({ leaseId: '7' }))).toEqual([
     'Waiting for the membership lock, which n2 took for "restart". It expires in 30 s unless n2 renews it.\n',
   ]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { orderInWords } from '../../../../src/cli/cluster/order-in-words.ts';
 
-test('a request whose settings failed is not listed as under way', () => {
+test('a request whose settings failed is not listed as in progress', () => {
   const resize = {
     by: 'ann',
     at: '2026-12-22T03:40:11Z',

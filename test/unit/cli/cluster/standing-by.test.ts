@@ -11,12 +11,12 @@ const member: Member = {
   learner: false,
 };
 
-test('a node that stands by counts itself among those that would join', () => {
+test('a standby node counts itself among the nodes that would join', () => {
   const node = { ...surveying.node, state: 'active.deciding.surveying' };
   const report = { ...surveying, node, peers: degraded.peers };
   expect(standingBy(report, [member], {})).toEqual([node.name]);
   expect(standingBy(report, [member], { leaving: [{ id: 'b2', name: node.name }] })).toEqual([]);
-  // A member that decides anew has its seat already.
+  // A node in the deciding state that is already a member is not a standby.
   const { clientUrl } = surveying.etcd;
   expect(standingBy(report, [{ ...member, clientUrls: [clientUrl] }], {})).toEqual([]);
   expect(standingBy({ ...report, node: degraded.node }, [member], {})).toEqual([]);

@@ -65,12 +65,12 @@ This life is recorded in /var/lib/e2d/events/000001.jsonl.
 Warning: etcd 3.4 is past its end of life`);
   });
 
-  test('has the age of what is known of the members, where that is old', () => {
+  test('shows the age of member data when it is stale', () => {
     const lines = renderInspect({ ...suspecting, membersAgeMs: 30_000 }, plain(100));
     expect(lines).toContain('(as the members were 30s ago)');
   });
 
-  test('of a node that waits for its operator, on 40 columns', () => {
+  test('of a node that waits for an operator, on 40 columns', () => {
     expect(renderInspect(asking, plain(40)).join('\n')).toBe(`Node a, no path taken yet
 cluster c1 · no known leader · quorum
   unknown for 5s
@@ -123,14 +123,14 @@ Warning: etcd 3.4 is past its end of
     expect(renderInspect(suspecting, plain(100)).length).toBeLessThanOrEqual(50);
   });
 
-  test.each([40, 100])('says the same with colours as without, on %i columns', (columns) => {
+  test.each([40, 100])('has the same text with and without colour, on %i columns', (columns) => {
     const coloured = renderInspect(suspecting, { columns, colour: true });
     expect(coloured.join('\n')).toContain('\u001b[32m● etcd.up.healthy\u001b[0m');
     const without = coloured.map((line) => stripVTControlCharacters(line).trimEnd());
     expect(without).toEqual(renderInspect(suspecting, plain(columns)));
   });
 
-  test('takes no orders from names that come from elsewhere', () => {
+  test('strips control characters from names sent by other nodes', () => {
     const [peer] = suspecting.peers;
     const peers = peer ? [{ ...peer, name: '\u001b[2Jb\u202e\n' }] : [];
     const lines = renderInspect({ ...suspecting, peers }, plain(100));
@@ -138,7 +138,7 @@ Warning: etcd 3.4 is past its end of
     expect(lines.join('')).toContain('?[2Jb??');
   });
 
-  test('says so when the node runs another chart, and shows states that are unknown here', () => {
+  test('warns when the node runs a different chart, and shows unknown states', () => {
     const other = { name: 'node', definitionHash: 'f'.repeat(64) } as const;
     const added = { id: 'node.active.dreaming', description: '', sinceMs: 1_000 };
     const active = [...suspecting.active, added];
@@ -147,7 +147,7 @@ Warning: etcd 3.4 is past its end of
     expect(text.join('\n')).toContain('Warning: the node runs another version of e2d');
   });
 
-  test('of an older release has its states in today’s charts', () => {
+  test('maps the states of an older release to the current charts', () => {
     const { charts: _, ...older } = asking;
     const names = [
       '',
@@ -218,7 +218,7 @@ Warning: etcd 3.4 is past its end of
   });
 });
 
-test('of a step, the innermost states that it entered are told', () => {
+test('lists the innermost states that a step entered', () => {
   const from = 'active.running.(etcd.up.starting quorum.unknown)';
   const to = 'active.running.(etcd.up.healthy quorum.unknown)';
   expect(enteredStates(from, to)).toEqual(['etcd.up.healthy']);

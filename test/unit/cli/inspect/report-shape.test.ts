@@ -3,9 +3,9 @@ import { isInspectReport } from '../../../../src/cli/inspect/report-shape.ts';
 import { askingRun, InspectedRun, suspectingRun } from '../../../support/inspect-example.ts';
 import { degraded } from '../status-example.ts';
 
-describe('the shape of an inspection', () => {
+describe('the inspect report schema', () => {
   const reports = [new InspectedRun(), askingRun(), suspectingRun()].map((run) => run.report());
-  test.each(reports)('what a node builds fits, also after JSON', (report) => {
+  test.each(reports)('accepts what a node builds, also after a JSON round trip', (report) => {
     expect(isInspectReport(JSON.parse(JSON.stringify(report)))).toBe(true);
     expect(isInspectReport({ ...report, later: 'addition' })).toBe(true);
   });
@@ -13,7 +13,7 @@ describe('the shape of an inspection', () => {
   const report = suspectingRun().report();
   // Earlier versions do not send these.
   const { membersAgeMs: _, pause: __, charts: ___, ...always } = report;
-  test.each(Object.keys(always))('a wrong value of "%s" is noticed', (field) => {
+  test.each(Object.keys(always))('rejects a wrong value of "%s"', (field) => {
     expect(isInspectReport({ ...report, [field]: Symbol.for('wrong') })).toBe(false);
     expect(isInspectReport({ ...report, [field]: undefined })).toBe(false);
   });
@@ -27,11 +27,11 @@ describe('the shape of an inspection', () => {
     ['a state value', { state: { active: 7 } }],
     ['a chart', { charts: [{ name: 'join' }] }],
     ['an active state', { active: [{ id: 'node' }] }],
-  ])('%s that is otherwise is noticed', (_, wrong) => {
+  ])('rejects a report where %s is invalid', (_, wrong) => {
     expect(isInspectReport({ ...report, ...wrong })).toBe(false);
   });
 
-  test.each([[null], ['report'], [[]], [degraded]])('%j is none', (value) => {
+  test.each([[null], ['report'], [[]], [degraded]])('rejects %j', (value) => {
     expect(isInspectReport(value)).toBe(false);
   });
 });

@@ -10,7 +10,7 @@ const enter = '\u001b[?1049h';
 const leave = '\u001b[?1049l';
 const report = suspectingRun().report();
 
-/** A watch over answers that a test gives one by one; what is on the terminal is kept. */
+/** Runs a live view on the responses that the test supplies, and records the terminal output. */
 function watching(answer: () => InspectReport, size = { columns: 60, rows: 8 }) {
   const ended = new AbortController();
   let written = '';
@@ -48,7 +48,7 @@ function watching(answer: () => InspectReport, size = { columns: 60, rows: 8 }) 
 }
 
 describe('a live view', () => {
-  test('draws each answer, and gives the terminal back when it ends', async () => {
+  test('draws each response, and restores the terminal on exit', async () => {
     let atMs = 1;
     const view = watching(() => {
       atMs += 1;
@@ -63,7 +63,7 @@ describe('a live view', () => {
     expect(view.raw().endsWith(leave)).toBe(true);
   });
 
-  test('goes on while the daemon is away, and says since when', async () => {
+  test('continues while the daemon is unreachable, and shows for how long', async () => {
     let isAway = true;
     const view = watching(() => {
       if (isAway) throw new E2dError('Gone.', { code: 'E2D_NOT_RUNNING' });
@@ -76,7 +76,7 @@ describe('a live view', () => {
     await view.finished;
   });
 
-  test('ends with an error that would not pass, on the terminal as it was', async () => {
+  test('exits on a permanent error, and restores the terminal', async () => {
     const denied = new E2dError('Not you.', { code: 'E2D_CONTROL_DENIED' });
     const view = watching(() => {
       throw denied;
@@ -85,7 +85,7 @@ describe('a live view', () => {
     expect(view.raw().endsWith(leave)).toBe(true);
   });
 
-  test('draws on 80 columns and 24 rows where the terminal knows no size', async () => {
+  test('uses 80 columns and 24 rows if the terminal reports no size', async () => {
     const view = watching(() => report, { columns: 0, rows: 0 });
     await view.shows(/at \d+/);
     expect(view.text()).toContain('Live. Ctrl-C or q ends it.');
@@ -93,7 +93,7 @@ describe('a live view', () => {
     await view.finished;
   });
 
-  test('cuts what does not fit, and says so', async () => {
+  test('truncates output that does not fit, and says so', async () => {
     const view = watching(() => report, { columns: 40, rows: 2 });
     await view.shows(/Live/);
     expect(view.text()).toContain('… 2 more lines: the terminal is too low');

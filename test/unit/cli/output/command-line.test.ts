@@ -11,7 +11,7 @@ test.each([
     'restore latest --dry-run --aws-secret-key hunter2',
     'e2d restore latest --dry-run --aws-secret-key ... --yes --lineage new',
   ],
-])('a call is given back whole, to be copied: %s', (line, expected) => {
+])('prints the full command line for copying: %s', (line, expected) => {
   const words = line.split(/(?<!\\) /).map((word) => word.replace('\\ ', ' '));
   const command = findCommand(words);
   if (command === undefined) throw new Error('there is no such command');

@@ -16,7 +16,7 @@ test('a narrow terminal gets fewer columns, and never broken lines', () => {
   expect(told(3)).toEqual(['NAME', 'n1', 'n2']);
 });
 
-test('a table can have more rows than a function can have arguments', () => {
+test('a table can have more rows than the function argument limit', () => {
   const rows = Array.from({ length: 200_000 }, (_, index) => [String(index)]);
   expect(table(['N'], rows)).toHaveLength(200_001);
 });

@@ -11,7 +11,7 @@ function streams(isTTY: boolean) {
 const hostile = 'a\u001b]0;title\u0007b\u001b[2Jc\u009b31md\u202ee\u0000';
 const own = '\u001b[1;31mred\u001b[0m\tb\n\r\u001b[K';
 
-test('nothing that a command tells steers a terminal, but for what e2d itself draws', () => {
+test('neutralizes terminal control sequences, except those that e2d itself uses', () => {
   const { stdout, stderr } = streams(true);
   const terminal = processTerminal({ stdout, stderr });
   terminal.out(`${hostile}${own}`);
@@ -21,7 +21,7 @@ test('nothing that a command tells steers a terminal, but for what e2d itself dr
   }
 });
 
-test('files and programs are given it as it is', () => {
+test('passes output to files and pipes unchanged', () => {
   const { stdout, stderr } = streams(false);
   processTerminal({ stdout, stderr }).out(hostile);
   expect(stdout.read().toString()).toBe(hostile);

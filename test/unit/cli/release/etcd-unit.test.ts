@@ -11,7 +11,7 @@ const etcd = {
   gid: 115,
 };
 
-test('a unit starts etcd as it ran, once the one that runs has given its database back', () => {
+test('the unit starts etcd with the same flags, after the running etcd releases its database', () => {
   const unit = etcdUnit(etcd).split('\n');
   expect(unit).toContain('ExecStartPre=flock /var/lib/etcd/member/snap/db true');
   expect(unit).toContain('ExecStart=/usr/bin/etcd --name=n1 --data-dir=/var/lib/etcd');
@@ -19,14 +19,14 @@ test('a unit starts etcd as it ran, once the one that runs has given its databas
   expect(unit.filter((line) => line.startsWith('Environment='))).toEqual([]);
 });
 
-test('a unit has what systemd would read in another way in quotes', () => {
+test('the unit quotes and escapes what systemd would interpret', () => {
   const odd = { args: ['--cors=a "b" \\c', '--x=$HOME', '--y=50%'], variables: ['ETCD_CORS=a b'] };
   const unit = etcdUnit({ ...etcd, ...odd });
   expect(unit).toContain('ExecStart=/usr/bin/etcd "--cors=a \\"b\\" \\\\c" --x=$$HOME --y=50%%\n');
   expect(unit).toContain('Environment="ETCD_CORS=a b"\n');
 });
 
-test('S20: a command starts etcd as it ran, and has nothing secret in it', () => {
+test('S20: the command starts etcd with the same flags and contains no secrets', () => {
   expect(commandOf(etcd, [])).toBe(
     'this command, as user 107:\n     /usr/bin/etcd --name=n1 --data-dir=/var/lib/etcd',
   );

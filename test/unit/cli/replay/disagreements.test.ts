@@ -24,7 +24,7 @@ interface Told {
   readonly decision?: Decision;
 }
 
-/** What a person reads of these entries, without the heading of the day and the last line. */
+/** The text output for these entries, without the date heading and the summary line. */
 function told(...entries: readonly Told[]): readonly string[] {
   return lines(...entries)
     .slice(1, -2)
@@ -73,8 +73,8 @@ const removal = starts(
 const launch = starts('launchEtcd', {}, 'etcd ended, and its data is here');
 const overtaken = { kind: 'failed', fault: { code: 'overtaken', message: 'the member was back' } };
 
-describe('a wish of e2d', () => {
-  test('that came to nothing is told with what ended it', () => {
+describe('an action that e2d would have taken', () => {
+  test('is reported with what made it obsolete', () => {
     expect(
       told(
         { at: 0, ...sees([a, b, c]) },
@@ -86,29 +86,29 @@ describe('a wish of e2d', () => {
     ]);
   });
 
-  test('that the other manager carried out late is told with the time between', () => {
+  test('is reported with the delay if the other manager took it later', () => {
     expect(told({ at: 0, ...launch }, { at: 90, ...ends('launchEtcd', { pid: 0 }) })).toEqual([
       'At 03:12:00 e2d would have started etcd on a: etcd ended, and its data is here. With the other manager it came to that at 03:13:30, 1m30s later.',
     ]);
   });
 
-  test('that stands at the end is told so, also over midnight', () => {
+  test('is reported as pending at the end of the log, also past midnight', () => {
     expect(told({ at: 0, ...launch }, { at: 75_600 })).toEqual([
       expect.stringMatching(/had done nothing by 00:12:00 on 2026-02-01, where the log ends\.$/),
     ]);
   });
 
-  test('that both had at about the same time is only counted', () => {
+  test('is only counted if both took it at about the same time', () => {
     const all = lines({ at: 0, ...launch }, { at: 3, ...ends('launchEtcd', { pid: 0 }) });
     expect(all).toEqual(['In 10m the two never differed, and once did the same within seconds.']);
   });
 
-  test('that a rule forbids is none', () => {
+  test('is ignored if a rule forbids it', () => {
     const refused = { kind: 'refused', refusal: { rule: 'S10', sentence: 'no majority' } };
     expect(lines({ at: 0, ...removal }, { at: 9, ...ends('remove', refused) })).toHaveLength(1);
   });
 
-  test('that two nodes have is one, and one that goes on in another life of a node too', () => {
+  test('is reported once across nodes and across restarts of a node', () => {
     const stopped: Omit<Told, 'at'> = {
       state: 'stopping',
       effects: [{ kind: 'stop', id: 'launchEtcd' }],
@@ -130,8 +130,8 @@ describe('a wish of e2d', () => {
   });
 });
 
-describe('a deed of the other manager', () => {
-  test('is told where e2d had no reason for it', () => {
+describe('an action of the other manager', () => {
+  test('is reported if e2d had no reason for it', () => {
     const before = { at: 0, ...sees([a, b, c], statuses('a', 'b')) };
     expect(
       told(before, { at: 60, ...sees([a, c]) }, { at: 61, node: 'c', ...sees([a, c]) }),
@@ -140,7 +140,7 @@ describe('a deed of the other manager', () => {
     ]);
   });
 
-  test('is none where e2d wanted the same', () => {
+  test('is ignored if e2d wanted the same', () => {
     const done = { kind: 'done', clusterId: 'c1', members: [a, c], memberId: 'mb' };
     const found = lines(
       { at: 0, ...sees([a, b, c]) },
@@ -151,7 +151,7 @@ describe('a deed of the other manager', () => {
     expect(found).toHaveLength(1);
   });
 
-  test('is none where e2d had wanted the same, and heard of it later', () => {
+  test('is not reported separately if e2d wanted the same and saw it later', () => {
     const done = { kind: 'done', clusterId: 'c1', members: [a, c], memberId: 'mb' };
     const found = told(
       { at: 0, ...sees([a, b, c]) },
@@ -162,7 +162,7 @@ describe('a deed of the other manager', () => {
     expect(found).toEqual([expect.stringMatching(/would have removed member b: .*, 1m30s later/)]);
   });
 
-  test('is told where a new member has a vote before it has the data', () => {
+  test('is reported if a new member can vote before it has the data', () => {
     const d = member('d');
     const learner = member('e', { learner: true });
     const first = { at: 0, ...sees([a, b, c]) };
@@ -171,21 +171,21 @@ describe('a deed of the other manager', () => {
     ]);
   });
 
-  test('is not told of a new member that may have been a learner while nobody looked', () => {
+  test('is ignored if a new member may have been a learner between two observations', () => {
     const first = { at: 0, ...sees([a, b, c]) };
     expect(lines(first, { at: 60, ...sees([a, b, c, member('d')]) })).toHaveLength(1);
     const unstarted = { at: 60, ...sees([a, b, c, member('d', { name: '' })]) };
     expect(told(first, unstarted)).toEqual([expect.stringContaining('with a vote at once')]);
   });
 
-  test('is told where e2d would have waited', () => {
+  test('is reported if e2d would have waited', () => {
     const deciding = { state: 'active.deciding.surveying', decision: waits };
     expect(told({ at: 0, ...deciding }, { at: 60, ...deciding }, { at: 61, state: up })).toEqual([
       'At 03:13:01 the other manager started etcd on a; e2d would have waited on: b has data.',
     ]);
   });
 
-  test('is told with the reason that stood before its etcd was seen', () => {
+  test('is reported with the reason e2d had before it saw that etcd', () => {
     const deciding = { state: 'active.deciding.surveying', decision: waits };
     const survey = { data: { kind: 'readable', member: null }, abandonedStart: false, stamp: null };
     const later = { ...waits, reason: 'this data is of another member' };
@@ -199,7 +199,7 @@ describe('a deed of the other manager', () => {
     expect(found).toEqual([expect.stringMatching(/^At 03:13:00 .* waited on: b has data\.$/)]);
   });
 
-  test('is no news where e2d had stopped waiting', () => {
+  test('is ignored if e2d had stopped waiting', () => {
     const deciding = { state: 'active.deciding.surveying', decision: waits };
     const launching = { state: 'active.running.(etcd.launching)' };
     const found = lines({ at: 0, ...deciding }, { at: 60, ...launching }, { at: 63, state: up });
@@ -207,7 +207,7 @@ describe('a deed of the other manager', () => {
   });
 });
 
-test('a program gets the same as records', () => {
+test('the same findings are available as records', () => {
   const { found } = foundIn([
     { at: 0, ...launch },
     { at: 90, ...ends('launchEtcd', { pid: 0 }) },

@@ -27,8 +27,8 @@ function linesAt(columns: number | null): string[] {
   });
 }
 
-describe('lines of transitions', () => {
-  test.each([40, 59, 60, 79, 80, 120, 200])('fit into %i columns, in columns', (columns) => {
+describe('transition lines', () => {
+  test.each([40, 59, 60, 79, 80, 120, 200])('are aligned and fit into %i columns', (columns) => {
     const lines = linesAt(columns);
     expect(lines).toHaveLength(12);
     for (const line of lines) expect(line.length).toBeLessThanOrEqual(columns);
@@ -37,13 +37,13 @@ describe('lines of transitions', () => {
     expect(lines.some((line) => line.includes('→'))).toBe(true);
   });
 
-  test('tell at 40 columns when, who, which and where to', () => {
+  test('show the time, node, entry and target state at 40 columns', () => {
     const [first, , third] = linesAt(40);
     expect(first).toBe('10:00:00 a           1 → preparing');
     expect(third).toBe('10:00:00 a           3 → etcd.up.starti…');
   });
 
-  test('are whole where there is no terminal', () => {
+  test('are not truncated without a terminal', () => {
     const last = linesAt(null).at(-1) ?? '';
     expect(last).toContain('a-node-with-a-long-name     66 members.observed');
     expect(last).toMatch(/by every kind of evidence\)$/);
@@ -56,7 +56,7 @@ const timeline: Timeline = {
   instants: (async function* () {})(),
 };
 
-describe('moments', () => {
+describe('positions in a log', () => {
   test.each([
     ['120', { label: 'a', seq: 120 }],
     ['a:7', { label: 'a', seq: 7 }],
@@ -76,7 +76,7 @@ describe('moments', () => {
   });
 
   test.each(['', '0', '-3', 'soon', '25:00', '10:61:00', '2026-13-01T00:00:00Z', 'a:', ':3'])(
-    '%j is none',
+    '%j is rejected',
     (text) => {
       expect(moment.parse(text)).toBeUndefined();
     },

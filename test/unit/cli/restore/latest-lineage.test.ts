@@ -15,7 +15,7 @@ const later = taken('l-2', from);
 const ordered = taken('l-2', { ...from, replaces: 'l-1' });
 const since = (lineage: string | null) => ({ clusterId: 'c2', lineage });
 
-describe('S15: the lineage whose writes count', () => {
+describe('S15: the latest lineage', () => {
   test.each([
     ['is that of the data where nothing came later', null, [first], 'l-1', null],
     ['is the one that an operator put in its place', null, [first, ordered], 'l-2', /went on as/],

@@ -11,14 +11,14 @@ function memberPlan(given: Partial<MembersGiven>, name: string | null = null, re
   return memberPlanOf({ ...nothing, drawToken: () => 'drawn', ...given }, config, null);
 }
 
-describe('who is what after a restore by hand', () => {
-  test('one node alone, under its name, with a token that is drawn', () => {
+describe('the member plan of a manual restore', () => {
+  test('has one node with its own name and a random token', () => {
     const members = [{ name: 'm1', peerUrl: own }];
     expect(memberPlan({}, 'm1', 1)).toEqual({ token: 'drawn', name: 'm1', members });
     expect(memberPlan({ token: 'given' }, 'm1')).toMatchObject({ token: 'given', members });
   });
 
-  test('several, of which this is the one at its peer URL', () => {
+  test('has several nodes, and identifies this one by its peer URL', () => {
     const found = memberPlan({ initialCluster: `${three}/`, token: 'given' });
     expect(found).toMatchObject({ token: 'given', name: 'a' });
     expect(found.members.map(({ peerUrl }) => peerUrl)).toContain('http://10.0.0.3:2380');
@@ -39,7 +39,7 @@ describe('who is what after a restore by hand', () => {
       /names no member at http:\/\/10\.0\.0\.1:2380/,
     ],
     [{ initialCluster: three.replace('b=', 'a='), token: 't' }, null, /names a member twice\./],
-  ])('%j does not fit', (given, name, said) => {
+  ])('%j is refused', (given, name, said) => {
     expect(() => memberPlan(given, name)).toThrow(said);
   });
 });

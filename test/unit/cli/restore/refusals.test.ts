@@ -15,15 +15,18 @@ const awaiting = (rule: 'S1' | 'S2' | 'S4' | 'S6' | 'S8'): StatusReport => ({
 const lost: StatusReport = { ...degraded, quorum: { state: 'lost', sinceMs: 1, witnesses: [] } };
 
 describe('e2d restore', () => {
-  test.each(['S1', 'S2', 'S4', 'S6'] as const)('approves what waits by %s', (rule) => {
-    expect(restoreModeOf(awaiting(rule))).toBe('approve');
-  });
+  test.each(['S1', 'S2', 'S4', 'S6'] as const)(
+    'approves a restore that is waiting under %s',
+    (rule) => {
+      expect(restoreModeOf(awaiting(rule))).toBe('approve');
+    },
+  );
 
-  test('has a cluster with quorum go back', () => {
+  test('rolls back a cluster that has quorum', () => {
     expect(restoreModeOf(degraded)).toBe('goBack');
   });
 
-  test('points to e2d recover where quorum is lost', () => {
+  test('points to e2d recover if quorum is lost', () => {
     expect(() => restoreModeOf(lost)).toThrow(
       expect.objectContaining({
         code: 'E2D_RESTORE_REFUSED',
@@ -41,7 +44,7 @@ describe('e2d restore', () => {
 });
 
 describe('e2d recover', () => {
-  test('gives up the lineage of a cluster without quorum', () => {
+  test('abandons the lineage of a cluster without quorum', () => {
     expect(recoverableLineage(lost)).toBe('l-1');
   });
 
@@ -54,7 +57,7 @@ describe('e2d recover', () => {
     );
   });
 
-  test('is refused where no cluster is known', () => {
+  test('is refused if no cluster is known', () => {
     const alone = { ...lost, quorum: { ...lost.quorum, witnesses: ['n1', 'n3'] } };
     expect(() => recoverableLineage(alone)).toThrow('has quorum, by the word of n1 and n3');
     expect(() => recoverableLineage(surveying)).toThrow('knows of no cluster');

@@ -37,8 +37,8 @@ function listing(...entries: readonly SnapshotEntry[]) {
   return { entries, unknown: [] };
 }
 
-describe('a cluster that is to go back', () => {
-  test('is shown beside the snapshot, with what is left behind', () => {
+describe('the rollback preview', () => {
+  test('shows the cluster next to the snapshot, and what will be discarded', () => {
     const text = renderGoingBack({ report: running, position: now, entry, nowMs });
     expect(text.split('\n').slice(0, 10)).toEqual([
       '          THE CLUSTER  SNAPSHOT 2026-11-21T07:00:00Z-000000004650-a1b2c3',
@@ -59,7 +59,7 @@ describe('a cluster that is to go back', () => {
     );
   });
 
-  test('is shown the size that its etcd tells now, or else how old that is', () => {
+  test('shows the current database size, or the last known size with its age', () => {
     const sizeOf = (room: StatusReport['etcd']['room']) => {
       const report = { ...running, membersAgeMs: 42_000, etcd: { ...running.etcd, room } };
       const text = renderGoingBack({ report, position: now, entry, nowMs });
@@ -69,12 +69,12 @@ describe('a cluster that is to go back', () => {
     expect(sizeOf(null)).toBe('25.0 MiB, 42s ago');
   });
 
-  test('is shown no number of keys where no proof has counted them', () => {
+  test('omits the key count if no restore test has counted the keys', () => {
     const text = renderGoingBack({ report: running, position: now, entry: ofOther, nowMs });
     expect(text).toMatch(/^size .*\nproven +never$/m);
   });
 
-  test('is left out where the terminal is too narrow for both', () => {
+  test('omits the cluster column on a narrow terminal', () => {
     onTestFinished(narrowTo(60));
     const [head] = renderGoingBack({ report: running, position: now, entry, nowMs }).split('\n');
     expect(head).toMatch(/^ +SNAPSHOT 2026-/);
@@ -83,7 +83,7 @@ describe('a cluster that is to go back', () => {
   test.each([
     ['another lineage', ofOther],
     ['no known lineage', single],
-  ])('is warned of a snapshot of %s', (_, other) => {
+  ])('warns about a snapshot of %s', (_, other) => {
     const text = renderGoingBack({ report: running, position: now, entry: other, nowMs });
     expect(text).toContain('EVERYTHING that the cluster holds is left behind');
     expect(leftBehindOf({ report: running, position: now, entry: other, nowMs })).toBeNull();
@@ -92,13 +92,13 @@ describe('a cluster that is to go back', () => {
   test.each([
     ['etcd does not say how far it is', null, 'HOW MUCH is left behind is not known'],
     ['it was rolled back since', { ...now, revision: 4000 }, 'ALL that it wrote since then'],
-  ])('is not told that nothing is left behind when %s', (_, position, sentence) => {
+  ])('does not claim that nothing is discarded when %s', (_, position, sentence) => {
     const parts = { report: running, position, entry, nowMs };
     expect(renderGoingBack(parts)).toContain(sentence);
     expect(leftBehindOf(parts)).toBeNull();
   });
 
-  test('leaves nothing behind where nothing was written since', () => {
+  test('discards nothing if nothing was written since the snapshot', () => {
     const same: SnapshotEntry = {
       ...entry,
       record: { ...record, revision: 4711 },
@@ -112,7 +112,7 @@ describe('a cluster that is to go back', () => {
   });
 });
 
-test('a lost cluster is shown what it comes back from', () => {
+test('the preview for a lost cluster shows the snapshot that it is restored from', () => {
   const [m2] = degraded.peers;
   if (m2 === undefined) throw new Error('the example has changed');
   const shown = (...peers: StatusReport['peers']) =>
@@ -121,7 +121,8 @@ test('a lost cluster is shown what it comes back from', () => {
   expect(text).toContain('snapshot  2026-11-21T07:00:00Z-000000004650-a1b2c3\n');
   expect(text).toContain('No node here has data: all 3 restore this snapshot, as a new lineage.');
   expect(text).not.toContain('NOT HERE');
-  // S2: what is given up with a machine that is away is named, and data that is here forbids it.
+  // S2: the preview names absent machines whose data would be discarded. Data on a reachable node
+  // blocks the restore.
   expect(shown()).toContain('of the cluster that the snapshot is of: m2 at http://m2:2380.');
   const held = shown({ ...m2, status: 'surveying' });
   expect(held).toContain(
@@ -133,7 +134,7 @@ test('a lost cluster is shown what it comes back from', () => {
   );
 });
 
-test('what a missed snapshot tells by its name is known to be left behind', () => {
+test('the revision in the name of a missing snapshot counts as discarded', () => {
   const id = '2026-11-21T09:00:00Z-000000004700-d4e5f6';
   const missed = { id, isOwn: true, lineage: 'l-1', isBroken: false, problem: 'It is gone.' };
   const reached = revisionReached({ entries: [entry], unknown: [missed] }, 'l-1');
@@ -143,7 +144,7 @@ test('what a missed snapshot tells by its name is known to be left behind', () =
   expect(revisionReached({ entries: [entry], unknown: [missed] }, 'l-2')).toBe(0);
 });
 
-describe('what is left of a cluster without quorum', () => {
+describe('the recovery sources of a cluster without quorum', () => {
   const status = {
     clusterId: 'cdf818194e3a8c32',
     raftTerm: 4,
@@ -169,7 +170,7 @@ describe('what is left of a cluster without quorum', () => {
   const { latest } = stored;
   const view = { report, latest, ranked, storeProblem: null, olderSnapshots: 4, movedAside: [] };
 
-  test('is shown side by side, with what each choice would lose', () => {
+  test('are listed with what each choice would lose', () => {
     expect(renderRemains(view)).toBe(
       `As seen from this node, cluster cdf818194e3a8c32 of lineage l-1 is without quorum.
 What is left of it:
@@ -192,26 +193,26 @@ Proposed: data of m1 (this node), the most complete source that is known.
     );
   });
 
-  test('warns of a second cluster only if a current member is missing', () => {
+  test('include a second-cluster warning only if a current member is missing', () => {
     const warns = (over: Partial<StatusReport>) =>
       renderRemains({ ...view, report: { ...running, ...over } }).includes('second cluster');
     const members = running.members.slice(0, 2);
     expect(warns({ members })).toBe(false);
     expect(warns({ members: [], etcd: { ...running.etcd, membersInData: members } })).toBe(false);
     expect(warns({ members: [] })).toBe(true);
-    // A node that has left still has its old data, but does not stand for a missing member.
+    // A node that has left still has its old data, but does not replace a missing member.
     const left = running.peers.map((peer) => ({ ...peer, name: 'm4', peerUrl: 'http://m4:2380' }));
     expect(warns({ peers: [...running.peers, ...left] })).toBe(true);
   });
 
-  test('keeps to a narrow terminal, and to what each choice would lose', () => {
+  test('fit a narrow terminal, and still show what each choice would lose', () => {
     onTestFinished(narrowTo(85));
     const lines = renderRemains(view).split('\n');
     expect(lines[3]).toMatch(/^SOURCE +REVISION +AGE +WOULD LOSE$/);
     expect(lines[6]).toMatch(/^2026-\S+ +4650 +3h +revisions 4651 to 4711 \(61\)$/);
   });
 
-  test('S15: says what a snapshot of the lineage before lacks, and what was moved aside', () => {
+  test('S15: show what a snapshot of the previous lineage lacks, and what was moved aside', () => {
     const cluster = { ...degraded.cluster, lineage: 'l-2' };
     const { snapshots } = sourcesOf(
       listing(entry),
@@ -229,7 +230,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     expect(renderIntent(best, of)).toContain('not of lineage l-2: EVERYTHING');
   });
 
-  test('says why the store is not in it', () => {
+  test('explain why the backup store is missing from the list', () => {
     expect(renderRemains({ ...view, storeProblem: 'it answers 403' })).toContain(
       'The store is not in this list: it answers 403',
     );
@@ -237,7 +238,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     expect(renderRemains({ ...view, ranked: nothing })).toContain('Nothing is left that could');
   });
 
-  test('S1: proposes nothing while a survivor may have more, nor says that nothing is lost', () => {
+  test('S1: have no proposal and no claim of zero loss while a survivor may have more data', () => {
     const { snapshots } = stored;
     const left = { snapshots, clusterId: status.clusterId, lineage: 'l-1' };
     const silent = { ...m2, status: null, problem: 'no answer (deadline)' };
@@ -254,7 +255,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     expect(renderIntent(second, inDoubt)).toContain(`4651 to 4711 (61).\n${whatever}\n`);
   });
 
-  test('says what becomes of the data of each survivor', () => {
+  test('show what happens to the data of each survivor', () => {
     const [first, second] = ranked.sources;
     if (first === undefined || second === undefined) throw new Error('there are sources');
     const text = renderIntent(first, view);
@@ -270,7 +271,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
     );
   });
 
-  test('has an obstacle for what is encrypted with another key', () => {
+  test('mark a snapshot that is encrypted with another key as unusable', () => {
     const locked: SnapshotEntry = {
       ...entry,
       record: { ...record, encryptionKeyId: 'k9' },
@@ -280,7 +281,7 @@ Proposed: data of m1 (this node), the most complete source that is known.
   });
 });
 
-test('the receipt says what was kept, and what was left behind and where it is', () => {
+test('the receipt shows what was kept, what was discarded and where that is', () => {
   const receipt: RestoreReceipt = {
     version: 1,
     kind: 'goBack',

@@ -37,7 +37,7 @@ async function found(
   return survivors.map(({ name, hasData, status }) => [name, hasData, status?.revision]);
 }
 
-test('S1: who may have data and does not answer is listed, and who is dead is not', async () => {
+test('S1: lists unresponsive nodes that may have data, but not dead ones', async () => {
   const heard = [
     ['m1', true, undefined],
     ['m2', true, undefined],
@@ -47,14 +47,14 @@ test('S1: who may have data and does not answer is listed, and who is dead is no
   expect(await found(['m4']), 'only its e2d has ended').toEqual([...heard, ['m4', true, 9]]);
 });
 
-test('S15: the files of this node tell what an etcd that hangs does not', async () => {
+test('S15: reads this node’s files if its etcd hangs', async () => {
   const log = { clusterId: 'c1', raftTerm: 4, index: 90, dbSizeBytes: null, isAtRest: true };
   const [own, other] = await found([], { ...log, revision: 70 });
   expect(own).toEqual(['m1', true, 70]);
   expect(other).toEqual(['m2', true, undefined]);
 });
 
-test('S15: of two accounts of the own data the higher one is shown, as the node goes by it', async () => {
+test('S15: shows the higher of two revisions for the local data, as the node uses that one', async () => {
   const inFiles = { clusterId: 'c1', raftTerm: 4, index: 90, dbSizeBytes: null, isAtRest: true };
   const log = { term: 4, index: 90, revision: 105, isOlder: false };
   const shown = async (revision: number | null) =>

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readRestored } from '../../../../../src/backup/restore/offline/read-restored.ts';
 
-test('a folder without data is no restored data dir', async () => {
+test('an empty directory is refused as a restored data directory', async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'e2d-restored-'));
   const refused = { code: 'E2D_RESTORE_FAILED', message: expect.stringContaining(dataDir) };
   try {

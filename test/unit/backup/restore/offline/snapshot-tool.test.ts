@@ -6,7 +6,7 @@ import { snapshotTool } from '../../../../../src/backup/restore/offline/snapshot
 
 const { signal } = new AbortController();
 
-/** etcd's tool, as far as it answers `--help`. */
+/** A fake etcdutl that only responds to `--help`. */
 async function toolThat(does: string) {
   const dir = await mkdtemp(join(tmpdir(), 'e2d-tool-'));
   onTestFinished(() => rm(dir, { recursive: true }));
@@ -17,7 +17,7 @@ async function toolThat(does: string) {
   return snapshotTool({ dir, etcdutl, ...others, ...origin });
 }
 
-test('S5: a tool that fails does not say that it cannot raise revisions', async () => {
+test('S5: a tool failure is not mistaken for missing support for --bump-revision', async () => {
   expect(await (await toolThat('echo " --bump-revision uint"')).canBump({ signal })).toBe(true);
   expect(await (await toolThat('echo " --data-dir string"')).canBump({ signal })).toBe(false);
   for (const trouble of ['echo "Error: out of memory" >&2; exit 2', 'kill -9 $$']) {

@@ -8,7 +8,7 @@ const end = { code: 1, signal: null, stdout: '' };
 const codeOf = (stderr: string, over = {}) =>
   toolFailure('/bin/etcdutl', '/tmp/s.db', { ...end, ...over, stderr }).code;
 
-describe('what the tool says', () => {
+describe('the tool’s error output', () => {
   test.each([
     ['info\trestoring\nError: invalid database\n', 'invalid database'],
     ['panic: freepages: failed to get all reachable pages\n', /^panic: freepages/],
@@ -22,7 +22,7 @@ describe('what the tool says', () => {
     ],
     ['', 'exit code 1'],
     [`Error: ${'x'.repeat(1_000)}`, /^x{199}…$/],
-  ])('%j is one short sentence', (stderr, sentence) => {
+  ])('%j becomes one short message', (stderr, sentence) => {
     expect(toolSentence({ ...end, stderr })).toMatch(sentence);
   });
 });
@@ -34,7 +34,7 @@ describe('a failure of the tool', () => {
     ['panic: assertion failed: page 2: has unexpected type/flags: ffff'],
     ['Error: snapshot missing hash but --skip-hash-check=false'],
     ['Error: expected sha256 [1], got [2]'],
-  ])('%j is the fault of the snapshot', (stderr) => {
+  ])('%j means that the snapshot is corrupt', (stderr) => {
     expect(codeOf(stderr)).toBe('E2D_SNAPSHOT_CORRUPT');
   });
 
@@ -45,11 +45,11 @@ describe('a failure of the tool', () => {
     ['Error: cannot allocate memory'],
     ['fatal error: runtime: out of memory'],
     ['Error: unknown flag: --bump-revision'],
-  ])('%j is not', (stderr) => {
+  ])('%j does not mean that the snapshot is corrupt', (stderr) => {
     expect(codeOf(stderr)).toBe('E2D_RESTORE_FAILED');
   });
 
-  test('is not when something else killed it', () => {
+  test('does not mean a corrupt snapshot if the tool was killed', () => {
     const killed = { code: null, signal: 'SIGKILL' };
     expect(codeOf('', killed)).toBe('E2D_RESTORE_FAILED');
   });
