@@ -17,7 +17,7 @@ function ask(entries: readonly SnapshotEntry[], given: Partial<CandidatesRequest
 
 const sound = buildEntry({ revision: 100 });
 
-test('a sound snapshot of the own lineage is a candidate, with the reason', () => {
+test('an intact snapshot of the cluster’s lineage is a candidate, and the reason is given', () => {
   const answer = ask([sound]);
   expect(answer.candidates).toEqual([sound]);
   expect(answer.passedOver).toEqual([]);
@@ -60,7 +60,7 @@ const cases: [string, EntryGiven, string][] = [
   ],
 ];
 
-test.each(cases)('one that is %s is passed over for the one before it', (_, given, sentence) => {
+test.each(cases)('skips a snapshot that is %s and uses the previous one', (_, given, sentence) => {
   const bad = buildEntry({ revision: 200, ...given });
   const { candidates, passedOver } = ask([bad, sound]);
   expect(candidates).toEqual([sound]);
@@ -70,30 +70,36 @@ test.each(cases)('one that is %s is passed over for the one before it', (_, give
 test.each([
   ['newer', 200, 1],
   ['older', 5, 0],
-])('S1: a %s one of which only a part is there may yet come', (_, revision, doubts) => {
-  const partial = buildEntry({ revision, stored, storedBytes: 5 });
-  const { inDoubt } = ask([partial, sound].sort((a, b) => (a.id < b.id ? 1 : -1)));
-  expect(inDoubt).toHaveLength(doubts);
-});
+])(
+  'S1: a %s partial snapshot is in doubt only if it could be the latest',
+  (_, revision, doubts) => {
+    const partial = buildEntry({ revision, stored, storedBytes: 5 });
+    const { inDoubt } = ask([partial, sound].sort((a, b) => (a.id < b.id ? 1 : -1)));
+    expect(inDoubt).toHaveLength(doubts);
+  },
+);
 
-describe('the version of etcd', () => {
-  test.each(['3.6.20', '3.5.1', '3.6.0-rc.1', 'v3.6.2', '3.6'])('%s is not newer', (version) => {
-    expect(ask([buildEntry({ etcdVersion: version })]).candidates).toHaveLength(1);
-  });
+describe('the etcd version', () => {
+  test.each(['3.6.20', '3.5.1', '3.6.0-rc.1', 'v3.6.2', '3.6'])(
+    '%s does not count as newer',
+    (version) => {
+      expect(ask([buildEntry({ etcdVersion: version })]).candidates).toHaveLength(1);
+    },
+  );
 
-  test('is compared as numbers', () => {
+  test('is compared numerically', () => {
     const [entry] = [buildEntry({ etcdVersion: '3.10.0' })];
     expect(ask([entry]).candidates).toEqual([]);
     expect(ask([entry], { etcdVersion: '3.10.1' }).candidates).toEqual([entry]);
   });
 
-  test('that is installed has to be known', () => {
+  test('of the installed binary must be known', () => {
     const { candidates, passedOver } = ask([sound], { etcdVersion: 'unknown' });
     expect(candidates).toEqual([]);
     expect(passedOver[0]?.sentence).toBe('It is of etcd 3.6.14, and "unknown" here is no version.');
   });
 
-  test('2 has data of another kind', () => {
+  test('2.x cannot be restored', () => {
     const old = { ...etcdManagerEntry, id: '2018', etcdVersion: '2.2.1' };
     const { candidates, passedOver } = ask([old, etcdManagerEntry]);
     expect(candidates).toEqual([etcdManagerEntry]);
@@ -102,12 +108,12 @@ describe('the version of etcd', () => {
     ]);
   });
 
-  test('of a single object shows only when it is opened', () => {
+  test('of a single-object snapshot is not checked until it is opened', () => {
     expect(ask([singleEntry]).candidates).toEqual([singleEntry]);
   });
 });
 
-test('an encrypted one is a candidate with its key, and not with another', () => {
+test('an encrypted snapshot is a candidate only if its key is available', () => {
   const entry = buildEntry({ encryptionKeyId: 'k1' });
   expect(ask([entry], { keyIds: ['k0', 'k1'] }).candidates).toEqual([entry]);
   expect(ask([entry], { keyIds: ['k0', 'k2'] }).passedOver).toEqual([
@@ -119,7 +125,7 @@ test('an encrypted one is a candidate with its key, and not with another', () =>
   ]);
 });
 
-test('those of other lineages are passed over with a sentence', () => {
+test('skips snapshots of other lineages and says why', () => {
   const other = buildEntry({ lineage: 'fir', revision: 300 });
   const { candidates, passedOver, ambiguous } = ask([other, sound], { lineage: 'oak' });
   expect(candidates).toEqual([sound]);
@@ -129,7 +135,7 @@ test('those of other lineages are passed over with a sentence', () => {
   ]);
 });
 
-test('between two lineages nothing is a candidate', () => {
+test('has no candidate when two lineages are possible', () => {
   const other = buildEntry({ lineage: 'fir', revision: 300 });
   const { candidates, ambiguous } = ask([other, sound]);
   expect(candidates).toEqual([]);
@@ -144,7 +150,7 @@ describe('a snapshot that cannot be read', () => {
   const doubts = (one: UnknownSnapshot, given: Partial<CandidatesRequest> = {}) =>
     ask([sound], { unknown: [one], ...given }).inDoubt;
 
-  test('holds nothing back when it is older by all that its name tells', () => {
+  test('does not block a restore if its name shows an older revision and time', () => {
     expect(doubts(unknown({ revision: 99, takenAtMs: NOW_MS - 1000 }))).toEqual([]);
   });
 
@@ -160,7 +166,7 @@ describe('a snapshot that cannot be read', () => {
     expect(doubts({ ...one, isOwn: false })).toEqual([]);
   });
 
-  test('is in doubt, too, where only an older etcd has found it bad', () => {
+  test('is also in doubt if it failed a restore test only on an older etcd', () => {
     const proof = { ...buildProof('failed'), etcdVersion: '3.5.16' };
     const newest = buildEntry({ revision: 101, suffix: 'ffffff', proof });
     const here = { etcdVersion: '3.5.16' };
@@ -171,7 +177,7 @@ describe('a snapshot that cannot be read', () => {
     expect(ask([bad, sound]).candidates[0]).toBe(sound);
   });
 
-  test('is passed over when what tells of it is broken', () => {
+  test('is skipped if its metadata is corrupt', () => {
     const one = unknown({ revision: 101 }, { isBroken: true, problem: 'It is not JSON.' });
     const { inDoubt, passedOver } = ask([sound], { unknown: [one] });
     expect(inDoubt).toEqual([]);

@@ -8,7 +8,7 @@ import {
 
 const start = { revision: 10, mark: 'a' };
 
-/** `11a-15b`: revisions 11 to 15, which lead from mark a to mark b. */
+/** Parses `11a-15b` as revisions 11 to 15, which lead from mark a to mark b. */
 function segment(text: string): Segment {
   const [, first, before = '', last, after = ''] = /^(\d+)(\w)-(\d+)(\w)$/.exec(text) ?? [];
   return {
@@ -43,14 +43,14 @@ test.each([
     12,
     ['forked 13-14'],
   ],
-])('joins %s', (_, listed, joined, end, breaks) => {
+])('joins segments: %s', (_, listed, joined, end, breaks) => {
   const chain = joinChain(start, listed.map(segment));
   expect(chain.segments.map(({ key }) => key)).toEqual(joined);
   expect(chain.end.revision).toBe(end);
   expect(chain.breaks.map(({ kind, from, to }) => `${kind} ${from}-${to}`)).toEqual(breaks);
 });
 
-test('names say all that joining needs, and sort by revision', () => {
+test('a segment name holds everything needed for joining, and sorts by revision', () => {
   const name = {
     first: 101,
     last: 1_000_000_000_150,

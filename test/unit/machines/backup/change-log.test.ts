@@ -20,7 +20,7 @@ const snapshots = {
 const taken = { kind: 'taken', id: 's1', revision: 900, storedBytes: 10, atMs: 0 } as const;
 const pruned = { atMs: 0, kept: 1, removed: 0, refusal: null };
 
-/** A node that has taken a full snapshot, and follows the changes since. */
+/** A node that has taken a full snapshot and is running continuous backup from it. */
 function followed(more: Partial<FollowedChanges> = {}): ChartRun {
   const run = settledVoter(settings('a', { snapshots })).elapse('snapshotPause');
   run.done('takeSnapshot', taken).done('thinStore', pruned);
@@ -35,8 +35,8 @@ function tell(run: ChartRun, more: Partial<FollowedChanges> = {}): ChartRun {
 const wrote = (run: ChartRun, revision: number) =>
   run.send(probed({ status: status('a', { revision }) }));
 
-describe('changes', () => {
-  test('are followed from a full snapshot on, by the node that takes these', () => {
+describe('continuous backup', () => {
+  test('starts after a full snapshot, on the node that takes snapshots', () => {
     const run = settledVoter(settings('a', { snapshots }));
     expect(run.state).toContain('changes.idle');
     run.elapse('snapshotPause');
@@ -52,7 +52,7 @@ describe('changes', () => {
     expect(run.state).toContain('changes.idle');
   });
 
-  test('are stored when they lie ready, again after a failure, and what came meanwhile too', () => {
+  test('uploads pending changes, retries after a failure, and then uploads newer changes', () => {
     const run = followed({ revision: 905, waits: true });
     expect(run.input('storeChanges')).toMatchObject({ snapshotId: 's1', reason: { rule: 'S6' } });
     run.fails('storeChanges');
@@ -66,7 +66,7 @@ describe('changes', () => {
     expect(run.snapshot.context.changes).toMatchObject({ failures: 0, stored: { revision: 910 } });
   });
 
-  test('make full snapshots rare, until they are many', () => {
+  test('postpones full snapshots until many revisions have accumulated', () => {
     const run = wrote(followed(), 950);
     run.elapse('snapshotPause');
     expect(run.state).toContain('backup.resting');
@@ -77,7 +77,7 @@ describe('changes', () => {
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
   });
 
-  test('make them due again once they are much to read', () => {
+  test('takes a full snapshot when the change log reaches 1 GiB', () => {
     const run = wrote(followed({ storedBytes: 2 ** 30 - 1 }), 950);
     run.elapse('snapshotPause');
     expect(run.state).toContain('backup.resting');
@@ -86,7 +86,7 @@ describe('changes', () => {
     expect(run.running).toContain('takeSnapshot');
   });
 
-  test('leave it to full snapshots while they fail for a reason of their own', () => {
+  test('falls back to full snapshots when it fails, unless the backup store is unreachable', () => {
     const run = wrote(followed({ isStuck: true }), 950);
     run.elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
@@ -98,7 +98,7 @@ describe('changes', () => {
     expect(away.state).toContain('backup.resting');
   });
 
-  test('leave it to full snapshots while the e2d of a mate could not restore them', () => {
+  test('falls back to full snapshots while a peer’s e2d is too old to restore changes', () => {
     const mate = peer('b', { status: 'running', lineage: 'l1' });
     const run = wrote(followed(), 950).send({ type: 'gossip.changed', atMs: 0, peers: [mate] });
     expect(run.state).toContain('changes.idle');
@@ -108,7 +108,7 @@ describe('changes', () => {
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
   });
 
-  test('are stored to the last before a stop, which no store holds up', () => {
+  test('uploads the last changes at shutdown, but a failing or slow store does not block it', () => {
     const id = 'storeLastChanges';
     const stopped = (run: ChartRun) =>
       run.send({ type: 'operator.stop.requested' }).done('takeSnapshot', taken, 'takeLastSnapshot');
@@ -122,7 +122,7 @@ describe('changes', () => {
     for (const one of [run, ...others]) expect(one.state).toContain('stopping.handingOver');
   });
 
-  test('R16: are completed at a stop by a node that was not writing them', () => {
+  test('R16: uploads the last changes at shutdown even on a node that was not writing them', () => {
     const run = followed().send(probed({ status: status('a', { leaderId: 'mb' }) }));
     run.send({ type: 'operator.stop.requested' }).done('takeSnapshot', taken, 'takeLastSnapshot');
     expect(run.input('storeChanges', 'storeLastChanges')).toMatchObject({
@@ -133,7 +133,7 @@ describe('changes', () => {
     expectIntendedChange('last-changes-on-every-node', run, without('storeLastChanges'));
   });
 
-  test('that fail bring a snapshot out of its schedule, but not at every look', () => {
+  test('triggers unscheduled snapshots while it is stuck, at most once per interval', () => {
     const scheduled = { ...snapshots, isScheduled: true } as const;
     const { context } = wrote(followed({ isStuck: true }), 950).snapshot;
     const own = { ...context, settings: settings('a', { snapshots: scheduled }) };
@@ -148,14 +148,17 @@ describe('changes', () => {
     [23.5, 23.3, 's1'],
     [23.9, 0.4, null],
     [0.5, 24, 's1'],
-  ])('of %d hours, %d after the last proof, have %s proven', (hours, sinceProof, toProve) => {
-    const daily = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 24 * hourMs } });
-    const now = { ...followed().snapshot.context, settings: daily, observedAtMs: hours * hourMs };
-    const proofs = { latest: null, ageMs: sinceProof * hourMs, newestId: 's1' };
-    expect(recordRestoreTests(now, proofs)).toMatchObject({ backup: { toProve } });
-  });
+  ])(
+    'at hour %d, %d hours after the last restore test, selects %s for testing',
+    (hours, sinceProof, toProve) => {
+      const daily = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 24 * hourMs } });
+      const now = { ...followed().snapshot.context, settings: daily, observedAtMs: hours * hourMs };
+      const proofs = { latest: null, ageMs: sinceProof * hourMs, newestId: 's1' };
+      expect(recordRestoreTests(now, proofs)).toMatchObject({ backup: { toProve } });
+    },
+  );
 
-  test('restart from a new snapshot at once when they cannot be continued', () => {
+  test('restarts from a new snapshot immediately when the change log cannot be continued', () => {
     const run = followed({ ended: 'etcd compacted revisions' });
     expect(run.state).toContain('changes.idle');
     expect(replacementPauseMs(run.snapshot.context)).toBe(0);
@@ -171,7 +174,7 @@ describe('changes', () => {
     );
   });
 
-  test('R6: continue while the snapshot for changed users is taken, which backs off', () => {
+  test('R6: continues during the snapshot for changed users, and backs off between such snapshots', () => {
     const run = followed();
     const pausesMs = ['s1', 's2', 's3', 's4'].map((snapshotId, at) => {
       tell(run, { snapshotId, usersChanged: true });
@@ -186,7 +189,7 @@ describe('changes', () => {
     expect(recentReplacements({ ...context, observedAtMs: hourMs })).toBe(0);
   });
 
-  test('get a new snapshot when a restore test fails, and that one is tested soon', () => {
+  test('takes a new snapshot when a restore test fails, and tests it soon', () => {
     const daily = { ...snapshots, verifyIntervalMs: 24 * hourMs };
     const run = settledVoter(settings('a', { snapshots: daily })).elapse('snapshotPause');
     run.done('takeSnapshot', taken).done('thinStore', pruned);
@@ -209,7 +212,7 @@ describe('changes', () => {
     expect(replacementPauseMs({ ...run.snapshot.context, observedAtMs: 0 })).toBe(60_000);
   });
 
-  test('move to the change log that another node has started meanwhile', () => {
+  test('switches to a change log that another node has started', () => {
     const run = followed({ isSuperseded: true }).elapse('snapshotPause');
     expect(run.input('takeSnapshot').mayContinue).toBe(true);
     run.done('takeSnapshot', { ...taken, kind: 'continued', id: 's2' });

@@ -16,11 +16,11 @@ import {
 interface Taken {
   readonly lineage: string;
   readonly revision: number;
-  /** Restored from this lineage, at this revision. */
+  /** The lineage and revision that it was restored from. */
   readonly from?: readonly [lineage: string | null, revision: number];
-  /** The lineage that an operator gave up for it. */
+  /** The lineage that an operator discarded in favour of this one. */
   readonly replaces?: string;
-  /** Hours after the first. */
+  /** Hours since the first snapshot. */
   readonly hour?: number;
 }
 
@@ -46,30 +46,30 @@ const ash = take({ lineage: 'ash', revision: 2020, from: ['elm', 1020], hour: 4 
 const yew = take({ lineage: 'yew', revision: 1010, from: ['oak', 10], hour: 5 });
 const fir = take({ lineage: 'fir', revision: 9 });
 
-/** The lineage and the ids that come into question, or the leaves between which to choose. */
+/** Returns the current lineage and its candidate snapshots or, if it is ambiguous, the leaves. */
 function outcome(entries: readonly SnapshotEntry[], known: string | null = null) {
   const current = currentLineage(entries, known);
   if (current.kind === 'ambiguous') return { leaves: current.leaves };
   return { lineage: current.lineage, order: current.order.map(({ entry }) => entry) };
 }
 
-describe('with nothing known of the cluster', () => {
-  test('an empty store has nothing', () => {
+describe('when the cluster’s lineage is unknown', () => {
+  test('an empty backup store has no lineage', () => {
     expect(outcome([])).toEqual({ lineage: null, order: [] });
   });
 
-  test('the only lineage is the one, the one with the most in it first', () => {
+  test('selects the only lineage, highest revision first', () => {
     const clockWentBack = take({ lineage: 'oak', revision: 40, hour: -5 });
     const order = [clockWentBack, oak2, oak1];
     expect(outcome([oak1, clockWentBack, oak2])).toEqual({ lineage: 'oak', order });
   });
 
-  test('of a chain it is the end, and back to the point of each restore', () => {
+  test('selects the last lineage of a chain, then its ancestors up to each restore point', () => {
     const entries = [oak1, oak2, elm, ash];
     expect(outcome(entries)).toEqual({ lineage: 'ash', order: [ash, elm, oak2, oak1] });
   });
 
-  test('an end whose beginning is no longer in the store is as good', () => {
+  test('selects a lineage whose ancestors are no longer in the backup store', () => {
     expect(outcome([ash])).toEqual({ lineage: 'ash', order: [ash] });
   });
 
@@ -103,7 +103,7 @@ describe('with nothing known of the cluster', () => {
     expect(outcome(entries)).toEqual({ leaves });
   });
 
-  test('what an operator gave up is over, whatever it had written', () => {
+  test('ignores a lineage that an operator discarded, even if it has later writes', () => {
     const back = take({ lineage: 'elm', revision: 1010, from: ['oak', 10], replaces: 'oak' });
     expect(outcome([oak1, oak2, back])).toEqual({ lineage: 'elm', order: [back, oak1] });
     const undone = take({ lineage: 'ash', revision: 1020, from: ['oak', 20], replaces: 'elm' });
@@ -112,7 +112,7 @@ describe('with nothing known of the cluster', () => {
   });
 });
 
-describe('what a cluster left behind when it was restored from an older snapshot', () => {
+describe('the history discarded by restoring an older snapshot', () => {
   const older = buildEntry({ lineage: 'oak', revision: 10, suffix: 'aaaaa1' });
   const newer = buildEntry({ lineage: 'oak', revision: 20, suffix: 'aaaaa2' });
   const later = buildEntry({ lineage: 'oak', revision: 30, suffix: 'aaaaa3' });
@@ -122,7 +122,7 @@ describe('what a cluster left behind when it was restored from an older snapshot
     return buildEntry({ lineage: 'elm', revision: 1010, parent });
   };
 
-  test('is over, and what comes later shows that the other cluster lives on', () => {
+  test('is ignored, but a later snapshot shows that the old cluster is still running', () => {
     const back = restoredFrom(leftBehindBy(older, [older, newer], alone));
     const order = [back, older];
     expect(outcome([older, newer, back])).toEqual({ lineage: 'elm', order });
@@ -130,19 +130,19 @@ describe('what a cluster left behind when it was restored from an older snapshot
     expect(outcome([older, newer, later, back])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
-  test('is nothing where the newest was chosen: one more makes two histories', () => {
+  test('is empty if the newest snapshot was restored, so one more snapshot makes a fork', () => {
     expect(leftBehindBy(older, [older], alone)).toEqual({});
     const copy = restoredFrom({});
     expect(outcome([older, copy])).toEqual({ lineage: 'elm', order: [copy, older] });
     expect(outcome([older, newer, copy])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
-  test('is what an operator did not want, though no snapshot has it', () => {
+  test('is recorded if an operator named the snapshot, even when there is no newer one', () => {
     const chosen = { revision: 10, isNamed: true };
     expect(leftBehindBy(older, [older], chosen)).toEqual({ leftBehind: 'aaaaa1' });
   });
 
-  test('is nothing where changes after the older one led further', () => {
+  test('is empty if the change log of the older snapshot reached a higher revision', () => {
     const further = { revision: 25, isNamed: false };
     expect(leftBehindBy(older, [older, newer], further)).toEqual({});
     const parent = { lineage: 'oak', snapshotId: older.id, revision: 25 };
@@ -152,7 +152,7 @@ describe('what a cluster left behind when it was restored from an older snapshot
     expect(outcome([older, newer, later, heir])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
-  test('does not hide that changes were stored since: the other cluster lives on', () => {
+  test('does not hide later stored changes, which show that the old cluster is still running', () => {
     const parent = { lineage: 'oak', snapshotId: older.id, revision: 15 };
     const drill = buildEntry({ lineage: 'elm', revision: 1015, parent });
     const livesOn = { ...older, changesUpTo: 16 };
@@ -165,59 +165,59 @@ describe('what a cluster left behind when it was restored from an older snapshot
     expect([...takenOver([older, buildEntry({ ...drill.record, parent: ordered })])]).toEqual([]);
   });
 
-  test('is nothing for a snapshot that tells no lineage', () => {
+  test('is empty for a snapshot without a lineage', () => {
     expect(leftBehindBy(singleEntry, [older, newer, singleEntry], alone)).toEqual({});
   });
 });
 
-describe('with the lineage known', () => {
-  test('a fork, or an unrelated lineage, is no question', () => {
+describe('when the cluster’s lineage is known', () => {
+  test('a fork or an unrelated lineage is not ambiguous', () => {
     const entries = [oak1, oak2, elm, yew, fir];
     expect(outcome(entries, 'elm')).toEqual({ lineage: 'elm', order: [elm, oak2, oak1] });
     expect(outcome(entries, 'yew')).toEqual({ lineage: 'yew', order: [yew, oak1] });
     expect(outcome(entries, 'oak')).toEqual({ lineage: 'oak', order: [oak2, oak1] });
   });
 
-  test('one that took up where it ended may be a drill, or the cluster that went on', () => {
+  test('a lineage restored from its last snapshot may be a drill or its successor', () => {
     expect(lineagesSince([oak1, oak2, elm, yew], 'oak')).toEqual(['oak', 'elm']);
     expect(lineagesSince([oak1, oak2, elm, ash], 'oak')).toEqual(['oak', 'elm', 'ash']);
     expect(lineagesSince([oak1, oak2, oakLost, elm, ash], 'oak')).toEqual(['oak']);
     expect(lineagesSince([oak1, oak2, elm, ash], 'elm')).toEqual(['elm', 'ash']);
   });
 
-  test('one that was restored by hand takes the place of none by itself', () => {
+  test('a manually restored lineage does not replace it automatically', () => {
     const parent = { lineage: 'oak', snapshotId: oak2.id, revision: 20, isByHand: true } as const;
     const drill = buildEntry({ lineage: 'elm', revision: 1020, parent });
     expect(lineagesSince([oak1, oak2, drill], 'oak')).toEqual(['oak']);
     expect(outcome([oak1, oak2, drill])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
-  test('what an operator gave it up for counts, though this node was away then', () => {
+  test('follows an operator’s replacement of it, even if this node was offline at the time', () => {
     const back = take({ lineage: 'elm', revision: 1010, from: ['oak', 10], replaces: 'oak' });
     const undone = take({ lineage: 'ash', revision: 1020, from: ['oak', 20], replaces: 'elm' });
     const order = [undone, oak2, oak1];
     expect(outcome([oak1, oak2, back, undone], 'oak')).toEqual({ lineage: 'ash', order });
   });
 
-  test('nothing is taken of others when it has no snapshot itself', () => {
+  test('uses no snapshots of other lineages when it has none', () => {
     expect(outcome([oak1, singleEntry], 'elm')).toEqual({ lineage: 'elm', order: [] });
   });
 });
 
-describe('snapshots that do not tell their lineage', () => {
-  test('are used, the latest first, where no other is', () => {
+describe('snapshots without a lineage', () => {
+  test('are used, newest first, if there are no others', () => {
     const order = [singleEntry, etcdManagerEntry];
     expect(outcome([etcdManagerEntry, singleEntry])).toEqual({ lineage: null, order });
   });
 
-  test('are not used beside one of e2d', () => {
+  test('are not used if an e2d snapshot exists', () => {
     const fromSingle = take({ lineage: 'oak', revision: 10, from: [null, 0] });
     const entries = [etcdManagerEntry, singleEntry, fromSingle];
     expect(outcome(entries)).toEqual({ lineage: 'oak', order: [fromSingle] });
   });
 });
 
-test('every snapshot has a sentence that says why it is in question, or why not', () => {
+test('gives the reason why each snapshot is or is not a candidate', () => {
   const entries = [oak1, oakLost, elm, yew, singleEntry];
   const current = currentLineage(entries, 'elm');
   if (current.kind === 'ambiguous') throw new Error('it is not ambiguous');
@@ -236,7 +236,7 @@ test('every snapshot has a sentence that says why it is in question, or why not'
   );
 });
 
-test('each snapshot is either in question or not, and a choice never depends on their order', () => {
+test('classifies each snapshot exactly once, regardless of input order', () => {
   const names = fc.constantFrom('a', 'b', 'c', 'd');
   const anyTaken = fc.record({
     lineage: names,
@@ -268,7 +268,7 @@ test('each snapshot is either in question or not, and a choice never depends on 
   fc.assert(property, { numRuns: 500 });
 });
 
-test('S5: a restore raises revisions beyond all that clients may have seen', () => {
+test('S5: a restore raises the revision above any that clients may have seen', () => {
   const jumpsOf = (revision: number, ...seen: number[]) => jumpsBeyond(seen, { revision }).jumps;
   expect(jumpsOf(19, 19, 500)).toBeUndefined();
   expect(jumpsOf(1_000_000_084, 19)).toBeUndefined();

@@ -12,7 +12,7 @@ function entry(hour: number, lineage: string, parent: Partial<SnapshotRecord['pa
   return buildEntry({ takenAtMs, lineage, revision: 100 + hour, parent: whole });
 }
 
-/** It went back, lost all disks, and then the going back was undone. */
+/** The cluster was rolled back, then lost all disks, and then the rollback was undone. */
 const entries = [
   entry(0, 'oak'),
   entry(1, 'oak'),
@@ -21,7 +21,7 @@ const entries = [
   entry(6, 'yew', { lineage: 'oak', replaces: 'fir' }),
 ];
 
-test('a cluster has lived in each lineage until the next took its place', () => {
+test('each lineage covers the time until its successor replaced it', () => {
   const lived = livedBy(entries, 'yew');
   expect(lived.map(({ lineage }) => lineage)).toEqual(['yew', 'fir', 'elm', 'oak']);
   expect(lived.map(({ heir }) => heir?.record.lineage)).toEqual([undefined, 'yew', 'fir', 'elm']);
@@ -30,13 +30,13 @@ test('a cluster has lived in each lineage until the next took its place', () => 
   expect(found).toEqual([undefined, 'oak', 'elm', 'fir', 'yew']);
 });
 
-test('a roll-back ends a history, too', () => {
+test('a rollback also starts a new history', () => {
   const since = buildEntry({ takenAtMs: NOW_MS + 9_000, revision: 50, ordinal: 1 });
   const lived = livedBy([entry(0, 'oak'), since], 'oak');
   expect(lived.map(({ snapshots }) => snapshots[0]?.id)).toEqual([since.id, entry(0, 'oak').id]);
 });
 
-test('another lineage may have been lived where one had ended, and was restored by hand', () => {
+test('after a manual restore from an ended lineage, another lineage may cover the same time', () => {
   const byHand = entry(8, 'ash', { lineage: 'oak', isByHand: true });
   const all = [...entries, byHand];
   const lived = livedBy(all, 'ash');

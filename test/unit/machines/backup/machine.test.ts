@@ -30,7 +30,7 @@ function backedUp(): ChartRun {
 
 const known = (...peers: Peer[]) => ({ type: 'gossip.changed', atMs: 0, peers }) as const;
 
-test('S2: a snapshot names the machines of the members, as far as they are known', () => {
+test('S2: a snapshot records the members’ machine IDs where they are known', () => {
   const mate = peer('b', { status: 'running', clusterId: 'c1', lineage: 'l1', machine: 'i-2' });
   const run = settledVoter(settings('a', { snapshots, machine: 'i-1' }))
     .send(known(mate, peer('c'), peer('d', { liveness: 'failed' })))
@@ -42,14 +42,14 @@ test('S2: a snapshot names the machines of the members, as far as they are known
   });
 });
 
-test('S2: a cloud that says late which machine this is is heard; a zone that was named stands', () => {
+test('S2: accepts a machine ID that the cloud reports late, and keeps the configured zone', () => {
   const run = settledVoter(settings('a', { snapshots, zone: 'rack-1' }));
   run.send(probed({ place: { machine: 'i-1', zone: 'eu-1a' } })).elapse('snapshotPause');
   expect(run.input('takeSnapshot').machines).toEqual({ 'http://a:2380': 'i-1' });
   expect(announcementOf(run.snapshot)).toMatchObject({ machine: 'i-1', zone: 'rack-1' });
 });
 
-test('S6: old snapshots go once an hour, or once there are clearly too many', () => {
+test('S6: prunes between the hourly runs only when there are too many snapshots', () => {
   const run = backedUp().send(moved(901)).elapse('snapshotPause');
   run.done('takeSnapshot', { ...taken, id: 's2' });
   expect(run.state).toContain('backup.resting');
@@ -58,7 +58,7 @@ test('S6: old snapshots go once an hour, or once there are clearly too many', ()
   expect(run.running).toContain('thinStore');
 });
 
-test('by a schedule one is taken at its time, and not because something was written', () => {
+test('with a schedule, takes snapshots at the scheduled time and not after writes', () => {
   const run = settledVoter(settings('a', { snapshots: { ...snapshots, isScheduled: true } }))
     .elapse('snapshotPause')
     .done('takeSnapshot', taken)
@@ -102,7 +102,7 @@ describe('snapshots', () => {
       )
       .send(known(running('b'), running('c')));
 
-  test('keep their interval when one look finds no quorum, or another leader', () => {
+  test('keep their interval when one probe briefly reports another leader', () => {
     const run = backedUp().send(known(running('b'), running('c')));
     const members = [member('a'), member('b'), member('c')];
     const at = (atMs: number) =>
@@ -115,7 +115,7 @@ describe('snapshots', () => {
     expect(run.delayOf('snapshotPause'), 'nothing was written since').toBe(30_000);
   });
 
-  test('are taken by one deputy, after a while, when the e2d beside the leader is missing', () => {
+  test('are taken by one standby, after a delay, when the leader’s e2d is down', () => {
     const run = follower();
     expect(run.state).toContain('backup.idle');
     run.send(known(running('b', 'failed'), running('c')));
@@ -129,7 +129,7 @@ describe('snapshots', () => {
     expect(run.state).toContain('backup.idle');
   });
 
-  test('are taken by one deputy, after a while, when those of the leader fail', () => {
+  test('are taken by one standby, after a delay, when the leader’s snapshots fail', () => {
     const failing = { ...running('b'), snapshotsFail: true } as const;
     const run = follower().send(known(failing, running('c')));
     expect(run.state).toContain('backup.standingBy');
@@ -143,7 +143,7 @@ describe('snapshots', () => {
   test.each<[string, Partial<Peer>]>([
     ['the node beside the leader', {}],
     ['that one, and one of a smaller name,', { name: 'A', hasNoStore: true }],
-  ])('are taken by a deputy when %s has no store', (_, of) => {
+  ])('are taken by a standby when %s has no backup store', (_, of) => {
     const run = follower();
     run.send(known({ ...running('b'), hasNoStore: true }, { ...running('c'), ...of }));
     expect(run.state).toContain('backup.standingBy');
@@ -151,7 +151,7 @@ describe('snapshots', () => {
     expect(announcementOf(settledVoter().snapshot).hasNoStore).toBe(true);
   });
 
-  test('are taken by a deputy while those of the leader do not arrive', () => {
+  test('are taken by a standby while the leader’s snapshots do not reach the backup store', () => {
     const behind = status('a', { leaderId: 'mb' });
     const run = follower().send(probed({ status: behind, snapshotsAreMissed: true }));
     expect(run.state).toContain('backup.standingBy');
@@ -161,7 +161,7 @@ describe('snapshots', () => {
     expect(run.state).toContain('backup.idle');
   });
 
-  test('are told to fail when it does not pass at once, and while they are to be taken here', () => {
+  test('are announced as failing after the second failure, and only by the responsible node', () => {
     const run = leader().elapse('snapshotPause').fails('takeSnapshot');
     expect(announcementOf(run.snapshot)).not.toHaveProperty('snapshotsFail');
     run.elapse('snapshotRetry').fails('takeSnapshot');
@@ -170,20 +170,20 @@ describe('snapshots', () => {
     expect(announcementOf(run.snapshot)).not.toHaveProperty('snapshotsFail');
   });
 
-  test('are taken at once by a deputy that becomes the leader', () => {
+  test('are taken immediately by a standby that becomes the leader', () => {
     const run = follower().send(known(running('b', 'left'), running('c')));
     expect(run.state).toContain('backup.standingBy');
     run.send(led('ma')).elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
   });
 
-  test('are passed over while the revision rests', () => {
+  test('are skipped while the revision is unchanged', () => {
     const run = backedUp().elapse('snapshotPause');
     expect(run.running).not.toContain('takeSnapshot');
     expect(run.send(moved(901)).elapse('snapshotPause').running).toContain('takeSnapshot');
   });
 
-  test('are taken once users have changed, which moves no revision', () => {
+  test('are taken after users change, although the revision stays the same', () => {
     const { raftAppliedIndex: raftIndex } = status('a');
     const run = leader()
       .elapse('snapshotPause')
@@ -194,7 +194,7 @@ describe('snapshots', () => {
     expect(run.elapse('snapshotPause').running).toContain('takeSnapshot');
   });
 
-  test('are asked for in the store once the revision has long rested: somebody may have removed them', () => {
+  test('are checked in the backup store after a long idle period, in case they were deleted', () => {
     const run = backedUp();
     const observation = { members: [member('a')], statuses: statuses('a') };
     run.send(observed(599_000, observation)).elapse('snapshotPause');
@@ -205,7 +205,7 @@ describe('snapshots', () => {
     expect(run.running).not.toContain('takeSnapshot');
   });
 
-  test('S2: another one follows at once when a member has joined while one was uploaded', () => {
+  test('S2: are repeated immediately if a member joined during the upload', () => {
     const run = leader().elapse('snapshotPause');
     const both = { members: [member('a'), member('b')], statuses: statuses('a', 'b') };
     const electorate = electorateOf([member('a')]);
@@ -219,7 +219,7 @@ describe('snapshots', () => {
     expect(run.running).not.toContain('takeSnapshot');
   });
 
-  test('are not taken before the node is settled, nor without quorum', () => {
+  test('are not taken before the node has settled, or without quorum', () => {
     const fresh = new ChartRun(own)
       .done('prepare', prepared({ data: { kind: 'readable', member: null } }))
       .done('launchEtcd', { pid: 7 })
@@ -229,7 +229,7 @@ describe('snapshots', () => {
     expect(lost.state).toContain('backup.idle');
   });
 
-  test('are finished although leadership moves, or etcd is slow because of them', () => {
+  test('are completed even if leadership moves or they slow etcd down', () => {
     const run = leader().elapse('snapshotPause');
     run.send(probed({ linearizable: silent })).send(led('mb'));
     expect(run.running).toContain('takeSnapshot');
@@ -237,14 +237,14 @@ describe('snapshots', () => {
     expect(run.state).toContain('backup.idle');
   });
 
-  test('that found the store full are preceded by pruning', () => {
+  test('are retried after pruning when the backup store is full', () => {
     const run = leader().elapse('snapshotPause').fails('takeSnapshot', 'E2D_STORE_FULL');
     run.elapse('snapshotRetry').done('thinStore', pruned);
     expect(run.running).toContain('takeSnapshot');
     expect(run.context.backup).toMatchObject({ failures: 1, fault: { code: 'E2D_STORE_FULL' } });
   });
 
-  test('that fail are tried again after a pause that doubles, up to a bound', () => {
+  test('are retried with exponential backoff, up to a limit', () => {
     const run = leader().elapse('snapshotPause');
     const pauses = Array.from({ length: 10 }, () => {
       run.fails('takeSnapshot', 'E2D_STORE_UNREACHABLE');
@@ -259,7 +259,7 @@ describe('snapshots', () => {
     expect(run.context.backup).toMatchObject({ failures: 0, fault: null });
   });
 
-  test('grow old, and are pruned at most once an hour', () => {
+  test('are pruned at most once an hour', () => {
     const run = backedUp();
     const takenAt = (atMs: number, revision: number) =>
       run
@@ -270,7 +270,7 @@ describe('snapshots', () => {
     expect(takenAt(3_600_005, 902).state).toContain('backup.thinning');
   });
 
-  test('that cannot be pruned are not taken more often for it', () => {
+  test('keep their interval when pruning fails', () => {
     const run = leader().elapse('snapshotPause').done('takeSnapshot', taken).fails('thinStore');
     expect(run.state).toContain('backup.resting');
     expect(run.delayOf('snapshotPause')).toBe(60_000);
@@ -278,7 +278,7 @@ describe('snapshots', () => {
   });
 });
 
-describe('proofs', () => {
+describe('restore tests', () => {
   const looking = () => leader().elapse('proofPause');
   const proofs = (ageMs: number | null, newestId: string | null = 's1') => ({
     latest: ageMs === null ? null : proof,
@@ -291,11 +291,11 @@ describe('proofs', () => {
     ['is too old', 86_400_000, 's1', 'proof.proving'],
     ['is recent', 86_399_999, 's1', 'proof.waiting'],
     ['was never made, and there is no snapshot', null, null, 'proof.waiting'],
-  ])('the latest one %s', (_, ageMs, newestId, state) => {
+  ])('run or wait when the last test %s', (_, ageMs, newestId, state) => {
     expect(looking().done('readProofs', proofs(ageMs, newestId)).state).toContain(state);
   });
 
-  test('are of the newest snapshot, and known when they are made', () => {
+  test('use the newest snapshot, and their result is recorded', () => {
     const run = looking().done('readProofs', proofs(null));
     expect(run.input('proveSnapshot').snapshotId).toBe('s1');
     run.done('proveSnapshot', proof);
@@ -303,7 +303,7 @@ describe('proofs', () => {
     expect(run.context.backup).toMatchObject({ proof, toProve: null });
   });
 
-  test('are looked for often enough, and finished although leadership moves', () => {
+  test('are checked for often enough, and are completed even if leadership moves', () => {
     expect(leader().delayOf('proofPause')).toBe(600_000);
     const hourly = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 60_000 } });
     expect(settledVoter(hourly).delayOf('proofPause')).toBe(15_000);
@@ -313,17 +313,17 @@ describe('proofs', () => {
     expect(run.elapse('proofPause').state).toContain('proof.idle');
   });
 
-  test('are not made where nobody asked for them', () => {
+  test('do not run unless they are enabled', () => {
     const never = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: null } });
     expect(settledVoter(never).state).toContain('proof.idle');
   });
 });
 
-describe('S19: trouble with the store stays in its region', () => {
+describe('S19: backup store failures do not affect other regions of the chart', () => {
   const elsewhere = (run: ChartRun) =>
     run.state.replaceAll(/(backup|proof)\.\w+/g, '$1').split(/[,|& ]+/);
 
-  test('whatever fails there, and in whatever order', () => {
+  test('for any sequence of failures', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(9), { maxLength: 60 }), (choices) => {
         const run = leader();
@@ -336,7 +336,7 @@ describe('S19: trouble with the store stays in its region', () => {
     );
   });
 
-  /** Something of the two regions comes about: a delay ends, or an effect comes back or fails. */
+  /** Takes one random step in the two regions: a delay elapses, or an effect succeeds or fails. */
   function stumble(run: ChartRun, chance: number): void {
     const busy = ['takeSnapshot', 'thinStore', 'readProofs', 'proveSnapshot'].filter((id) =>
       run.running.includes(id),
@@ -369,7 +369,7 @@ describe('before the member list changes', () => {
   const joining = () =>
     new ChartRun(own).done('prepare', prepared({ store: 'unread' })).send(surveyed);
 
-  test('a snapshot is taken of the cluster that is to be joined', () => {
+  test('a joining node takes a snapshot of the cluster', () => {
     expect(joining().input('takeSnapshot', 'secureBeforeAdmission')).toMatchObject({
       trigger: 'before-change',
       lineage: 'l1',
@@ -381,15 +381,18 @@ describe('before the member list changes', () => {
     ['remember', { lineage: 'l2' }],
     ['have launched', { lineage: 'l1', plan: { id: 'l2', stage: 'launched' } }],
     ['are about to serve', { status: 'starting', plan: { id: 'l2', stage: 'launched' } }],
-  ])('S5: its lineage is what its members %s: a restored one shows the old record', (_, of) => {
-    const restored = peer('b', { status: 'running', data: 'readable', ...of });
-    const left = peer('d', { status: 'running', data: 'readable', lineage: 'l1' });
-    const run = new ChartRun(own)
-      .done('prepare', prepared({ store: 'unread' }))
-      .send(known(left, restored))
-      .send(surveyed);
-    expect(run.input('takeSnapshot', 'secureBeforeAdmission').lineage).toBe('l2');
-  });
+  ])(
+    'S5: the snapshot has the lineage that members %s, not that of an old cluster record',
+    (_, of) => {
+      const restored = peer('b', { status: 'running', data: 'readable', ...of });
+      const left = peer('d', { status: 'running', data: 'readable', lineage: 'l1' });
+      const run = new ChartRun(own)
+        .done('prepare', prepared({ store: 'unread' }))
+        .send(known(left, restored))
+        .send(surveyed);
+      expect(run.input('takeSnapshot', 'secureBeforeAdmission').lineage).toBe('l2');
+    },
+  );
 
   test.each<[string, (run: ChartRun) => ChartRun]>([
     ['is there', (run) => run.done('takeSnapshot', taken, 'secureBeforeAdmission')],
@@ -401,7 +404,7 @@ describe('before the member list changes', () => {
     expect(run.running).not.toContain('secureBeforeAdmission');
   });
 
-  test('it is taken once, however often the change has to be asked for', () => {
+  test('the snapshot is taken once, however often the change is retried', () => {
     const run = joining().fails('secureBeforeAdmission');
     const refusal = { rule: 'S13', sentence: 'not now' } as const;
     run.done('addLearner', { kind: 'refused', refusal }).elapse('refusalRetry').send(surveyed);
@@ -409,7 +412,7 @@ describe('before the member list changes', () => {
     expect(run.running).not.toContain('secureBeforeAdmission');
   });
 
-  test('none is taken where there is no store', () => {
+  test('no snapshot is taken without a backup store', () => {
     const run = new ChartRun().done('prepare', prepared()).send(surveyed);
     expect(run.running).toContain('addLearner');
   });
@@ -432,7 +435,7 @@ describe('before the member list changes', () => {
     expect(then(run).input('changeMembership', 'remove').change).toMatchObject({ memberId: 'mc' });
   });
 
-  test('nobody is removed who came back while the snapshot was taken', () => {
+  test('a member that returns during the snapshot is not removed', () => {
     const run = suspects();
     const back = [peer('b', { status: 'running' }), peer('c', { status: 'running' })];
     run.send({ type: 'gossip.changed', atMs: 60_100, peers: back });
@@ -441,7 +444,7 @@ describe('before the member list changes', () => {
     expect(run.running).not.toContain('secureBeforeRemoval');
   });
 
-  test('nobody is removed while another is suspected, but not for long enough', () => {
+  test('no member is removed when a different one has only just become suspect', () => {
     const run = suspects();
     const peers = [
       peer('b', { status: 'running', liveness: 'failed' }),

@@ -8,7 +8,7 @@ const { revision, raftTerm, raftIndex, members, encryptionKeyId } = entry.record
 const then = { revision, raftTerm, raftIndex, members, encryptionKeyId };
 
 describe('the newest snapshot', () => {
-  test('is enough while nothing was changed', () => {
+  test('is current while nothing has changed', () => {
     expect(newestIfCurrent({ newest: entry }, then)).toBe(entry.record);
   });
 
@@ -21,26 +21,26 @@ describe('the newest snapshot', () => {
       'another member joined',
       { members: [{ id: 'x', name: 'x', peerUrls: [], clientUrls: [], learner: false }] },
     ],
-  ])('is not once %s', (_, changes) => {
+  ])('is not current after %s', (_, changes) => {
     expect(newestIfCurrent({ newest: entry }, { ...then, ...changes })).toBeNull();
   });
 
   test.each([
     ['is cut short in the store', { storedBytes: 1 }],
     ['failed its proof', { proof: buildProof('failed') }],
-  ])('is not when it %s', (_, given) => {
+  ])('is not current if it %s', (_, given) => {
     const newest = buildEntry({ revision: 100, ...given }) as E2dEntry;
     expect(newestIfCurrent({ newest }, then)).toBeNull();
   });
 });
 
-describe('changes go on behind the newest snapshot', () => {
+describe('the change log continues from the newest snapshot', () => {
   const past = { newest: entry, isInDoubt: false };
   const nowMs = Date.parse(entry.takenAt) + 1_000;
   const within = { nowMs, withinMs: 2_000 };
   const later = { ...then, revision: revision + 5, raftIndex: raftIndex + 9 };
 
-  test('of the same members, under the same key, for its time', () => {
+  test('only if that snapshot is recent, intact and not in doubt', () => {
     expect(newestToContinue(past, later, within)).toBe(entry.record);
     expect(newestToContinue(past, later, { ...within, withinMs: 500 })).toBeNull();
     expect(newestToContinue({ ...past, isInDoubt: true }, later, within)).toBeNull();
@@ -55,7 +55,7 @@ describe('changes go on behind the newest snapshot', () => {
       'another member joined',
       { members: [{ id: 'x', name: 'x', peerUrls: [], clientUrls: [], learner: false }] },
     ],
-  ])('but not once %s', (_, changes) => {
+  ])('but not after %s', (_, changes) => {
     expect(newestToContinue(past, { ...later, ...changes }, within)).toBeNull();
   });
 });

@@ -31,7 +31,7 @@ const counted: fc.Arbitrary<RetentionPolicy> = fc.record({
   count: fc.option(fc.integer({ min: 1, max: 12 })),
 });
 
-/** Of one lineage; the clocks that dated them may have jumped. */
+/** Snapshots of one lineage. Their timestamps may come from clocks that jumped. */
 const anyEntries: fc.Arbitrary<E2dEntry[]> = fc
   .array(
     fc.record({
@@ -67,7 +67,7 @@ function keptOf(entries: readonly E2dEntry[], policy: RetentionPolicy, nowMs = N
   return new Set(verdicts.filter(({ keep }) => keep).map(({ id }) => id));
 }
 
-test('the newest and the newest proven never go', () => {
+test('never prunes the newest snapshot or the newest restore-tested one', () => {
   const property = fc.property(anyEntries, counted, (entries, policy) => {
     const kept = keptOf(entries, policy);
     const newestFirst = [...entries].sort(byHistory);
@@ -79,7 +79,7 @@ test('the newest and the newest proven never go', () => {
   fc.assert(property, RUNS);
 });
 
-test('doing it twice is doing it once', () => {
+test('pruning is idempotent', () => {
   const property = fc.property(anyEntries, counted, (entries, policy) => {
     const kept = keptOf(entries, policy);
     const left = entries.filter(({ id }) => kept.has(id));
@@ -88,7 +88,7 @@ test('doing it twice is doing it once', () => {
   fc.assert(property, RUNS);
 });
 
-test('what goes at one time would go at any later one', () => {
+test('a snapshot that is pruned now would also be pruned at any later time', () => {
   const later = fc.integer({ min: 0, max: 400 * DAY_MS });
   const property = fc.property(anyEntries, uncounted, later, (entries, policy, laterMs) => {
     const now = keptOf(entries, policy);
@@ -97,7 +97,7 @@ test('what goes at one time would go at any later one', () => {
   fc.assert(property, RUNS);
 });
 
-test('a policy that promises more never lets more go', () => {
+test('a policy with longer periods never prunes more', () => {
   const property = fc.property(anyEntries, uncounted, uncounted, (entries, one, other) => {
     const more: RetentionPolicy = {
       allMs: Math.max(one.allMs, other.allMs),
@@ -111,7 +111,7 @@ test('a policy that promises more never lets more go', () => {
   fc.assert(property, RUNS);
 });
 
-test('a larger count never lets more go, and a count only takes of what the tiers keep', () => {
+test('a larger count never prunes more, and a count only reduces what the tiers keep', () => {
   const counts = fc.tuple(fc.integer({ min: 1, max: 12 }), fc.integer({ min: 0, max: 12 }));
   const property = fc.property(anyEntries, uncounted, counts, (entries, policy, [count, more]) => {
     const few = keptOf(entries, { ...policy, count });
@@ -123,7 +123,7 @@ test('a larger count never lets more go, and a count only takes of what the tier
   fc.assert(property, RUNS);
 });
 
-test('without force, a plan is carried out as it is, or nothing goes', () => {
+test('without force, a plan is either applied in full or prunes nothing', () => {
   const property = fc.property(anyEntries, counted, (entries, policy) => {
     const request = { entries, lineage: 'oak', policy, nowMs: NOW_MS };
     const { verdicts, refusal } = planRetention(request);

@@ -19,7 +19,7 @@ function at(time: string, given: EntryGiven = {}) {
   return buildEntry({ takenAtMs, revision: Math.floor(takenAtMs / 1000), ...given });
 }
 
-/** Taken one after the other, the newest first. */
+/** Returns snapshots taken `stepMs` apart, newest first. */
 function every(stepMs: number, count: number, { untilMs = NOW_MS, revision = 900 } = {}) {
   return Array.from({ length: count }, (_, n) =>
     buildEntry({ takenAtMs: untilMs - n * stepMs, revision: revision - n }),
@@ -30,7 +30,7 @@ function plan(entries: RetentionRequest['entries'], given: Partial<RetentionRequ
   return planRetention({ entries, lineage: 'oak', policy: usualPolicy, nowMs: NOW_MS, ...given });
 }
 
-/** By the time of each, what becomes of it. */
+/** Maps the timestamp of each snapshot to its retention verdict. */
 function fates(entries: RetentionRequest['entries'], given: Partial<RetentionRequest> = {}) {
   const { verdicts, refusal } = plan(entries, given);
   expect(refusal).toBeNull();
@@ -42,7 +42,7 @@ function fates(entries: RetentionRequest['entries'], given: Partial<RetentionReq
   );
 }
 
-test('what changes go on behind stays, whatever others are taken meanwhile', () => {
+test('keeps the base snapshot of the change log, even when newer snapshots exist', () => {
   const entries = every(MINUTE_MS, 6);
   const [, , , since] = entries;
   const given = { policy: { ...usualPolicy, hourlyMs: 0, count: 2 }, force: true };
@@ -53,7 +53,7 @@ test('what changes go on behind stays, whatever others are taken meanwhile', () 
   expect(unchained).toEqual([]);
 });
 
-test('the tiers: all, then the first of each hour, then the first of each day', () => {
+test('the tiers keep all snapshots, then the first of each hour, then the first of each day', () => {
   const daily = Array.from({ length: 367 }, (_, n) => NOW_MS - n * DAY_MS)
     .map((timeMs) => `${new Date(timeMs).toISOString().slice(0, 11)}00:10:00Z`)
     .map((time) => at(time));
@@ -99,7 +99,7 @@ test('a count keeps the newest of those that the tiers keep', () => {
 
 const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: 1 };
 
-test('whatever the policy: the newest, the newest sound, proven and verified one stay', () => {
+test('always keeps the newest snapshot and the newest intact, restore-tested and verified ones', () => {
   const entries = [
     at('2026-11-21T05:00:00Z', { storedBytes: 0 }),
     at('2026-11-21T04:00:00Z'),
@@ -120,7 +120,7 @@ test('whatever the policy: the newest, the newest sound, proven and verified one
   });
 });
 
-test('the newest is the one that was written last, and not the one with the latest time', () => {
+test('the newest snapshot is the one written last, not the one with the latest timestamp', () => {
   const entries = [at('2026-11-21T05:00:00Z', { revision: 1 }), at('2026-11-20T05:00:00Z')];
   expect(fates(entries, { policy: nothing })).toMatchObject({
     '2026-11-20T05:00:00Z': 'keep: It is the newest of its lineage.',
@@ -132,7 +132,7 @@ describe('one wrong clock', () => {
   const threeDays = { allMs: 3 * DAY_MS, hourlyMs: 0, dailyMs: 0, count: null };
   const gone = (entries: RetentionRequest['entries'], given: Partial<RetentionRequest> = {}) =>
     plan(entries, { force: true, ...given }).verdicts.filter(({ keep }) => !keep).length;
-  /** What each policy keeps as a whole. */
+  /** Each policy keeps all of its entries. */
   const stores = [
     { name: 'the usual policy', policy: usualPolicy, entries: every(7 * MINUTE_MS, 8) },
     { name: 'three days', policy: threeDays, entries: every(HOUR_MS, 72) },
@@ -144,23 +144,23 @@ describe('one wrong clock', () => {
     ['behind', -400 * DAY_MS],
   ] as const;
 
-  describe.each(stores)('costs nothing under $name', ({ policy, entries }) => {
-    test.each(offs)('on the node that lets them go, %s', (_, offMs) => {
+  describe.each(stores)('causes no extra pruning under $name', ({ policy, entries }) => {
+    test.each(offs)('on the node that prunes, %s', (_, offMs) => {
       expect(gone(entries, { policy, nowMs: NOW_MS + offMs })).toBe(0);
     });
 
-    test.each(offs)('on a node that takes one, %s, and lets the others go', (_, offMs) => {
+    test.each(offs)('on a node that takes a snapshot, %s, and then prunes', (_, offMs) => {
       const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
       expect(gone([off, ...entries], { policy, nowMs: NOW_MS + offMs })).toBe(0);
     });
 
-    test.each(offs)('that was put right after one was taken, %s', (_, offMs) => {
+    test.each(offs)('that was corrected after one snapshot, %s', (_, offMs) => {
       const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
       const newest = buildEntry({ takenAtMs: NOW_MS, revision: 902 });
       expect(gone([newest, off, ...entries], { policy })).toBe(0);
     });
 
-    test.each(offs)('on a node that takes every other one, %s', (_, offMs) => {
+    test.each(offs)('on a node that takes every second snapshot, %s', (_, offMs) => {
       const turns = entries.map(({ takenAt, record: { revision } }, n) =>
         buildEntry({ takenAtMs: Date.parse(takenAt) + (n % 2 === 0 ? offMs : 0), revision }),
       );
@@ -192,7 +192,7 @@ describe('one wrong clock', () => {
   );
 
   test.each([-400 * DAY_MS, 400 * DAY_MS])(
-    'keeps nothing for ever: those before it go in their time (%i ms)',
+    'does not stop earlier snapshots from being pruned on time (%i ms)',
     (offMs) => {
       const before = every(7 * MINUTE_MS, 8);
       const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
@@ -206,7 +206,7 @@ describe('one wrong clock', () => {
   );
 });
 
-test('a long pause in which nothing was written makes nothing older', () => {
+test('a long period without writes does not age snapshots', () => {
   const nowMs = NOW_MS + 30 * DAY_MS;
   const newest = buildEntry({ takenAtMs: nowMs, revision: 901 });
   const { verdicts } = plan([newest, ...every(7 * MINUTE_MS, 8)], { nowMs });
@@ -224,7 +224,7 @@ test('a cluster that was rolled back keeps the newest, and the last one from bef
   });
 });
 
-test('one that is known to be bad does not take the place of a good one', () => {
+test('a snapshot known to be bad does not displace a good one', () => {
   const entries = [
     at('2026-11-21T10:25:00Z'),
     at('2026-11-20T05:20:00Z'),
@@ -236,14 +236,14 @@ test('one that is known to be bad does not take the place of a good one', () => 
   expect(kept.map(({ id }) => id.slice(11, 16))).toEqual(['10:25', '05:10', '05:00']);
 });
 
-test('others are not mentioned: other lineages, etcd-managers, the single object', () => {
+test('ignores other lineages, etcd-manager backups and the single-object snapshot', () => {
   const other = at('2020-11-21T10:29:00Z', { lineage: 'fir' });
   const own = at('2026-11-21T10:25:00Z');
   const { verdicts } = plan([own, other, etcdManagerEntry, singleEntry], { policy: nothing });
   expect(verdicts.map(({ id }) => id)).toEqual([own.id]);
 });
 
-describe('a policy that suddenly takes most of what was promised', () => {
+describe('a policy change that would prune most of the retained snapshots', () => {
   const every10Minutes = (count: number) =>
     Array.from({ length: count }, (_, n) =>
       buildEntry({
@@ -253,7 +253,7 @@ describe('a policy that suddenly takes most of what was promised', () => {
       }),
     );
 
-  test('is refused, and all stay', () => {
+  test('is refused, and all snapshots are kept', () => {
     const { verdicts, refusal } = plan(every10Minutes(6), { policy: nothing });
     expect(refusal).toBe(
       'Nothing is removed (S6): 5 of the 6 snapshots of lineage oak would go that the policy ' +
@@ -265,24 +265,24 @@ describe('a policy that suddenly takes most of what was promised', () => {
     );
   });
 
-  test('goes on by an operator’s word', () => {
+  test('is applied when an operator forces it', () => {
     const { verdicts, refusal } = plan(every10Minutes(6), { policy: nothing, force: true });
     expect(refusal).toBeNull();
     expect(verdicts.filter(({ keep }) => keep)).toHaveLength(1);
   });
 
-  test('is no alarm when it takes fewer than five', () => {
+  test('is allowed if it prunes fewer than five', () => {
     expect(plan(every10Minutes(5), { policy: nothing }).refusal).toBeNull();
   });
 
-  test('is no alarm when it takes no more than half', () => {
+  test('is allowed if it prunes at most half', () => {
     const entries = every10Minutes(12);
     const keeps = (count: number) => plan(entries, { policy: { ...policyOf(entries), count } });
     expect(keeps(6).refusal).toBeNull();
     expect(keeps(5).refusal).not.toBeNull();
   });
 
-  test('is not confused with the age that was agreed from the beginning', () => {
+  test('is not confused with normal expiry under the original policy', () => {
     const nowMs = NOW_MS + 30 * DAY_MS;
     const since = [0, 1, 2].map((days) =>
       buildEntry({ takenAtMs: nowMs - days * DAY_MS, revision: 2000 - days, retention: nothing }),
@@ -295,7 +295,7 @@ describe('a policy that suddenly takes most of what was promised', () => {
     expect(verdicts.filter(({ keep }) => !keep)).toHaveLength(14);
   });
 
-  test('may be a count', () => {
+  test('is also refused when it is a lower count', () => {
     const entries = every10Minutes(12);
     expect(plan(entries, { policy: { ...policyOf(entries), count: 2 } }).refusal).toContain('10');
   });
@@ -305,14 +305,14 @@ function policyOf(entries: readonly ReturnType<typeof buildEntry>[]) {
   return entries[0]?.record.retention ?? usualPolicy;
 }
 
-test('a day of a snapshot a minute is pruned to an hour of all, and the first of each hour', () => {
+test('prunes a day of per-minute snapshots to all of the last hour plus one per hour', () => {
   const entries = every(MINUTE_MS, 1440, { revision: 5000 });
   const { verdicts, refusal } = plan(entries);
   expect(refusal).toBeNull();
   const kept = verdicts.filter(({ keep }) => keep).map(({ id }) => Date.parse(id.slice(0, 20)));
   const old = kept.filter((timeMs) => NOW_MS - timeMs > HOUR_MS);
   expect(kept.length - old.length).toBe(61);
-  // One of them is a minute older than an hour: the longest step does not count.
+  // One of them is 61 minutes old, because the longest gap does not count towards the age.
   expect(old).toHaveLength(25);
   expect(old.filter((timeMs) => timeMs % HOUR_MS === 0)).toHaveLength(23);
 });

@@ -17,18 +17,18 @@ const parent = { lineage: 'oak', snapshotId: latest.id, revision: 600 };
 const restored = buildEntry({ takenAtMs: NOW_MS, revision: 700, lineage: 'fir', parent });
 const oak = { lineage: 'oak', nowMs: NOW_MS };
 
-test('a roll-back is told with the last snapshot before it, for a week', () => {
+test('reports a rollback, with the last snapshot before it, for a week', () => {
   const entries = [abandoned, first, latest];
   expect(recentRollBack(entries, oak)).toEqual({ abandoned, since: first });
   expect(recentRollBack(entries, { ...oak, nowMs: NOW_MS + 8 * DAY_MS })).toBeNull();
 });
 
-test('a cluster that was restored since then tells of it, too', () => {
+test('still reports the rollback after a later restore', () => {
   const entries = [abandoned, first, latest, restored];
   expect(recentRollBack(entries, { ...oak, lineage: 'fir' })).toMatchObject({ abandoned });
 });
 
-test('a cluster that does not go on from its stored changes begins a new history, too', () => {
+test('a cluster that diverges from its stored changes also starts a new history', () => {
   const past = { newest: abandoned, isInDoubt: false };
   const ordinalAt = (revision: number, changes: Past['changes']) =>
     ordinalAfter(changes === undefined ? past : { ...past, changes }, {
@@ -42,14 +42,14 @@ test('a cluster that does not go on from its stored changes begins a new history
   expect(ordinalAt(960, { upTo: 951, differ: true })).toBe(1);
 });
 
-test('there is none where the cluster went back to what it had abandoned', () => {
+test('reports no rollback once the abandoned history has been restored', () => {
   const from = { lineage: 'oak', snapshotId: abandoned.id, revision: 900 };
   const regained = buildEntry({ takenAtMs: NOW_MS, revision: 990, lineage: 'fir', parent: from });
   const entries = [abandoned, first, latest, regained];
   expect(recentRollBack(entries, { ...oak, lineage: 'fir' })).toBeNull();
 });
 
-test('what shows it outlives retention, so that the warning ends', () => {
+test('retention keeps the snapshots that date a rollback, so that the warning can expire', () => {
   const hourly = Array.from({ length: 90 }, (_, n) =>
     buildEntry({ takenAtMs: NOW_MS + n * HOUR_MS, revision: 600 + n, ordinal: 1 }),
   );
@@ -62,7 +62,7 @@ test('what shows it outlives retention, so that the warning ends', () => {
   expect(recentRollBack(kept, { ...oak, nowMs })).toEqual({ abandoned, since: first });
 });
 
-test('a damaged snapshot is not the one to go back to, and the one before it stays', () => {
+test('skips a damaged snapshot of the abandoned history, and retention keeps the previous one', () => {
   const damaged = buildEntry({
     takenAtMs: NOW_MS - 90 * 60_000,
     revision: 950,
@@ -75,7 +75,7 @@ test('a damaged snapshot is not the one to go back to, and the one before it sta
   expect(verdicts.find(({ id }) => id === abandoned.id)).toMatchObject({ keep: true });
 });
 
-test('there is none where a snapshot could not be read, and the history was numbered anew', () => {
+test('a history renumbered after an unreadable snapshot is a rollback only if the revision fell', () => {
   const doubtful = buildEntry({ revision: 950, ordinal: 1_000 });
   expect(recentRollBack([abandoned, doubtful], oak)).toBeNull();
   const behind = buildEntry({ revision: 500, ordinal: 1_000 });

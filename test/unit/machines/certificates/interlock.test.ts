@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { CertificateReading } from '../../../../machines/certificates/facts.ts';
 import { probed, settledVoter } from '../../../support/chart-run.ts';
 
-/** etcd trusts other CAs than its files name, so a restart is due. */
+/** The CAs that etcd has loaded differ from those in its files, so a restart is due. */
 function outdated(work: Partial<CertificateReading> = {}) {
   const reading = { due: [], rotation: null, inFiles: 'y', inEtcd: 'x', ...work };
   return { type: 'certificates.read', atMs: 0, reading } as const;
@@ -53,7 +53,7 @@ describe.each([
     }
   });
 
-  test('keeps its error apart from that of a restart', () => {
+  test('keeps its error separate from a restart error', () => {
     const run = settledVoter().send(outdated(work)).fails(effect).fails('takeTurn');
     expect(run.context.certificates.fault).toMatchObject({ message: `${effect} failed` });
     expect(run.context.restart.fault).toMatchObject({ message: 'takeTurn failed' });

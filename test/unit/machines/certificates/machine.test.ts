@@ -20,12 +20,12 @@ function stateOf(run: ChartRun, region: 'certificates' | 'etcd'): unknown {
   return active.running[region];
 }
 
-/** It was granted its turn, and hands over leadership. */
+/** A node that holds the restart lock and is transferring leadership. */
 function itsTurn(voter = settledVoter()): ChartRun {
   return voter.send(changed).done('takeTurn', granted);
 }
 
-/** etcd was stopped for it, and started anew. */
+/** A node that has stopped etcd under the restart lock and started it again. */
 function startedAnew(voter = settledVoter()): ChartRun {
   return itsTurn(voter)
     .done('handOverLeadership', { moved: true }, 'handOverBeforeRestart')
@@ -34,7 +34,7 @@ function startedAnew(voter = settledVoter()): ChartRun {
 }
 
 describe('renewal', () => {
-  test('is done when it is due, and then waits for the next reading', () => {
+  test('runs when it is due, then waits for the next certificate check', () => {
     const run = settledVoter().send(read({ due: ['peer', 'server'] }));
     expect(run.input('renewCertificates').roles).toEqual(['peer', 'server']);
     run.done('renewCertificates', null);
@@ -42,7 +42,7 @@ describe('renewal', () => {
     expect(run.send(read({ due: ['peer'] })).running).toContain('renewCertificates');
   });
 
-  test('that fails is tried again later, or once the files have changed', () => {
+  test('is retried after a delay, but not once new files make it unnecessary', () => {
     const failed = () =>
       settledVoter()
         .send(read({ due: ['peer'] }))
@@ -52,7 +52,7 @@ describe('renewal', () => {
     expect(stateOf(failed().send(read()), 'certificates')).toBe('watching');
   });
 
-  test('goes on while a change of the authority waits for others, for as long as they need', () => {
+  test('runs while a CA rotation is waiting for other nodes, but not during a rotation step', () => {
     const waiting = settledVoter().send(read({ due: ['peer'], rotation: { work: null } }));
     expect(waiting.running).toContain('renewCertificates');
     const working = settledVoter().send(read({ due: ['peer'], rotation: { work: 'trust-both' } }));
@@ -60,11 +60,11 @@ describe('renewal', () => {
   });
 });
 
-describe('an etcd that trusts others than its files name', () => {
+describe('an etcd whose loaded CAs differ from its files', () => {
   const alone = probed({ linearizable: silent });
   const cutOff = () => settledVoter().send(alone).send(changed);
 
-  test('S14: is started anew without a turn where it has no quorum, for nobody could grant one', () => {
+  test('S14: is restarted without the restart lock if it has no quorum to grant one', () => {
     const run = cutOff();
     expect(stateOf(run, 'certificates')).toBe('cutOff');
     run.elapse('cutOffPause');
@@ -76,27 +76,27 @@ describe('an etcd that trusts others than its files name', () => {
     expect(run.send(read({ inFiles: 'y', inEtcd: 'y' })).running).not.toContain('takeTurn');
   });
 
-  test('is started anew though a certificate cannot be renewed meanwhile', () => {
+  test('is still due for a restart when a certificate renewal fails', () => {
     const reading = read({ inFiles: 'y', due: ['peer'] });
     const run = settledVoter().send(alone).send(reading).fails('renewCertificates');
     expect(stateOf(run, 'certificates')).toBe('cutOff');
     expect(stateOf(run.send(reading), 'certificates')).toBe('cutOff');
   });
 
-  test('stays as it is while its files refuse the others: it may have its vote still', () => {
+  test('is not restarted while its files would reject its peers, because it may still be voting', () => {
     const run = cutOff().send(read({ inFiles: 'y', refusesOthers: true }));
     expect(stateOf(run, 'certificates')).toBe('watching');
     expect(stateOf(run.send(changed), 'certificates')).toBe('cutOff');
   });
 
-  test('asks for a turn once it has quorum again', () => {
+  test('requests the restart lock once it has quorum again', () => {
     const run = cutOff().send(probed());
     expect(run.running).toContain('takeTurn');
   });
 });
 
-describe('a change of the authority', () => {
-  test('is followed one work after the other', () => {
+describe('a CA rotation', () => {
+  test('runs one step at a time', () => {
     const run = settledVoter().send(read({ rotation: { work: 'trust-both' } }));
     expect(run.input('followRotation').work).toBe('trust-both');
     run.done('followRotation', null);
@@ -105,12 +105,12 @@ describe('a change of the authority', () => {
     expect(run.input('followRotation').work).toBe('drop-old');
   });
 
-  test('that a file is in the way of is tried again', () => {
+  test('is marked as blocked when a step fails', () => {
     const run = settledVoter().send(read({ rotation: { work: 'drop-old' } }));
     expect(stateOf(run.fails('followRotation'), 'certificates')).toBe('obstructed');
   });
 
-  test('that a file is in the way of lets a renewal go first, and is tried again after it', () => {
+  test('lets a renewal run after a failed step, and is then retried', () => {
     const due = read({ due: ['peer'], rotation: { work: 'drop-old' } });
     const run = settledVoter().send(due).fails('followRotation').elapse('obstructionRetry');
     expect(run.input('renewCertificates').roles).toEqual(['peer']);
@@ -122,7 +122,7 @@ describe('a change of the authority', () => {
   });
 });
 
-describe('a restart for other authorities', () => {
+describe('a restart to load new CAs', () => {
   test.each<[string, () => ChartRun]>([
     [
       'nobody knows what etcd trusts',
@@ -143,7 +143,7 @@ describe('a restart for other authorities', () => {
           .send(probed({ status: status('a', { learner: true }) }))
           .send(changed),
     ],
-  ])('is not asked for while %s', (_, run) => {
+  ])('is not requested while %s', (_, run) => {
     expect(run().running).not.toContain('takeTurn');
   });
 
@@ -161,21 +161,21 @@ describe('a restart for other authorities', () => {
     { kind: 'busy', holder: 'b' },
     { kind: 'refused', refusal: { rule: 'S14', sentence: 'member b is away' } },
     { kind: 'failed', fault: silent },
-  ] as const)('waits and asks again: $kind', (outcome) => {
+  ] as const)('waits and requests the lock again: $kind', (outcome) => {
     const run = settledVoter().send(changed).done('takeTurn', outcome);
     expect(stateOf(run, 'certificates')).toBe('pausing');
     expect(stateOf(run, 'etcd')).toEqual({ up: 'healthy' });
     expect(run.elapse('certificateRetry').running).toContain('takeTurn');
   });
 
-  test('goes on although nobody took leadership over', () => {
+  test('continues even if the leadership transfer fails', () => {
     const failed = itsTurn().fails('handOverBeforeRestart');
     expect(stateOf(failed, 'etcd')).toEqual({ restarting: 'ending' });
     const late = itsTurn().elapse('handOverDeadline');
     expect(stateOf(late, 'etcd')).toEqual({ restarting: 'ending' });
   });
 
-  test('is dropped when the turn was over before etcd was stopped', () => {
+  test('is cancelled if the restart lock expires before etcd is stopped', () => {
     const run = itsTurn().elapse('handOverDeadline').fails('endBeforeRestart', 'deadline');
     expect(stateOf(run, 'etcd')).toEqual({ up: 'healthy' });
     expect(stateOf(run, 'certificates')).toBe('pausing');
@@ -194,7 +194,7 @@ describe('a restart for other authorities', () => {
     expect(stateOf(run, 'certificates')).toBe('watching');
   });
 
-  test('S15: leaves the end of the log unknown until the new etcd tells it', () => {
+  test('S15: announces no log position until the new etcd reports one', () => {
     const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
     const logEnd = { term: 1, index: 5, revision: 4 };
     const data = { kind: 'readable', member: null, logEnd } as const;
@@ -214,27 +214,27 @@ describe('a restart for other authorities', () => {
     expect(run.running).toContain('launchEtcd');
   });
 
-  test('that gets no quorum gives its turn up in the end, and the lock ends by itself', () => {
+  test('stops waiting for quorum at the deadline, and lets the lock expire if its release fails', () => {
     const run = startedAnew().elapse('turnDeadline');
     expect(stateOf(run, 'certificates')).toBe('pausing');
     expect(startedAnew().send(probed()).fails('yieldTurn').context.restart.turn).toBeNull();
   });
 
-  test('is given back although etcd was killed as it started', () => {
+  test('releases the lock even if etcd was killed during startup', () => {
     const reason = { kind: 'killed', sentence: 'it was killed' } as const;
     const run = startedAnew().send({ type: 'etcd.exited', atMs: 0, reason });
     run.elapse('restartBackoff').done('launchEtcd', { pid: 9 }).send(probed());
     expect(run.input('yieldTurn').leaseId).toBe('7');
   });
 
-  test('is not had twice: what is read of the etcd before says nothing of the new one', () => {
+  test('is not repeated because of a reading from the previous etcd process', () => {
     const run = startedAnew().send(probed()).done('yieldTurn', null);
     expect(run.running).not.toContain('takeTurn');
     expect(run.send(read({ inFiles: 'y', inEtcd: 'y' })).running).not.toContain('takeTurn');
     expect(run.send(changed).running).toContain('takeTurn');
   });
 
-  test('is had with a turn of its own: one from before counts no more', () => {
+  test('does not stop etcd for the restart once the operator has requested a shutdown', () => {
     const run = itsTurn();
     run.send({ type: 'operator.stop.requested' });
     expect(run.running).not.toContain('endBeforeRestart');

@@ -16,7 +16,7 @@ const progress = (
   certificates: [certificate],
 });
 
-describe('the work of a node', () => {
+describe('a node’s next rotation step', () => {
   test.each([
     ['trust-both', progress('old', 'old', 'old'), 'trust-both'],
     ['trust-both', progress('new', 'new', 'new'), null],
@@ -36,7 +36,7 @@ describe('the work of a node', () => {
     ['drop-old', progress('both', 'both', 'new'), 'drop-old'],
     ['drop-old', progress('new', 'both', 'new'), null],
     ['drop-old', progress('neither', 'neither', 'other'), null],
-    // Members that were away have files of before.
+    // Members that were offline still have outdated files.
     ['done', progress('both', 'both', 'new'), 'drop-old'],
     ['done', progress('new', 'both', 'new'), null],
     ['done', progress('old', 'old', 'old'), null],
@@ -45,22 +45,22 @@ describe('the work of a node', () => {
     ['abort', progress('both', 'both', 'old'), 'drop-new'],
     ['abort', progress('old', 'both', 'old'), null],
     ['abort', progress('both', 'both', 'new'), null],
-  ] as const)('in %s, at %j, is %s', (phase, mine, work) => {
+  ] as const)('in phase %s, with progress %j, is %s', (phase, mine, work) => {
     expect(rotationWork(phase, mine)).toBe(work);
   });
 });
 
-describe('the demand on a node', () => {
+describe('the rotation work required of a node', () => {
   const isNew = { hasFinished: false, isReissued: false };
 
-  test('is to take certificates only once there are some', () => {
+  test('includes installing certificates only after they have been reissued', () => {
     const ready = progress('both', 'both', 'old');
     expect(rotationDemand('reissue', ready, isNew)).toEqual({ work: null });
     const given = { ...isNew, isReissued: true };
     expect(rotationDemand('reissue', ready, given)).toEqual({ work: 'take-certificates' });
   });
 
-  test('after the end is only for a node that has never been rid of the old authority', () => {
+  test('after the rotation applies only to a node that never dropped the old CA', () => {
     const late = progress('both', 'both', 'new');
     const finished = { ...isNew, hasFinished: true };
     expect(rotationDemand('done', late, isNew)).toEqual({ work: 'drop-old' });

@@ -14,7 +14,7 @@ const store = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: 
 const heeding = settings('a', { snapshots: { ...store, controlStore: true } });
 const spec = { memberCount: 3, etcdVersion: '3.6.14' };
 
-/** A settled voter that leads, with the others at work beside it. */
+/** A settled voter that is the leader, with both peers running. */
 function leader(own = heeding): ChartRun {
   const peers = ['b', 'c'].map((name) =>
     peer(name, { status: 'running', data: 'readable', clusterId: 'c1', lineage: 'l1' }),
@@ -30,14 +30,14 @@ function read(files: Partial<ControlFiles> = {}): NodeEvent {
   return { type: 'control.read', atMs: 0, reading };
 }
 
-test('the files are read where that was asked for, by the node that tends the cluster', () => {
+test('the steward reads the control files only if the feature is enabled', () => {
   expect(leader().running).toContain('observeControl');
   expect(leader(settings('a', { snapshots: store })).running).not.toContain('observeControl');
   const idle = leader().send(observed(2_000, { members, statuses: {} }));
   expect(idle.send(read()).running).not.toContain('followControl');
 });
 
-test('a change in the files becomes an order, and they are read again after it', () => {
+test('a change in the control files becomes a request, and the files are then read again', () => {
   const run = leader().send(read({ spec: { ...spec, memberCount: 5 } }));
   expect(run.input('followControl')).toMatchObject({
     lineage: 'l1',
@@ -48,7 +48,7 @@ test('a change in the files becomes an order, and they are read again after it',
   expect(run.send(read()).running).not.toContain('followControl');
 });
 
-test('what cannot be done is told, and tried again', () => {
+test('reports a failed step and retries it', () => {
   const run = leader()
     .send(read({ spec: null }))
     .fails('followControl');
@@ -56,7 +56,7 @@ test('what cannot be done is told, and tried again', () => {
   expect(run.elapse('controlRetry').running).toContain('observeControl');
 });
 
-test('a restore is carried out once its command is off the store, if it still fits', () => {
+test('runs a restore after removing its command from the backup store, if it is still allowed', () => {
   const command = {
     key: 'control/1/_command.json',
     backup: 's1',
@@ -99,7 +99,7 @@ describe('a cluster that lost all data', () => {
     return { type: 'store.read', atMs: 0, reading: found };
   };
 
-  test('is restored from what a command names that comes while it waits', () => {
+  test('is restored from the snapshot named by a command that arrives while it waits', () => {
     const run = lost().send(reading([]));
     expect(run.state).toContain('awaitingOperator');
     run.send(reading([command()]));
@@ -107,14 +107,14 @@ describe('a cluster that lost all data', () => {
     expect(run.context.order).toMatchObject({ kind: 'approve', snapshotId: 's1' });
   });
 
-  test('heeds no command that lay there before', () => {
+  test('ignores a command that was already in the backup store', () => {
     const run = lost()
       .send(reading([command()]))
       .send(reading([command()]));
     expect(run.state).toContain('awaitingOperator');
   });
 
-  test('heeds none that is older than a snapshot, which the store may have got back late', () => {
+  test('ignores a command older than a snapshot, even if it appears in the backup store late', () => {
     const since = { newestTakenAt: '2026-11-21T10:00:00Z' };
     const run = lost()
       .send(reading([]))
@@ -127,13 +127,13 @@ describe('a cluster that lost all data', () => {
   test.each([
     ['l1', 'restoringFromSnapshot'],
     ['l2', 'awaitingOperator'],
-  ])('of lineage l1 takes a command that is for %s as its own, or not', (lineage, state) => {
+  ])('and had lineage l1 accepts a command for %s only if the lineages match', (lineage, state) => {
     const run = lost('l1').send(reading([]));
     run.send(reading([command('l1')], undefined, { commandsFor: lineage }));
     expect(run.state).toContain(state);
   });
 
-  test('takes the name of its lineage where a machine that is away may have data (S2)', () => {
+  test('requires the command to name the lineage if an absent machine may have data (S2)', () => {
     const away = ['a', 'b', 'x'];
     const run = lost()
       .send(reading([], away))

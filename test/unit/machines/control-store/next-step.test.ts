@@ -28,7 +28,7 @@ const command: ControlCommand = {
   lineage: null,
 };
 
-describe('a specification', () => {
+describe('a cluster spec', () => {
   test.each<[string, ClusterSpec | null, ClusterSpec | null, ClusterSpec, object | null]>([
     ['that says what the cluster is', spec(), spec(), spec(3, ''), null],
     [
@@ -90,13 +90,13 @@ describe('a specification', () => {
     });
   });
 
-  test('waits until the version that runs is known', () => {
+  test('is not written until the running etcd version is known', () => {
     const verdict = judged({ spec: null }, { more: { version: '' } });
     expect(verdict).toEqual({ step: null, problem: null });
   });
 });
 
-test('a lost mark of creation beside a living cluster is written anew, and no more', () => {
+test('only rewrites a missing cluster-created marker while the cluster is running', () => {
   expect(judged({ isMarkedCreated: false, spec: null }).step).toEqual({ kind: 'mark' });
 });
 
@@ -105,7 +105,7 @@ test.each<[string | null | undefined, object | null]>([
   [undefined, null],
   [null, { kind: 'claim' }],
   ['seed', { kind: 'claim' }],
-])('files of %s are those of this cluster', (owner, step) => {
+])('control files owned by %s belong to this cluster', (owner, step) => {
   const given = owner === undefined ? {} : { owner };
   expect(judged(given)).toEqual({ step, problem: null });
 });
@@ -113,19 +113,19 @@ test.each<[string | null | undefined, object | null]>([
 test.each([
   ['elm', /for another cluster, of lineage elm: give this one a store of its own/],
   ['unreadable', /does not tell for which cluster/],
-])('files of %s order nothing, and are left alone (S25)', (owner, problem) => {
+])('control files owned by %s are ignored and left unchanged (S25)', (owner, problem) => {
   const others = judged({ owner, spec: spec(1), isMarkedCreated: false, commands: [command] });
   expect(others).toEqual({ step: null, problem: expect.stringMatching(problem) });
 });
 
-test('files of a lost cluster are those of the one that their command has restored', () => {
+test('claims a lost cluster’s control files if their command restored this cluster', () => {
   const files = { spec: spec(1), isMarkedCreated: true, commands: [command], problems: [] };
   const reading = { files: { ...files, owner: 'elm' }, agreed: null, ordered: spec() };
   expect(judgeControl({ ...reading, restoredFrom: 's1' }, cluster).step).toEqual({ kind: 'claim' });
   expect(judgeControl({ ...reading, restoredFrom: 's2' }, cluster).step).toBeNull();
 });
 
-test('what lay there before this lineage is not carried out', () => {
+test('does not run commands that predate this lineage', () => {
   const files = { spec: spec(1), isMarkedCreated: true, commands: [command], problems: [] };
   const reading = { files, agreed: null, ordered: spec() };
   expect(judgeControl(reading, cluster).step).toEqual({
@@ -135,27 +135,27 @@ test('what lay there before this lineage is not carried out', () => {
   });
 });
 
-describe('a command to restore', () => {
+describe('a restore command', () => {
   const given = { ...command, lineage: 'oak' };
   const order = { kind: 'goBack', snapshotId: 's1', lineage: 'oak' };
 
-  test('that does not give up what the living cluster has is refused (S2)', () => {
+  test('is refused unless it names the running lineage that it discards (S2)', () => {
     const { step } = judged({ commands: [command, given] });
     const why = expect.stringContaining('would lose what lineage oak has written since');
     expect(step).toEqual({ kind: 'refuse', command, why });
   });
 
-  test('that does is the order that "e2d restore" gives', () => {
+  test('that names the lineage becomes the same request as "e2d restore"', () => {
     expect(judged({ commands: [given] }).step).toEqual({ kind: 'restore', command: given, order });
   });
 
-  test('that the node would refuse is answered with its reason', () => {
+  test('that the node refuses is answered with the reason', () => {
     const { step } = judged({ commands: [given] }, { more: { refuse: () => 'a node is away' } });
     expect(step).toEqual({ kind: 'refuse', command: given, why: 'a node is away' });
   });
 });
 
-test('files that cannot be read order nothing', () => {
+test('takes no action when the control files cannot be read', () => {
   const verdict = judgeControl({ code: 'E2D_STORE_UNREACHABLE', message: 'no answer' }, cluster);
   expect(verdict).toEqual({ step: null, problem: 'they cannot be read (no answer)' });
 });

@@ -17,7 +17,7 @@ test.each([
   ['most of a small one is free', 100, 1, false],
   ['just as much is free as is worth it', 101, 1, false],
   ['a little more is free than that', 102, 1, true],
-])('a database is fragmented, or not, where %s', (_, size, inUse, isIt) => {
+])('decides whether a database is fragmented: %s', (_, size, inUse, isIt) => {
   const use = { sizeBytes: size * megabyte, inUseBytes: inUse * megabyte };
   expect(isFragmented(use)).toBe(isIt);
 });
@@ -27,7 +27,7 @@ describe('the databases of a cluster', () => {
   const use = { dbSizeBytes: 900 * megabyte, dbSizeInUseBytes: 200 * megabyte };
   const never = () => ({ bytesPerSecond: null, formerSizeBytes: null });
 
-  test('come in the order of names, the leader last', () => {
+  test('are ordered by name, with the leader last', () => {
     const statuses = Object.fromEntries(
       ['a', 'b', 'c'].map((name) => [`m${name}`, status(name, { ...use, leaderId: 'mb' })]),
     );
@@ -35,7 +35,7 @@ describe('the databases of a cluster', () => {
     expect(names).toEqual(['a', 'c', 'b']);
   });
 
-  test('are left alone where they fill up again within the day', () => {
+  test('are not defragmented if they grow back within a day', () => {
     const statuses = { ma: status('a', use), mb: status('b', use) };
     const formerly: Readonly<Record<string, number>> = { ma: 850 * megabyte, mb: 500 * megabyte };
     const latestOf = (id: string) => ({
@@ -44,11 +44,11 @@ describe('the databases of a cluster', () => {
     });
     const [b, a] = databasesOf({ members, statuses }, latestOf);
     expect([a, b].map((one) => one && isWorthAStall(one))).toEqual([false, true]);
-    // Each disk has a pace of its own.
+    // Each disk has its own measured speed.
     expect([a, b].map((one) => one?.expectedMs)).toEqual([20_500, 5_500]);
   });
 
-  test('lack members that do not tell, and learners', () => {
+  test('exclude learners and members that report no size', () => {
     const learner = member('d', { learner: true });
     const statuses = { ma: status('a', use), mc: status('c'), md: status('d', use) };
     const found = databasesOf({ members: [...members, learner], statuses }, never);
@@ -56,18 +56,18 @@ describe('the databases of a cluster', () => {
   });
 });
 
-test('a stall is expected by what is in use, at a careful pace until one was measured', () => {
+test('estimates a stall from the bytes in use, at a conservative speed until one is measured', () => {
   const inUseBytes = 400 * megabyte;
   expect(expectedStallMs({ inUseBytes }, null)).toBe(10_500);
   const pace = measuredPace({ inUseBytes, stallMs: 2_000 });
   expect(expectedStallMs({ inUseBytes: 2 * inUseBytes }, pace)).toBe(4_500);
 });
 
-test('a small database tells nothing of the pace', () => {
+test('does not measure the speed on a small database', () => {
   expect(measuredPace({ inUseBytes: megabyte, stallMs: 400 })).toBeNull();
 });
 
-test('a gain is half of what was free', () => {
+test('counts a run as a gain if it reclaims more than half of the free space', () => {
   const before = { memberId: 'ma', name: 'a', sizeBytes: 900, inUseBytes: 100, expectedMs: 500 };
   const gains = [100, 499, 500, 900].map((laterBytes) =>
     hasGained({ ...before, laterBytes, stallMs: 1 }),

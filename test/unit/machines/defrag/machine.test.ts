@@ -22,7 +22,7 @@ interface Given {
   readonly of?: typeof members;
 }
 
-/** A settled voter that sees a member whose database is mostly free. */
+/** A settled voter that sees a member whose database is mostly free space. */
 function fragmented(
   { maxStallMs = 30_000, leaderId = 'ma', size = free, of = members }: Given = {},
   ordered: Partial<Identity> = {},
@@ -39,7 +39,7 @@ function fragmented(
     .send(observed(1_000, { members: of, statuses }));
 }
 
-test('the steward weighs what is free, and has it given back', () => {
+test('the steward measures free space and then defragments', () => {
   const run = fragmented().done('weighDefragmentation', [database]);
   expect(run.input('defragment')).toMatchObject({ memberIds: ['mb'], maxStallMs: 30_000 });
   expect(run.input('defragment').reason.rule).toBe('S14');
@@ -49,7 +49,7 @@ test('the steward weighs what is free, and has it given back', () => {
   expect(run.delayOf('defragmentationPause')).toBe(600_000);
 });
 
-describe('nothing is weighed', () => {
+describe('defragmentation is not considered', () => {
   const paused = { by: 'ann', why: 'racks', untilMs: null };
   test.each<[string, () => ChartRun]>([
     ['while little is free', () => fragmented({ size: { ...free, dbSizeInUseBytes: 8e8 } })],
@@ -76,14 +76,14 @@ describe('nothing is weighed', () => {
   });
 });
 
-test('a stall that is too long waits for a person', () => {
+test('leaves defragmentation to an operator if the expected stall is too long', () => {
   const run = fragmented().done('weighDefragmentation', [{ ...database, expectedMs: 30_001 }]);
   expect(run.state).toContain('space.resting');
   expect(run.running).not.toContain('defragment');
   expect(run.delayOf('defragmentationPause')).toBe(3_600_000);
 });
 
-describe('it never runs in circles', () => {
+describe('defragmentation backs off', () => {
   const vain = { ...database, laterBytes: database.sizeBytes, stallMs: 900 };
   const failed = { kind: 'failed', fault: { code: 'deadline', message: 'too late' } } as const;
   const refusal = { rule: 'S14', sentence: 'not now' } as const;
@@ -105,20 +105,20 @@ describe('it never runs in circles', () => {
     expect(run.delayOf('defragmentationPause')).toBe(300_000);
   });
 
-  test('after one that broke off', () => {
+  test('after a run that failed unexpectedly', () => {
     const run = fragmented().done('weighDefragmentation', [database]);
     run.fails('defragment', 'unexpected');
     expect(run.delayOf('defragmentationPause')).toBe(3_600_000);
   });
 });
 
-test('a full database does not wait for it', () => {
+test('a full database does not wait for the defragmentation pause', () => {
   const run = fragmented().done('weighDefragmentation', []);
   run.send(probed({ alarms: ['nospace'] }));
   expect(run.running).toContain('freeSpace');
 });
 
-test('a database that is full meanwhile comes first', () => {
+test('a full database is handled even after the measurement failed', () => {
   const run = fragmented().fails('weighDefragmentation');
   run.send(probed({ alarms: ['nospace'] }));
   expect(run.running).toContain('freeSpace');

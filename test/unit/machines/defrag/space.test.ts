@@ -6,7 +6,7 @@ import { ChartRun, observed, prepared, probed, settledVoter } from '../../../sup
 
 const members = [member('a'), member('b'), member('c')];
 
-/** A settled voter that leads, and whose etcd refuses writes. */
+/** A settled voter that is the leader, and whose etcd rejects writes (NOSPACE). */
 function fullRun(): ChartRun {
   const seen = observed(1_000, { members, statuses: statuses('a', 'b', 'c') });
   return settledVoter()
@@ -14,14 +14,14 @@ function fullRun(): ChartRun {
     .send(probed({ alarms: ['nospace'] }));
 }
 
-test('the node of the leader frees space, and looks again', () => {
+test('the leader’s node frees space and checks again', () => {
   const run = fullRun();
   expect(run.input('freeSpace')).toMatchObject({ reason: { rule: 'S14' } });
   run.done('freeSpace', { kind: 'made', keptRevisions: 0 }).send(probed());
   expect(run.elapse('spaceRetry').state).toContain('space.enough');
 });
 
-test('what does not help is repeated ever more seldom', () => {
+test('retries with exponential backoff', () => {
   const run = fullRun();
   const busy: SpaceOutcome = { kind: 'busy', holder: 'b' };
   const pauses = Array.from({ length: 12 }, () => {
@@ -33,7 +33,7 @@ test('what does not help is repeated ever more seldom', () => {
   expect(pauses.at(-1)).toBe(600_000);
 });
 
-test('a database full of live data waits for a person', () => {
+test('a database full of live data waits for an operator', () => {
   const full: SpaceOutcome = { kind: 'full', inUseBytes: 15, quotaBytes: 16 };
   const run = fullRun().done('freeSpace', full);
   expect(run.state).toContain('space.full');
@@ -43,7 +43,7 @@ test('a database full of live data waits for a person', () => {
 test.each([
   ['that is gone, and kept until another takes its place', []],
   ['whose etcd alone does not start', [peer('c', { status: 'starting', data: 'readable' })]],
-])('it does not wait for ever for a member %s', (_, others) => {
+])('stops waiting for a member %s', (_, others) => {
   const b = peer('b', { status: 'running', unreachable: ['mc'] });
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [b, ...others] });
   const look = (atMs: number) => observed(atMs, { members, statuses: statuses('a', 'b') });
@@ -54,7 +54,7 @@ test.each([
   expect(run.input('freeSpace')).toMatchObject({ absentIds: ['mc'] });
 });
 
-test('it waits for a member that only we do not hear: its database is full as well', () => {
+test('waits for a member that only this node cannot reach, because its database is also full', () => {
   const mate = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
   const peers = [peer('b', mate), peer('c', mate)];
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers });
@@ -64,7 +64,7 @@ test('it waits for a member that only we do not hear: its database is full as we
   expect(run.input('freeSpace')).toMatchObject({ absentIds: [] });
 });
 
-test('it waits for neither a settled node nor its record', () => {
+test('frees space even before the node has settled or knows its cluster record', () => {
   const run = new ChartRun()
     .done('prepare', prepared({ data: { kind: 'readable', member: null } }))
     .done('launchEtcd', { pid: 7 })
@@ -75,7 +75,7 @@ test('it waits for neither a settled node nor its record', () => {
   expect(follower.running).not.toContain('freeSpace');
 });
 
-describe('S2: clients that a restore shut out', () => {
+describe('S2: clients blocked by a restore', () => {
   const mate = { status: 'running', data: 'readable', clusterId: 'c1', lineage: 'l1' } as const;
   const shutOut = (...peers: readonly Peer[]) =>
     settledVoter()
@@ -83,7 +83,7 @@ describe('S2: clients that a restore shut out', () => {
       .send(observed(1_000, { members, statuses: statuses('a', 'b', 'c') }))
       .send(probed({ alarms: ['shut-out'] }));
 
-  test('are let in again where nobody works on it', () => {
+  test('are unblocked when no node is working on the restore', () => {
     const run = shutOut(peer('b', mate), peer('c', { ...mate, liveness: 'failed' }));
     expect(run.running).not.toContain('readmitClients');
     run.elapse('defragHearsay');
@@ -92,7 +92,7 @@ describe('S2: clients that a restore shut out', () => {
     expect(run.elapse('spaceRetry').state).toContain('space.enough');
   });
 
-  test('stay out of a database that is full: to free space would let them in', () => {
+  test('stay blocked when the database is full, because freeing space would unblock them', () => {
     const run = shutOut(peer('b', { ...mate, status: 'restoring' }), peer('c', mate));
     run.send(probed({ alarms: ['shut-out', 'nospace'] }));
     expect(run.running).not.toContain('freeSpace');

@@ -6,7 +6,7 @@ const members = [member('a'), member('b'), member('c')];
 const service = { namespace: 'kube-system', name: 'etcd' };
 const wanted = settings('a', { kubernetesService: service });
 
-/** A settled voter that leads; the members that answer are given. */
+/** A settled voter that is the leader. All three members respond. */
 function leader(own = wanted): ChartRun {
   return settledVoter(own).send(observed(1_000, { members, statuses: statuses('a', 'b', 'c') }));
 }
@@ -16,7 +16,7 @@ function readyIn(run: ChartRun): readonly string[] {
   return endpoints.filter(({ isReady }) => isReady).map(({ name }) => name);
 }
 
-test('Kubernetes is told of every change in who answers, by one node', () => {
+test('updates the Kubernetes endpoints whenever the set of responding members changes', () => {
   const run = leader();
   expect(run.input('publishEndpoints')).toMatchObject({ service });
   expect(readyIn(run)).toEqual(['a', 'b', 'c']);
@@ -25,13 +25,13 @@ test('Kubernetes is told of every change in who answers, by one node', () => {
   expect(leader(settings()).running).not.toContain('publishEndpoints');
 });
 
-test('without quorum, what Kubernetes was told stands', () => {
+test('leaves the endpoints unchanged without quorum', () => {
   const run = leader().send(probed({ linearizable: { code: 'deadline', message: 'no answer' } }));
   expect(run.state).toContain('endpoints.left');
   expect(run.running).not.toContain('publishEndpoints');
 });
 
-test('beside a second cluster of our origin, what Kubernetes was told stands', () => {
+test('leaves the endpoints unchanged while a second cluster of the same origin is running', () => {
   const other = peer('x', {
     status: 'running',
     clusterId: 'c2',
@@ -44,7 +44,7 @@ test('beside a second cluster of our origin, what Kubernetes was told stands', (
   expect(run.input('publishEndpoints').lineage).toBe('l1');
 });
 
-test('a restored cluster takes over what those before it told Kubernetes', () => {
+test('a restored cluster takes over the endpoints published by its ancestors', () => {
   const parent = { lineage: 'l0', snapshotId: 's1', revision: 9 };
   const run = settledVoter(wanted, { parent }).send(
     observed(1_000, { members, statuses: statuses('a', 'b', 'c') }),
@@ -52,7 +52,7 @@ test('a restored cluster takes over what those before it told Kubernetes', () =>
   expect(run.input('publishEndpoints').ancestors).toEqual(['l0']);
 });
 
-test('what could not be told is tried again', () => {
+test('retries a failed update of the endpoints', () => {
   const run = leader().fails('publishEndpoints', 'E2D_DISCOVERY');
   expect(run.context.fault?.message).toBe('publishEndpoints failed');
   expect(run.elapse('publishingRetry').running).toContain('publishEndpoints');

@@ -7,7 +7,7 @@ const [a, b] = ['http://a:2380', 'http://b:2380'];
 const c = member('c');
 const voters = [member('a'), member('b'), c];
 
-describe('the cluster has written on without', () => {
+describe('members that the cluster has kept writing without', () => {
   const before = { index: 10, missing: [{ voter: c, looks: 10 }], without: [] };
   const now = { index: 11, voters, running: [a, b] };
   test.each([
@@ -33,7 +33,7 @@ describe('the cluster has written on without', () => {
   });
 });
 
-test('a member that is listed by a host name runs where its node does', () => {
+test('matches a member listed by host name to its running node', () => {
   const named = member('b', { peerUrls: ['http://b.example:2380'] });
   const listed = [member('a'), named, c];
   const running = (mate: Peer) => runningAmong(listed, 'ma', [mate]);
@@ -42,7 +42,7 @@ test('a member that is listed by a host name runs where its node does', () => {
   expect(running(peer('x'))).toEqual([a]);
 });
 
-test('what the machine remembers is that of its very member', () => {
+test('uses the recorded absentees only if the record belongs to the same member', () => {
   const owner = { memberId: 'ma', clusterId: 'c1' };
   const data = { kind: 'readable', member: owner } as const;
   const reach = { ...owner, index: 9, without: [c] };

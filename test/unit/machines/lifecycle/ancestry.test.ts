@@ -13,9 +13,9 @@ import type { LineageParent } from '../../../../machines/lineage-facts.ts';
 const first: ClusterRecord = { lineage: 'l1', requiredSize: 3 };
 
 type Restore = Partial<LineageParent> & {
-  /** Whose snapshot is restored. */
+  /** The cluster whose snapshot is restored. */
   readonly from: ClusterRecord;
-  /** What the nodes remember of the cluster that it is to replace. */
+  /** The nodes' record of the cluster that is being replaced. */
   readonly beside?: ClusterRecord;
 };
 
@@ -32,8 +32,8 @@ const fourth = restored('l4', { from: third, replaces: 'l3' });
 const isHome = (lineage: string, record: ClusterRecord) =>
   isRebuiltFrom({ lineage, clusterId: `of-${lineage}` }, { clusterId: 'now', record });
 
-describe('S15: a cluster that was restored again and again', () => {
-  test('names all whose place it took, and which of them were given up', () => {
+describe('S15: a cluster that was restored repeatedly', () => {
+  test('lists all its ancestors, and which of them were discarded', () => {
     expect(ancestorsOf(fourth)).toEqual([
       { lineage: 'l3', isGivenUp: true },
       { lineage: 'l2' },
@@ -41,19 +41,19 @@ describe('S15: a cluster that was restored again and again', () => {
     ]);
   });
 
-  test('is home to whoever was away for all of it', () => {
+  test('is recognised as the successor by a node that missed every restore', () => {
     for (const lineage of ['l1', 'l2', 'l3']) expect(isHome(lineage, fourth)).toBe(true);
     expect(isHome('l9', fourth)).toBe(false);
   });
 
-  test('knows those that a snapshot from before them cannot name', () => {
+  test('knows ancestors that are newer than the restored snapshot', () => {
     const back = restored('l5', { from: first, beside: second, replaces: 'l2' });
     expect(isHome('l2', back)).toBe(true);
     const again = restored('l6', { from: first, beside: back, replaces: 'l5' });
     expect(isHome('l2', again)).toBe(true);
   });
 
-  test('is told in gossip as kin of each, in both directions', () => {
+  test('is related to each ancestor in gossip, in both directions', () => {
     const now = descentOf(fourth);
     for (const record of [first, second, third]) {
       expect(areKin(now, descentOf(record))).toBe(true);
@@ -63,7 +63,7 @@ describe('S15: a cluster that was restored again and again', () => {
     expect(areKin(now, { lineage: null })).toBe(false);
   });
 
-  test('stays small', () => {
+  test('keeps a bounded list of ancestors', () => {
     let latest = first;
     for (let at = 2; at < 40; at += 1) {
       latest = restored(`l${at}`, { from: latest, replaces: latest.lineage });
@@ -72,20 +72,20 @@ describe('S15: a cluster that was restored again and again', () => {
     expect(descentOf(latest).kin).toHaveLength(4);
   });
 
-  test('a copy that was restored by hand took nobody’s place', () => {
+  test('has no ancestors if it is a manually restored copy', () => {
     const copy = restored('drill', { from: second, isByHand: true });
     expect(ancestorsOf(copy)).toEqual([]);
     for (const lineage of ['l1', 'l2']) expect(isHome(lineage, copy)).toBe(false);
   });
 });
 
-describe('S15: two clusters that were built in the place of one', () => {
+describe('S15: two clusters that replaced the same cluster', () => {
   const one = restored('l2', { from: first, replaces: 'l1' });
   const two = restored('l5', { from: first, replaces: 'l1' });
   const hears = (own: ClusterRecord, lineage: string | null, record: ClusterRecord) =>
     isRebuiltFrom({ ...own, lineage, clusterId: null }, { clusterId: 'now', record });
 
-  test('are rivals, whichever hears the other', () => {
+  test('each see the other as a rival', () => {
     expect(hears(one, 'l2', two)).toBe(true);
     expect(hears(two, 'l5', one)).toBe(true);
     const [a, b] = [descentOf(one), descentOf(two)];
@@ -93,13 +93,13 @@ describe('S15: two clusters that were built in the place of one', () => {
     expect(mayContend(a, b)).toBe(true);
   });
 
-  test('are not, where both are copies that were restored by hand', () => {
+  test('are not rivals if both are manually restored copies', () => {
     const copies = ['l2', 'l5'].map((name) => restored(name, { from: first, isByHand: true }));
     const [a, b] = copies.map(descentOf);
     expect(a && b && mayContend(a, b)).toBe(false);
   });
 
-  test('is no word of a cluster that was restored a moment ago, and has the old record yet', () => {
+  test('do not include a just-restored cluster that still has the old record', () => {
     expect(hears(one, null, one)).toBe(false);
   });
 });

@@ -21,7 +21,7 @@ describe('S29: the shutdown record', () => {
     expect(shutdownRecordOf([report('a'), report('removed')])).toBeNull();
   });
 
-  test('has the highest acknowledged revision once every member has reported', () => {
+  test('stores the highest acknowledged revision once every member has reported', () => {
     const ahead = report('b', { acknowledgedRevision: 11, appliedIndex: 21, logIndex: 23 });
     expect(shutdownRecordOf([report('a'), ahead, report('c')])).toEqual({
       revision: 11,
@@ -47,12 +47,12 @@ describe('S29: a claim', () => {
   });
   const claimants = [node('a', '10.0.0.1'), node('b', '10.0.0.2'), node('c', '10.0.0.3')];
 
-  test('belongs to nodes that include most of those who made it', () => {
+  test('belongs to a set of nodes that includes a majority of the claimants', () => {
     expect(isClaimOf(claimants, [node('a', '10.0.0.9'), node('x', '10.0.0.2')])).toBe(true);
     expect(isClaimOf(claimants, [node('a', '10.0.0.1'), node('x', '10.0.0.8')])).toBe(false);
   });
 
-  test('is not recognised by an address that every machine has', () => {
+  test('is not matched by a loopback address', () => {
     expect(isClaimOf([node('a', '127.0.0.1')], [node('x', '127.0.0.1')])).toBe(false);
   });
 });

@@ -13,27 +13,27 @@ const like = (name: string, lineage: string, clusterId = 'c1') =>
 const isForeign = (lineage: string, peers: Parameters<typeof isForeignRecord>[2], own = ours) =>
   isForeignRecord({ lineage, requiredSize: 3 }, own, peers);
 
-describe('S22: whether a record is another cluster’s', () => {
+describe('S22: whether a cluster record is foreign', () => {
   test('it is where no member remembers it', () => {
     expect(isForeign('l9', [])).toBe(true);
     expect(isForeign('l9', [like('b', 'l1'), like('c', 'l1')])).toBe(true);
     expect(isForeign('l1', [like('b', 'l1')])).toBe(false);
   });
 
-  test('one that joined while it stood does not make it ours', () => {
+  test('it still is if one member joined under that record', () => {
     expect(isForeign('l9', [like('b', 'l1'), like('c', 'l9')])).toBe(true);
   });
 
-  test('members that remember different ones do not write against each other', () => {
+  test('it is not if enough peers remember it, so members do not overwrite each other', () => {
     expect(isForeign('l9', [like('b', 'l9')])).toBe(false);
     expect(isForeign('l9', [like('b', 'l9'), like('c', 'l9')])).toBe(false);
   });
 
-  test('nodes of other clusters have no say', () => {
+  test('nodes of other clusters are not counted', () => {
     expect(isForeign('l9', [like('x', 'l9', 'c9'), like('y', 'l9', 'c9')])).toBe(true);
   });
 
-  test('a node that remembers no lineage takes what stands', () => {
+  test('a node that remembers no lineage accepts the current record', () => {
     expect(isForeign('l9', [like('x', 'l9')], { clusterId: null, lineage: null })).toBe(false);
   });
 });
@@ -46,18 +46,18 @@ describe('S22: whether a client wrote an old record back', () => {
     expect(isOutdated({ lineage: 'l1' }, known)).toBe(true);
   });
 
-  test('it did not where the order is the latest, or news', () => {
+  test('it did not if the edition is the same or newer', () => {
     expect(isOutdated(known, known)).toBe(false);
     expect(isOutdated({ lineage: 'l1', edition: 8 }, known)).toBe(false);
     expect(isOutdated({ lineage: 'l1' }, { lineage: 'l1' })).toBe(false);
   });
 
-  test('the orders of another lineage are counted by themselves', () => {
+  test('editions of different lineages are not compared', () => {
     expect(isOutdated({ lineage: 'l2' }, known)).toBe(false);
   });
 });
 
-describe('S22: what a voter takes up when it settles', () => {
+describe('S22: the record that a voter adopts when it settles', () => {
   const remembered = { lineage: 'l1', requiredSize: 3 };
   const other = { lineage: 'l9', requiredSize: 3 };
   const parent = { lineage: 'l1', snapshotId: 's1', revision: 9 };
@@ -66,7 +66,7 @@ describe('S22: what a voter takes up when it settles', () => {
     expect(settledRecord({ remembered, standing: other }, ours, [])).toBe(remembered);
   });
 
-  test('is not a record of before the latest order', () => {
+  test('is not a record that predates the latest request', () => {
     const latest = { ...remembered, edition: 7 };
     const standing = { ...remembered, wantedSize: 1, edition: 6 };
     expect(settledRecord({ remembered: latest, standing }, ours, [])).toBe(latest);
@@ -77,7 +77,7 @@ describe('S22: what a voter takes up when it settles', () => {
     expect(settledRecord({ remembered, standing }, ours, [])).toBe(standing);
   });
 
-  test('is what stands, where it had no lineage', () => {
+  test('is the current record if the voter had no lineage', () => {
     const blank = { clusterId: 'c1', lineage: null };
     expect(settledRecord({ remembered, standing: other }, blank, [])).toBe(other);
   });

@@ -48,7 +48,7 @@ function bound(stage: PlanStage, own = identity('a'), pinned = snapshot): Identi
   return { ...own, plan: { stage, plan } };
 }
 
-/** A peer that coordinates a restore with these nodes. */
+/** A peer that coordinates a restore with the given nodes. */
 function proposer(name: string, pinned: PinnedSnapshot, nodeIds = ['id-a', 'id-b', 'id-c']): Peer {
   const plan = {
     id: 'p1',
@@ -81,7 +81,7 @@ const byHand = {
   parent: { lineage: 'l1', snapshotId: 's1', revision: 9, isByHand: true },
 } as const;
 
-/** A cluster of lineage l3, restored from l2, which an operator had put in the place of ours. */
+/** Lineage l3, restored from l2. An operator had replaced our lineage with l2. */
 const restoredOnceMore = {
   lineage: 'l3',
   requiredSize: 3,
@@ -91,7 +91,7 @@ const restoredOnceMore = {
 
 const replacing = { ...snapshot, replaces: 'l1' };
 
-/** By which `b` has the cluster of all three go back. */
+/** The plan by which `b` rolls back the three-node cluster. */
 const planBack = planOf(
   planStep({
     identity: { ...known, nodeId: 'id-b', name: 'b', peerUrl: 'http://b:2380' },
@@ -124,7 +124,7 @@ const inviting = [
 const calledBack = { peers: [coordinator, ...mates.slice(1)] };
 const boundBack: Identity = { ...known, plan: { stage: 'acknowledged', plan: planBack } };
 
-/** Its restored data is in place, and its new cluster has not served yet. */
+/** A node whose restored data is in place, but whose new cluster has not served yet. */
 const gone: Identity = {
   ...known,
   memberId: null,
@@ -155,7 +155,7 @@ function planOf(step: PlanStep): BootstrapPlan {
   return step.plan;
 }
 
-/** All voters of `elsewhere`. */
+/** All voters of `elsewhere`, as the decision's reason lists them. */
 const missed = ['x', 'y', 'z'].map((name) => `${name} at http://${name}:2380`).join(', ');
 
 const origin = {
@@ -174,7 +174,7 @@ const ofHome = { requiredSize: 1, voters: [{ id: 'ma', name: 'a', peerUrls: [hom
 
 const ofMembers = { requiredSize: 3, voters: [member('a'), member('b'), member('c')] };
 
-/** The disk of a member without a name of its own is lost, state dir included. */
+/** A member without a configured name that has lost its disk, including the state directory. */
 function formerMember(name: string): OwnData {
   return { kind: 'none', lost: { memberId: `m${name}`, clusterId: 'c1' } };
 }
@@ -187,7 +187,7 @@ const renamed = ['b', 'c'].map((name) => formerPeer(name));
 
 const restores = 'act restore-from-snapshot';
 const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
-  // A plan that binds (S4).
+  // The node is bound by a plan (S4).
   ['acknowledged a restore', { identity: bound('acknowledged') }, `${restores} S4`],
   [
     'committed a restore, data still here',
@@ -219,7 +219,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { identity: bound('launched'), store: 'empty', peers: losers },
     'wait S8',
   ],
-  // An operator's word (S2, S15).
+  // An operator has made a request (S2, S15).
   ['told to go back', { data: readable, identity: known, order: goBack }, `${restores} S2`],
   [
     'told to go back, etcd runs',
@@ -319,7 +319,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { data: readable, identity: known, peers: [proposer('b', snapshot)] },
     'act restart-existing S9',
   ],
-  // A cluster that was built anew from our lineage (S15).
+  // A cluster was rebuilt from our lineage (S15).
   [
     'data of the lineage that the cluster was rebuilt from, which was given up for it',
     { data: readable, identity: known, answer: answers({ record: givenUp }) },
@@ -714,7 +714,7 @@ function shortly(facts: LifecycleFacts): string {
   return `${decision.kind}${path} ${decision.rule}`;
 }
 
-describe('the decision on a restore', () => {
+describe('the restore decision', () => {
   test.each(rows)('%s', (_, facts, expected) => {
     expect(shortly(lifecycleFacts(facts))).toBe(expected);
   });
@@ -723,7 +723,7 @@ describe('the decision on a restore', () => {
     ['remembers a voter that joined since the snapshot, and is not here', 90, 'ask S2'],
     ['remembers less than the snapshot tells', 40, `${restores} S4`],
     ['remembers another cluster, of which it was before', 90, `${restores} S4`, 'old-'],
-  ])('S2: a machine that lost its disk, and %s', (_, index, expected, before = '') => {
+  ])('S2: a machine has lost its disk and %s', (_, index, expected, before = '') => {
     const origin = {
       requiredSize: 3,
       raftIndex: 50,
@@ -746,7 +746,7 @@ describe('the decision on a restore', () => {
     ['and nobody knows how long it was a member', undefined, {}, 'ask S2'],
     ['which is of a later cluster, with an index of its own', 51, { lineage: 'l0' }, 'ask S2'],
     ['which is of an earlier cluster', 1, { lineage: 'l2', parent }, `${restores} S4`],
-  ])('S2: this node is none of the voters of the snapshot, %s', (_, index, more, expected) => {
+  ])('S2: this node is not a voter in the snapshot, %s', (_, index, more, expected) => {
     const voters = [member('d'), member('e'), member('f')];
     const lost = { memberId: 'ma', clusterId: 'c1', ...(index && { index }) };
     const facts = {
@@ -762,24 +762,32 @@ describe('the decision on a restore', () => {
   test.each([
     ['without an order', snapshot, 'ask S2'],
     ['on an order', { ...snapshot, isOrdered: true } as const, `${restores} S4`],
-  ])('S2: what a machine remembers counts beside a proposal %s', (_, proposed, expected) => {
-    const origin = {
-      requiredSize: 3,
-      raftIndex: 50,
-      voters: [member('a'), member('b'), member('c')],
-    };
-    const lost = { memberId: 'ma', clusterId: 'c1', index: 90, voters: [member('a'), member('d')] };
-    const peers = [peer('b', { data: 'lost' }), proposer('c', proposed)];
-    const data: OwnData = { kind: 'none', lost };
-    const facts = { identity: known, data, peers, store: 'snapshot', origin } as const;
-    expect(shortly(lifecycleFacts(facts))).toBe(expected);
-  });
+  ])(
+    'S2: a machine’s remembered voters are weighed against a proposal made %s',
+    (_, proposed, expected) => {
+      const origin = {
+        requiredSize: 3,
+        raftIndex: 50,
+        voters: [member('a'), member('b'), member('c')],
+      };
+      const lost = {
+        memberId: 'ma',
+        clusterId: 'c1',
+        index: 90,
+        voters: [member('a'), member('d')],
+      };
+      const peers = [peer('b', { data: 'lost' }), proposer('c', proposed)];
+      const data: OwnData = { kind: 'none', lost };
+      const facts = { identity: known, data, peers, store: 'snapshot', origin } as const;
+      expect(shortly(lifecycleFacts(facts))).toBe(expected);
+    },
+  );
 
   test.each([
     ['had left before the snapshot, which has all that it has', 'd', 40, 'act S4'],
     ['had left, but wrote more than the snapshot has', 'd', 60, 'wait S2'],
     ['is one of the voters of the snapshot', 'c', 40, 'wait S2'],
-  ])('S2: beside a node with data that %s', (_, name, index, expected) => {
+  ])('S2: another node has data and %s', (_, name, index, expected) => {
     const voters = [member('a'), member('b'), member('c')];
     const origin = { requiredSize: 3, lineage: 'l1', raftIndex: 50, voters };
     const holder = peer('d', {
@@ -811,15 +819,18 @@ describe('the decision on a restore', () => {
     ['one that had shrunk', 5, 3, founders, null, 'ask S4'],
     ['one that had shrunk, with a node missing', 5, 3, founders.slice(0, 1), null, 'wait S7'],
     ['one that was restored to grow', 3, 1, founders, null, 'act S4'],
-  ])('S4: new nodes ask about the size of %s', (_, own, reached, nodes, order, expected) => {
-    const peers = nodes.map((one) => ({ ...one, requiredSize: own }));
-    const origin = { requiredSize: reached, voters: [] };
-    const facts = { identity: identity('a', { requiredSize: own }), peers, origin, order };
-    const { kind, rule } = decide(lifecycleFacts({ ...facts, store: 'snapshot' }));
-    expect(`${kind} ${rule}`).toBe(expected);
-  });
+  ])(
+    'S4: new nodes compare their size setting with the snapshot of %s',
+    (_, own, reached, nodes, order, expected) => {
+      const peers = nodes.map((one) => ({ ...one, requiredSize: own }));
+      const origin = { requiredSize: reached, voters: [] };
+      const facts = { identity: identity('a', { requiredSize: own }), peers, origin, order };
+      const { kind, rule } = decide(lifecycleFacts({ ...facts, store: 'snapshot' }));
+      expect(`${kind} ${rule}`).toBe(expected);
+    },
+  );
 
-  test('S4: a new node with old flags asks, though the others are for the size that was reached', () => {
+  test('S4: a new node with an outdated size asks the operator, even if its peers match the snapshot', () => {
     const peers = ['b', 'c', 'd', 'e'].map((name) => peer(name, { data: 'lost', requiredSize: 5 }));
     const origin = { requiredSize: 5, voters: [] };
     const { kind, rule } = decide(lifecycleFacts({ peers, origin, store: 'snapshot' }));
@@ -831,14 +842,17 @@ describe('the decision on a restore', () => {
     ['did so, and is off', { withstands: true, liveness: 'failed' }, 'act S15'],
     ['did so, and has given up its data', { withstands: true, data: 'lost' }, 'act S15'],
     ['has the data that was given up for it', {}, 'act S15'],
-  ])('S15: a lost disk joins no rival while a mate %s', (_, mate, expected) => {
-    const holder = peer('b', { data: 'readable', clusterId: 'c1', lineage: 'l1', ...mate });
-    const facts = { identity: known, peers: [holder], answer: answers() };
-    const { kind, rule } = decide(lifecycleFacts(facts));
-    expect(`${kind} ${rule}`).toBe(expected);
-  });
+  ])(
+    'S15: a node with a lost disk decides whether to join a rival when a peer %s',
+    (_, mate, expected) => {
+      const holder = peer('b', { data: 'readable', clusterId: 'c1', lineage: 'l1', ...mate });
+      const facts = { identity: known, peers: [holder], answer: answers() };
+      const { kind, rule } = decide(lifecycleFacts(facts));
+      expect(`${kind} ${rule}`).toBe(expected);
+    },
+  );
 
-  test('S15: what was given up before it had a record knows the cluster in its place by its plan', () => {
+  test('S15: a cluster discarded before it had a record recognises its successor by the plan ID', () => {
     const plan = { id: 'p1', coordinator: 'a', members: [] };
     const own = identity('a', { plan: { stage: 'launched', plan } });
     const parent = { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'p1' };
@@ -861,20 +875,23 @@ describe('the decision on a restore', () => {
     test.each([
       ['new ones', identity('a'), founders],
       ['ones that got the disks with the identities', known, losers],
-    ])('and are other machines, %s: the cloud is asked about the old ones', (_, own, peers) => {
-      const facts = seeking(own, peers, 'new-');
-      expect(shortly(facts)).toBe('ask S2');
-      const { machinesMissed, membersMissed } = decide(facts).facts;
-      expect(machinesMissed).toBe('i-a i-b i-c');
-      const membersPresumedLost = String(membersMissed);
-      expect(shortly({ ...facts, membersPresumedLost })).toBe(`${restores} S4`);
-    });
+    ])(
+      'but are different machines (%s), so the cloud is asked about the old ones',
+      (_, own, peers) => {
+        const facts = seeking(own, peers, 'new-');
+        expect(shortly(facts)).toBe('ask S2');
+        const { machinesMissed, membersMissed } = decide(facts).facts;
+        expect(machinesMissed).toBe('i-a i-b i-c');
+        const membersPresumedLost = String(membersMissed);
+        expect(shortly({ ...facts, membersPresumedLost })).toBe(`${restores} S4`);
+      },
+    );
 
-    test('and are the same machines', () => {
+    test('and are the same machines, so they restore', () => {
       expect(shortly(seeking(identity('a'), founders))).toBe(`${restores} S4`);
     });
 
-    test('and the cloud has yet to say which machine one of them is', () => {
+    test('but the cloud has not identified one machine yet, so they ask the operator', () => {
       const facts = seeking(identity('a'), founders);
       const own = { ...facts, machine: null, machineIsUnknown: true };
       const [{ machine: _, ...first }, ...others] = facts.peers as [Peer, ...Peer[]];
@@ -884,12 +901,12 @@ describe('the decision on a restore', () => {
     });
   });
 
-  test('S2: a member that is missed is named by its address, for another may have its name', () => {
+  test('S2: a missing member is listed with its address, because its name may have been reused', () => {
     const facts = { peers: founders, store: 'snapshot', origin: elsewhere } as const;
     expect(decide(lifecycleFacts(facts)).reason).toContain(`but ${missed} of the cluster`);
   });
 
-  test('data of the old lineage is moved aside, and only where there is some', () => {
+  test('moves data of the old lineage aside only if there is any', () => {
     const moved = (data: OwnData) =>
       decide(lifecycleFacts({ data, identity: known, answer: answers({ record: givenUp }) }));
     expect(moved(readable)).toHaveProperty('moveAside', 'superseded');
@@ -903,7 +920,7 @@ describe('the decision on a restore', () => {
     ['has all of ours', 'c', 90, 's1', 'act remove-dead-then-rejoin S15'],
     ['comes of another member', 'c', 95, ownDataId('mb'), 'act remove-dead-then-rejoin S15'],
     ['is of members that were never away', 'x', 95, 's1', 'act remove-dead-then-rejoin S15'],
-  ])('S15: a cluster was restored in the place of ours, and %s', (...given) => {
+  ])('S15: a restored cluster has replaced ours, and %s', (...given) => {
     const [, absentee, revision, snapshotId, decision] = given;
     const logEnd = { term: 2, index: 100, revision };
     const servedWithout = [member(absentee)];
@@ -913,7 +930,7 @@ describe('the decision on a restore', () => {
     expect(shortly(lifecycleFacts({ data, identity: known, answer }))).toBe(decision);
   });
 
-  test('S15: a cluster that was rebuilt from a member which had left ours is no successor', () => {
+  test('S15: a cluster rebuilt from a member that had left ours is not a successor', () => {
     const members = ['a', 'b'].map((name) => member(name));
     const logEnd = { term: 2, index: 100, revision: 95 };
     const data: OwnData = { kind: 'readable', member: null, logEnd, members };
@@ -927,7 +944,7 @@ describe('the decision on a restore', () => {
     );
   });
 
-  test('S15: a second restore does not settle what the first one lacks', () => {
+  test('S15: a second restore does not make up for writes that the first one lacks', () => {
     const logEnd = { term: 2, index: 100, revision: 95 };
     const data: OwnData = { kind: 'readable', member: null, logEnd, servedWithout: [member('c')] };
     const parent = { lineage: 'l2', snapshotId: 's2', revision: 1_000_000_000 };
@@ -1014,8 +1031,8 @@ function always(holds: (facts: LifecycleFacts, path: string | null) => boolean):
   );
 }
 
-describe('whatever the facts', () => {
-  test('S7: nothing is begun anew while the store is not known to be empty', () => {
+describe('for any facts', () => {
+  test('S7: never bootstraps unless the backup store is known to be empty', () => {
     always(
       (facts, path) =>
         path !== 'bootstrap-new' ||
@@ -1025,7 +1042,7 @@ describe('whatever the facts', () => {
     );
   });
 
-  test('S2: nothing is restored while somebody has data, without an order', () => {
+  test('S2: never restores without an operator’s request while a peer has data', () => {
     always(
       (facts, path) =>
         path !== 'restore-from-snapshot' ||
@@ -1035,7 +1052,7 @@ describe('whatever the facts', () => {
     );
   });
 
-  test('S2: nothing is restored over data of our own, without an order or a plan', () => {
+  test('S2: never restores over local data without a request or a plan', () => {
     always(
       (facts, path) =>
         path !== 'restore-from-snapshot' ||
@@ -1045,7 +1062,7 @@ describe('whatever the facts', () => {
     );
   });
 
-  test('S4: under the manual policy nothing is restored without a word', () => {
+  test('S4: never restores under the manual policy without an operator’s approval', () => {
     always(
       (facts, path) =>
         path !== 'restore-from-snapshot' ||
@@ -1056,7 +1073,7 @@ describe('whatever the facts', () => {
     );
   });
 
-  test('S8: who lost a disk begins nothing anew', () => {
+  test('S8: a node that lost its disk never bootstraps a new cluster', () => {
     always(
       ({ data, identity: own }, path) =>
         path !== 'bootstrap-new' ||

@@ -63,9 +63,9 @@ const undiscovered = ['--peer-discovery dns has yet to tell where the others are
 const serving = (name: string, clusterId: string) =>
   peer(name, { status: 'running', data: 'readable', clusterId });
 
-/** One line for each row of the decision table: facts, and what they must lead to. */
+/** One entry per row of the decision table: the facts and the expected decision. */
 const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
-  // Own data.
+  // The node has its own data.
   [
     'data, cluster answers, own member in it',
     { data: readable, identity: known, answer: answers() },
@@ -271,7 +271,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { data: older, identity: known, adoptedPid: 7 },
     'act restart-existing S16',
   ],
-  // A spare that was started anew while the cluster is off.
+  // A spare node was restarted while the cluster is down.
   [
     'all are here, and this node has waited beside a cluster',
     {
@@ -280,7 +280,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     },
     'ask S2',
   ],
-  // A machine that remembers snapshots, and is not told of their store.
+  // A machine remembers a backup store, but may have been started without it.
   ...(['none', 'empty'] as const).map((store): (typeof rows)[number] => {
     const backup = { storeUrl: 's3://b', rememberedIn: '/mark' };
     const data = { kind: 'none', backup } as const;
@@ -291,7 +291,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
       outcome,
     ];
   }),
-  // Machines that remember another cluster, of which more members may be left.
+  // Machines remember another cluster, which may still have other members.
   [
     'all are here and new, but two had a part in a cluster of three',
     { data: formerMember, peers: [peer('b', { wasMember: true }), peer('d')] },
@@ -395,7 +395,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { peers: founders, answer: withoutA },
     'act join S13',
   ],
-  // Another cluster size: the cluster's own record speaks.
+  // The cluster has a different size. Its own record is authoritative.
   [
     'S22: the answering cluster never had the size that this new node is for',
     { answer: threeOthers({ requiredSize: 5, formerSizes: [1] }) },
@@ -486,7 +486,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { peers: [peer('b', { requiredSize: 5 }), peer('c')] },
     'wait S7',
   ],
-  // No data, no answer.
+  // The node has no data, and no cluster answers.
   ['lost disk, nobody answers', { identity: known, peers: founders }, 'wait S8'],
   [
     'lost disk after the plan was launched',
@@ -601,7 +601,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { peers: [peer('b', { data: 'readable' }), peer('c')], store: 'snapshot' },
     'wait S2',
   ],
-  // A plan that binds.
+  // The node is bound by a plan.
   [
     'an acknowledged plan binds, also without peers',
     { identity: planned('acknowledged') },
@@ -638,7 +638,7 @@ describe('the decision table', () => {
   });
 });
 
-describe('what no combination of facts may lead to', () => {
+describe('invariants over all combinations of facts', () => {
   const data = [{ kind: 'none' } as const, readable, unreadable];
   const identities = [identity(), known, planned('acknowledged'), planned('launched'), alone];
   const answered: ClusterAnswer[] = [{ kind: 'silent' }, answers(), withoutA, several];
@@ -676,7 +676,7 @@ describe('what no combination of facts may lead to', () => {
     ['was removed from the cluster', {}],
     ['left the cluster by an operator’s order', { requiredSize: 3, wantedSize: 2 }],
     ['left the cluster by an operator’s order', { leaving: [{ id: 'ma', name: 'a' }] }],
-  ])('a node whose member is gone says that it %s', (how, size) => {
+  ])('a node that is no longer a member reports that it %s', (how, size) => {
     const identity = { ...known, ...size };
     const { reason } = decide(lifecycleFacts({ data: readable, identity, answer: withoutA }));
     expect(reason).toMatch(new RegExp(`^member ma ${how}[:;]`));
@@ -716,7 +716,7 @@ describe('what no combination of facts may lead to', () => {
     expect(lost).toEqual([]);
   });
 
-  test('S3: data is moved aside only when the cluster says that the member is gone, or it cannot be read', () => {
+  test('S3: data is moved aside only while a cluster answers', () => {
     const moving = all.filter((facts) => {
       const decision = decide(facts);
       return decision.kind === 'act' && decision.moveAside !== undefined;
@@ -738,14 +738,14 @@ test('S23: data of another etcd waits for the version that fits', () => {
   expect(decide(lifecycleFacts({ ...own, peers: [beside] }))).toMatchObject(held);
 });
 
-test('damaged data is called so where its member is replaced, and missing data is', () => {
+test('the reason for replacing a member distinguishes damaged data from missing data', () => {
   const reasonOn = (data: LifecycleFacts['data']) =>
     decide(lifecycleFacts({ data, identity: known, answer: answers() })).reason;
   expect(reasonOn(unreadable)).toContain('its data cannot be used (no log) and it does not answer');
   expect(reasonOn({ kind: 'none' })).toContain('its data is not here and it does not answer');
 });
 
-test('S12: an address that passed on to a stranger replaces nobody at once', () => {
+test('S12: an unrelated node that inherits a member’s address does not replace it immediately', () => {
   const newcomer = identity('x', { peerUrl: 'http://a:2380' });
   const at = (data: LifecycleFacts['data'], own = newcomer) =>
     outcomeOf({ data, identity: own, answer: answers() });
@@ -771,14 +771,14 @@ test('S2: who waits for data that is too little for a quorum says what goes on w
 test.each([
   ['serves', { status: 'running', requiredSize: 3 }],
   ['is starting', { status: 'starting', requiredSize: 1 }],
-])('new nodes do not advise recovery of a cluster of one that %s', (_, state) => {
+])('new nodes do not suggest recovering a single-member cluster that %s', (_, state) => {
   const peers = [peer('b', { data: 'readable', clusterId: 'c1', ...state }), peer('c')];
   const decision = decide(lifecycleFacts({ peers }));
   expect(decision).toMatchObject({ kind: 'wait', rule: 'S2' });
   expect(JSON.stringify(decision)).not.toContain('recover');
 });
 
-test('S12: a member that never started has the seat of the machine at its address', () => {
+test('S12: a node replaces a never-started member that is listed at its address', () => {
   const own = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const seat = { ...member('a'), id: 'mz', name: '' };
   const at = (entry: Member) => {
@@ -791,22 +791,22 @@ test('S12: a member that never started has the seat of the machine at its addres
     return `${kind} ${'path' in one ? one.path : ''}`;
   };
   expect(at(seat)).toBe('act remove-dead-then-rejoin');
-  // The cluster added this node, and its e2d ended before it knew.
+  // The cluster added this node, but its e2d exited before learning that.
   expect(at({ ...seat, learner: true })).toBe('act remove-dead-then-rejoin');
 });
 
-describe('S12: an entry at this node’s host and port, by another scheme', () => {
+describe('S12: a member listed at this node’s host and port with a different scheme', () => {
   const own = identity('a', { peerUrl: 'https://a:2380' });
   const others = [secure('b'), secure('c')];
 
-  test('is its own, and is replaced at once', () => {
+  test('belongs to this node and is replaced immediately', () => {
     const members = [member('a'), ...others];
     expect(outcomeOf({ identity: own, answer: answers({ members }) })).toBe(
       'act remove-dead-then-rejoin S12',
     );
   });
 
-  test('is no admission that its etcd could start by', () => {
+  test('is replaced even if it is this node’s unstarted learner', () => {
     const members = [member('a', { learner: true, name: '' }), ...others];
     const admitted = { ...own, memberId: 'ma', clusterId: 'c1' };
     expect(outcomeOf({ identity: admitted, answer: answers({ members }) })).toBe(
@@ -815,7 +815,7 @@ describe('S12: an entry at this node’s host and port, by another scheme', () =
   });
 });
 
-describe('nodes of which some talk TLS, and some plain HTTP', () => {
+describe('nodes that mix TLS and plain HTTP', () => {
   const overTls = (name: string) => peer(name, { peerUrl: `https://${name}:2380` });
   const own = identity('a', { peerUrl: 'https://a:2380' });
   const options = '--ca-cert, --server-cert, --server-key, --peer-cert and --peer-key';
@@ -835,13 +835,13 @@ describe('nodes of which some talk TLS, and some plain HTTP', () => {
         kind: 'ask',
         rule: 'S7',
         reason: 'b, c speak HTTPS, and this node plain HTTP: they form no cluster together',
-        // A prepared node has all of these options already.
+        // A node prepared for the TLS migration already has all the TLS options.
         command: expect.stringMatching(/^Restart this node with .*--tls-migration=switch/),
       });
     },
   );
 
-  test('S7: begin one where enough of them are alike', () => {
+  test('S7: bootstrap a cluster if enough of them use the same scheme', () => {
     const peers = [overTls('b'), overTls('c'), peer('d')];
     expect(outcomeOf({ identity: own, peers })).toBe('act bootstrap-new S7');
   });
@@ -861,7 +861,7 @@ describe('nodes of which some talk TLS, and some plain HTTP', () => {
     expect(outcomeOf({ identity: who, answer: listed })).toBe('ask S13');
   });
 
-  test('S13: join while members are listed by both schemes, as the migration has them', () => {
+  test('S13: can join while the TLS migration lists members with both schemes', () => {
     const both = (name: string) =>
       member(name, { peerUrls: [`http://${name}:2380`, `https://${name}:2380`] });
     const answer = answers({ members: [both('b'), both('c')] });
@@ -869,7 +869,7 @@ describe('nodes of which some talk TLS, and some plain HTTP', () => {
     expect(outcomeOf({ identity: own, answer })).toBe('act join S13');
   });
 
-  test('S13: a cluster that is mixed for good is put right by its majority', () => {
+  test('S13: can join a permanently mixed cluster only with the majority’s scheme', () => {
     const members = [secure('b'), secure('c'), secure('d'), member('e')];
     const answering = members.map(({ id }) => id);
     const answer = answers({ members, answering, record: null });
@@ -882,7 +882,7 @@ describe('nodes of which some talk TLS, and some plain HTTP', () => {
 test.each([
   ['https://a:2380', 'this node and they do not accept one another’s certificates'],
   ['http://a:2380', 'this node speaks plain HTTP'],
-])('S2: %s is told that a cluster runs, and would answer to other certificates', (peerUrl, why) => {
+])('S2: %s reports that a cluster is running but needs different certificates', (peerUrl, why) => {
   const running = { status: 'running', data: 'readable' } as const;
   const peers = [peer('b', running), peer('c', running)];
   const distrusted = peers.map(({ clientUrl }) => clientUrl);
@@ -918,7 +918,7 @@ test('S28: a removed member that missed a CA rotation is told to get new certifi
 test.each([
   ['https', 'Run "e2d etcd auth enable --e2d-user CN" on b'],
   ['http', `On b, as etcd's root user, run "etcdctl auth disable"`],
-])('S2: members whose etcd answers its users only are named, over %s', (scheme, command) => {
+])('S2: names the members whose etcd requires authentication, over %s', (scheme, command) => {
   const peers = ['b', 'c'].map((name) =>
     peer(name, { status: 'running', data: 'readable', clientUrl: `${scheme}://${name}:2379` }),
   );

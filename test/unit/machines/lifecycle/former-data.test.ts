@@ -13,7 +13,7 @@ const logEnd = { term: 2, index: 40 };
 const former: OwnData = { kind: 'readable', member: ours, logEnd, ranLast: since };
 const known = identity('a', { ...ours, lineage: 'l1' });
 
-/** Another node of ours, whose disk is a former one too, or has all that there ever was. */
+/** A peer of our cluster. Its disk is either outdated too (`isOlder`) or fully up to date. */
 function mate(name: string, isOlder: boolean): Peer {
   return peer(name, {
     status: 'starting',
@@ -29,7 +29,7 @@ function decided(changes: Partial<LifecycleFacts>): string {
   return `${kind} ${rule}`;
 }
 
-describe('S2: data of before another life of its machine', () => {
+describe('S2: data from before the machine ran as another member', () => {
   test.each<[string, Partial<LifecycleFacts>, string]>([
     ['alone, waits for a person', {}, 'ask S2'],
     ['beside one more such disk, does too', { peers: [mate('b', true)] }, 'ask S2'],
@@ -67,7 +67,7 @@ describe('S2: data of before another life of its machine', () => {
     expect(decided(changes)).toBe(expected);
   });
 
-  test('names the machine that has the disk that belongs here', () => {
+  test('names the machine that has this node’s disk', () => {
     const data: OwnData = { ...former, ranLast: { ...since, name: 'b' } };
     const decision = decide(
       lifecycleFacts({ identity: known, data, peers: [mate('b', true), mate('c', false)] }),
@@ -75,7 +75,7 @@ describe('S2: data of before another life of its machine', () => {
     expect(decision).toMatchObject({ command: expect.stringContaining('at http://b:2380 now') });
   });
 
-  test('is told by the last member that the machine remembers', () => {
+  test('is detected from the last member that the machine remembers', () => {
     const data = { kind: 'readable', member: ours, logEnd } as const;
     expect(withLastMember(data, since)).toEqual(former);
     expect(withLastMember(data, { ...since, ...ours })).toBe(data);
@@ -83,7 +83,7 @@ describe('S2: data of before another life of its machine', () => {
   });
 });
 
-test('a machine that was last of another cluster joins, and says what may be missing', () => {
+test('a machine last used in another cluster joins, and warns about what may be missing', () => {
   const answer: ClusterAnswer = {
     kind: 'answers',
     clusterId: 'c1',
@@ -107,7 +107,7 @@ test.each<[string, Partial<Peer>, string]>([
   ['has quorum, and no place for it', { status: 'running' }, 'act S13'],
   ['has lost its data, too', { data: 'lost' }, 'act S13'],
 ])(
-  'S22: a machine that lost its disk joins no other cluster while one of its own %s',
+  'S22: a machine that lost its disk decides whether to join another cluster when a former peer %s',
   (_, mate, expected) => {
     const strangers = { data: 'readable', clusterId: 'c2', lineage: 'l2' } as const;
     const run = new ChartRun().done(
@@ -132,7 +132,7 @@ test.each<[string, Partial<Peer>, string]>([
   },
 );
 
-describe('S15: a cluster that was restored from ours, without a seat for this node', () => {
+describe('S15: a cluster restored from ours that has no vacancy for this node', () => {
   const record = {
     lineage: 'l2',
     requiredSize: 3,

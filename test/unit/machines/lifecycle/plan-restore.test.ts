@@ -60,12 +60,12 @@ function voting(of: Peer, stage: PinnedPlan['stage'], plan = proposed): Peer {
 }
 
 describe('a plan to restore a lost cluster', () => {
-  test('begins with a choice, which the smallest node id makes', () => {
+  test('starts with the node with the smallest ID choosing a snapshot', () => {
     expect(stepOf(identity('a'), [peer('b'), peer('c')]).kind).toBe('choose');
     expect(stepOf(identity('b'), [peer('a'), peer('c')]).kind).not.toBe('choose');
   });
 
-  test('has the others fetch meanwhile, once each, and none that the coordinator has told', () => {
+  test('lets the other nodes prefetch once, unless the coordinator has already proposed', () => {
     const others = [peer('a'), peer('c')];
     expect(stepOf(identity('b'), others).kind).toBe('fetch');
     expect(stepOf(identity('b'), others, { ...unasked, hasFetched: true }).kind).toBe('wait');
@@ -74,7 +74,7 @@ describe('a plan to restore a lost cluster', () => {
     expect(stepOf(identity('b'), [peer('a')]).kind).toBe('wait');
   });
 
-  test('names exactly the required nodes, the coordinator and the snapshot', () => {
+  test('lists exactly the required nodes, the coordinator and the snapshot', () => {
     const step = stepOf(identity('a'), [peer('d'), peer('c'), peer('b')], chosen);
     expect(step).toMatchObject({
       plan: {
@@ -85,7 +85,7 @@ describe('a plan to restore a lost cluster', () => {
     });
   });
 
-  test('is coordinated by the node that an operator asked, and has it as a member', () => {
+  test('is coordinated by the node that got the operator’s request, and includes it', () => {
     const approved = {
       ...chosen,
       order: { kind: 'approve', snapshotId: null, lineage: null },
@@ -96,7 +96,7 @@ describe('a plan to restore a lost cluster', () => {
     });
   });
 
-  test('that an operator asked for names no node that waits for a dead coordinator', () => {
+  test('requested by an operator excludes nodes that are waiting for a dead coordinator', () => {
     const order = { kind: 'approve', snapshotId: null, lineage: null } as const;
     const others = [voting(peer('b'), 'acknowledged'), peer('d'), peer('e')];
     const namesWith = (coordinator: Peer) =>
@@ -125,12 +125,12 @@ describe('a plan to restore a lost cluster', () => {
     expect(new Set(ids).size).toBe(ids.length);
   });
 
-  test('is the very same on every node that acknowledges it', () => {
+  test('is identical on every node that acknowledges it', () => {
     const peers = [voting(peer('a'), 'acknowledged'), peer('c', { data: 'lost' })];
     expect(stepOf(identity('b'), peers)).toEqual({ kind: 'acknowledge', plan: proposed });
   });
 
-  test('is not acknowledged by a node that means to begin anew, nor the other way round', () => {
+  test('is not acknowledged by a node that intends to bootstrap, and vice versa', () => {
     const peers = [voting(peer('a'), 'acknowledged'), peer('c')];
     const facts = { identity: identity('b'), peers, nonce: 'n0' };
     expect(planStep({ ...facts, restore: null }).kind).toBe('wait');
@@ -162,7 +162,7 @@ describe('a plan to restore a lost cluster', () => {
     expect(stepOf(identity('b'), proposedBy('x')).kind).toBe('wait');
   });
 
-  test('is not acknowledged for a snapshot that gives up another lineage', () => {
+  test('is not acknowledged if it discards a lineage other than the node’s own', () => {
     const plan = planOf(stepOf(settled('a'), [mate('b'), mate('c')], toldToGoBack));
     const peers = [voting(mate('a'), 'acknowledged', plan), mate('c')];
     expect(stepOf(settled('b'), peers)).toEqual({ kind: 'acknowledge', plan });
@@ -176,7 +176,7 @@ describe('the coordinator of a restore', () => {
   const b = voting(peer('b', { data: 'lost' }), 'acknowledged');
   const c = voting(peer('c'), 'acknowledged');
 
-  test('commits when all have acknowledged, lost disks or none', () => {
+  test('commits when all have acknowledged, whether or not they lost a disk', () => {
     expect(stepOf(own, [b, c]).kind).toBe('commit');
     expect(stepOf(own, [b, peer('c')]).kind).toBe('wait');
   });
@@ -188,7 +188,7 @@ describe('the coordinator of a restore', () => {
     ['a cluster runs already', [b, c, peer('d', { status: 'running' })]],
     ['a member is suspected', [b, { ...c, liveness: 'suspect' }]],
     ['one knows of a newer snapshot', [b, { ...c, storeIsInDoubt: true }]],
-  ])('calls the plan off when %s', (_, peers) => {
+  ])('cancels the plan when %s', (_, peers) => {
     expect(stepOf(own, peers).kind).toBe('release');
   });
 
@@ -197,14 +197,14 @@ describe('the coordinator of a restore', () => {
     ['has yet to acknowledge, finds the same ones', peer('c'), 'old', 'wait'],
     ['has acknowledged, found others before', c, 'new', 'commit'],
   ])(
-    'S1: goes by the store as it was read, and one that %s',
+    'S1: compares its view of the backup store with a peer that %s',
     (_, other, storeContent, expected) => {
       const facts = { identity: own, nonce: 'n0', restore: unasked, storeContent: 'old' };
       expect(planStep({ ...facts, peers: [b, { ...other, storeContent }] }).kind).toBe(expected);
     },
   );
 
-  test('is not held back by a newer snapshot that an operator passed over', () => {
+  test('is not blocked by a newer snapshot that an operator chose to skip', () => {
     const wanted = { ...unasked, choice: { ...choice, isOrdered: true } } as const;
     const plan = planOf(stepOf(identity('a'), [peer('b'), peer('c')], wanted));
     const peers = [b, c].map((one) =>
@@ -214,11 +214,11 @@ describe('the coordinator of a restore', () => {
   });
 });
 
-describe('a cluster that goes back', () => {
+describe('a cluster that is rolled back', () => {
   const plan = planOf(stepOf(settled('a'), [mate('b'), mate('c')], toldToGoBack));
   const others = ['b', 'c'].map((name) => voting(mate(name), 'acknowledged', plan));
 
-  test('takes its nodes along, although they have data', () => {
+  test('includes its nodes in the plan although they have data', () => {
     expect(plan).toMatchObject({
       coordinator: 'id-a',
       members: [{ name: 'a' }, { name: 'b' }, { name: 'c' }],
@@ -229,7 +229,7 @@ describe('a cluster that goes back', () => {
     );
   });
 
-  test('does not take one of its former members, nor one of another lineage', () => {
+  test('excludes former members and nodes of another lineage', () => {
     for (const stranger of [mate('b', { status: 'surveying' }), mate('b', { lineage: 'l2' })]) {
       expect(stepOf(settled('a'), [stranger, mate('c')], toldToGoBack).kind).toBe('wait');
     }
@@ -242,7 +242,7 @@ describe('a cluster that goes back', () => {
     expect(stepOf(bound(settled('b'), 'acknowledged', plan), [free]).kind).toBe('release');
   });
 
-  test('a participant stays bound while its coordinator is not heard', () => {
+  test('a participant stays bound while its coordinator is unreachable', () => {
     const silent = { ...voting(mate('a'), 'acknowledged', plan), liveness: 'failed' } as const;
     expect(stepOf(bound(settled('b'), 'acknowledged', plan), [silent]).kind).toBe('wait');
   });
@@ -251,7 +251,7 @@ describe('a cluster that goes back', () => {
     ['the coordinator committed', voting(mate('a'), 'committed', plan)],
     ['another launched', voting(mate('c'), 'launched', plan)],
     ['the new lineage is there', peer('a', { data: 'readable', lineage: plan.id })],
-  ])('a participant goes on when %s', (_, seen) => {
+  ])('a participant launches when %s', (_, seen) => {
     expect(stepOf(bound(settled('b'), 'acknowledged', plan), [seen]).kind).toBe('launch');
   });
 
@@ -265,7 +265,7 @@ describe('a cluster that goes back', () => {
 });
 
 describe('a cluster that is rebuilt', () => {
-  test('has one member, whoever else is there', () => {
+  test('has one member, regardless of other nodes', () => {
     const plan = planOf(stepOf(settled('c'), [mate('a', { status: 'starting' })], toldToRebuild));
     expect(plan).toMatchObject({ coordinator: 'id-c', members: [{ name: 'c' }] });
     const alone = bound(settled('c'), 'acknowledged', plan);
@@ -274,7 +274,7 @@ describe('a cluster that is rebuilt', () => {
   });
 });
 
-test('a restore by hand of one node of several goes on where it was cut short', () => {
+test('an interrupted manual restore of one node out of several resumes', () => {
   const [member] = proposed.members;
   if (member === undefined) throw new Error('the plan has members');
   const plan = { ...proposed, members: [member], snapshot: { ...choice, isByHand: true } } as const;
@@ -292,25 +292,25 @@ interface Node {
 const blank = { choice: null, hasFetched: false, staged: null, proposals: 0 };
 
 /**
- * Nodes whose disks are lost, or that are told to go back, in a pool whose news is late, lost to
- * partitions, and never out of order. A node acknowledges only what it has staged, and the
- * coordinator commits no other.
+ * Nodes that have lost their disks or were asked to roll back. Their gossip can be delayed or lost
+ * in a partition, but is never reordered. A node acknowledges only a plan that it has staged, and
+ * the coordinator commits only a plan that it has staged.
  */
 class Pool {
   readonly #random: SeededRandom;
   readonly #nodes = new Map<string, Node>();
   readonly #seen = new Map<string, Map<string, Peer>>();
   readonly #order: RestoreProgress['order'];
-  /** Who restored which plan. */
+  /** Maps each node to the plan that it restored. */
   readonly launched = new Map<string, string>();
   readonly plans = new Map<string, BootstrapPlan>();
-  /** Who staged which plan, and is bound by it. */
+  /** Maps each plan to the nodes that have staged it and are bound by it. */
   readonly ready = new Map<string, Set<string>>();
   #cut = new Set<string>();
-  /** The order to go back that the cluster itself holds: the latest. */
+  /** The latest rollback request, as recorded in the cluster itself. */
   #heldOrder: string | null = null;
 
-  /** `order` was given to c: another node would coordinate without it. */
+  /** `order` is given to c. Without it, another node would coordinate. */
   constructor(size: number, random: SeededRandom, order: RestoreProgress['order']) {
     this.#random = random;
     this.#order = order;
@@ -442,7 +442,7 @@ class Pool {
     }
   }
 
-  /** True where it had not staged the plan, and does so now. */
+  /** Stages the plan. Returns true if the node had not staged it before. */
   #stages(node: Node, { id }: BootstrapPlan): boolean {
     const isDone = node.staged === id;
     node.staged = id;
@@ -454,13 +454,13 @@ class Pool {
     this.ready.set(id, names.add(name));
   }
 
-  /** e2d dies and comes back: what it pinned and staged is there; an order and a choice are not. */
+  /** Restarts e2d. Its persisted plan and staged data survive; a request and a choice do not. */
   #restart(name: string): void {
     this.#seen.get(name)?.clear();
     Object.assign(this.#node(name), { choice: null, hasFetched: false });
   }
 
-  /** What no two-phase commit may come to; null when all is well. */
+  /** Describes a violation of the two-phase commit, or returns null if there is none. */
   violation(): string | null {
     for (const [name, id] of this.launched) {
       const plan = this.plans.get(id);
@@ -473,7 +473,7 @@ class Pool {
   }
 }
 
-describe('S4: whatever gossip does, one snapshot at the most is restored', () => {
+describe('S4: at most one snapshot is restored, whatever gossip does', () => {
   const approval = { kind: 'approve', snapshotId: 's-c', lineage: null } as const;
 
   test.each([

@@ -14,7 +14,7 @@ function stepOf(own: Identity, peers: readonly Peer[], nonce = 'n0'): PlanStep {
   return planStep({ identity: own, peers, nonce, restore: null });
 }
 
-/** The plan that `a`, as the smallest node id, makes of itself, `b` and `c`. */
+/** The plan that `a`, which has the smallest node ID, proposes for itself, `b` and `c`. */
 function proposed(): BootstrapPlan {
   const step = stepOf(identity('a'), [peer('b'), peer('c')]);
   if (step.kind !== 'acknowledge') throw new Error(`a plan was expected, not ${step.kind}`);
@@ -43,7 +43,7 @@ describe('a bootstrap plan', () => {
     });
   });
 
-  test('S7: is of nodes that all talk TLS, or all plain HTTP', () => {
+  test('S7: requires all nodes to use TLS, or all to use plain HTTP', () => {
     const overTls = { peerUrl: 'https://c:2380' };
     expect(stepOf(identity('a'), [peer('b'), peer('c', overTls)]).kind).toBe('wait');
     const offered = [voting('a', 'acknowledged'), peer('b')];
@@ -58,12 +58,12 @@ describe('a bootstrap plan', () => {
     ['node ids', { nodeId: 'id-b' }],
     ['names', { name: 'b' }],
     ['peer URLs', { peerUrl: 'http://b:2380' }],
-  ])('S7: is not acknowledged where two members have the same of %s', (_, same) => {
+  ])('S7: is not acknowledged if two members have identical %s', (_, same) => {
     const step = stepOf(identity('a'), [peer('b'), peer('c', same)]);
     expect(step).toMatchObject({ kind: 'wait', reason: expect.stringContaining('copies') });
   });
 
-  test('S7: of fewer members than are required now is neither committed nor launched', () => {
+  test('S7: with fewer members than are now required is neither committed nor launched', () => {
     const plan = { ...proposed(), members: proposed().members.slice(0, 2) };
     const others = [voting('b', 'acknowledged', plan)];
     expect(stepOf(bound('a', 'acknowledged', plan), others).kind).toBe('release');
@@ -120,7 +120,7 @@ describe('the coordinator', () => {
     ['a member turns out to have lost its disk', [b, { ...c, data: 'lost' }]],
     ['a node outside the plan has data', [b, c, peer('d', { data: 'readable' })]],
     ['a cluster runs already', [b, c, peer('d', { status: 'running' })]],
-  ])('calls the plan off when %s', (_, peers) => {
+  ])('cancels the plan when %s', (_, peers) => {
     expect(stepOf(bound('a', 'acknowledged'), peers).kind).toBe('release');
   });
 
@@ -145,7 +145,7 @@ describe('a participant', () => {
   const own = bound('b', 'acknowledged');
   const c = voting('c', 'acknowledged');
 
-  test('launches on the word of the coordinator', () => {
+  test('launches when the coordinator has committed', () => {
     expect(stepOf(own, [voting('a', 'committed'), c]).kind).toBe('launch');
   });
 
@@ -168,27 +168,27 @@ describe('a participant', () => {
     expect(stepOf(own, [c]).kind).toBe('wait');
   });
 
-  test('is free on the word of an operator, unless somebody has carried the plan out', () => {
+  test('is released by an operator’s request, unless a node has already launched the plan', () => {
     const facts = { identity: own, nonce: 'n0', restore: null, isCalledOff: true };
     expect(planStep({ ...facts, peers: [c] }).kind).toBe('release');
     expect(planStep({ ...facts, peers: [voting('c', 'launched')] }).kind).toBe('launch');
   });
 
-  test('S2: is free beside a cluster that runs without the plan', () => {
+  test('S2: is released if a cluster is running without the plan', () => {
     const runs = { status: 'running', data: 'readable', clusterId: 'c9' } as const;
     expect(stepOf(own, [peer('d', { ...runs, lineage: 'l9' })]).kind).toBe('release');
     expect(stepOf(own, [peer('d', { ...runs, lineage: null })]).kind).toBe('wait');
     expect(stepOf(own, [peer('d', { ...runs, lineage: proposed().id })]).kind).toBe('launch');
   });
 
-  test('is free once the coordinator’s machine is here as a new node', () => {
+  test('is released once the coordinator’s machine returns as a new node', () => {
     const anew = { ...peer('a'), nodeId: 'id-of-today' };
     expect(stepOf(own, [anew, c]).kind).toBe('release');
     expect(stepOf(own, [{ ...anew, data: 'readable' }, c]).kind).toBe('wait');
     expect(stepOf(own, [anew, voting('c', 'launched')]).kind).toBe('launch');
   });
 
-  test('is free once the coordinator says that it follows the plan no longer', () => {
+  test('is released once the coordinator announces that it dropped the plan', () => {
     expect(stepOf(own, [peer('a'), c]).kind).toBe('release');
   });
 
@@ -199,8 +199,8 @@ describe('a participant', () => {
 });
 
 /**
- * Nodes with pinned plans, in a pool whose news is late, lost to partitions, and never out of
- * order.
+ * Nodes with persisted plans. Their gossip can be delayed or lost in a partition, but is never
+ * reordered.
  */
 class Pool {
   readonly #random: SeededRandom;
@@ -306,15 +306,13 @@ class Pool {
     }
   }
 
-  /**
-   * e2d dies and comes back: it knows what it had pinned, and nobody until they are heard again.
-   */
+  /** Restarts e2d. It keeps its persisted plan, but forgets its peers until it hears from them. */
   #restart(name: string): void {
     this.#seen.get(name)?.clear();
   }
 }
 
-describe('S7: whatever gossip does, one plan at the most comes true', () => {
+describe('S7: at most one plan is launched, whatever gossip does', () => {
   test.each([3, 4, 5])('among %i nodes, of which 3 are required', (size) => {
     let formed = 0;
     for (let seed = 1; seed <= 400; seed += 1) {

@@ -14,7 +14,7 @@ const plan = (replaces?: string): BootstrapPlan => ({
 const serving = (changes: Partial<Peer> = {}) =>
   peer('b', { status: 'running', data: 'readable', clusterId: 'c2', lineage: 'l1', ...changes });
 
-/** A node of three that was restored by hand, as the only member of its cluster `c1`. */
+/** Judges `other` for one of three nodes, manually restored as the only member of cluster `c1`. */
 const isRival = (other: Peer, replaces?: string) => {
   const restored = identity('a', { requiredSize: 3, parentLineage: 'l0' });
   return isRivalOf({ identity: restored, plan: plan(replaces), clusterId: 'c1' }, other);
@@ -26,7 +26,7 @@ test('S2: a node that was restored by hand is no second cluster beside the one i
   expect(isRival(serving({ status: 'surveying' }), 'l1')).toBe(false);
 });
 
-test('S2: of two nodes that were restored from the same snapshot one begins the cluster', () => {
+test('S2: only one of two nodes restored from the same snapshot starts the cluster', () => {
   expect(isRival(serving({ parentLineage: 'l0' }))).toBe(true);
   expect(isRival(serving({ parentLineage: 'l7' }))).toBe(false);
   expect(isRival(serving({ parentLineage: 'l0', clusterId: 'c1' }))).toBe(false);

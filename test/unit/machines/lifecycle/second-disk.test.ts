@@ -7,7 +7,7 @@ import { identity, lifecycleFacts, member, peer, peerUrlOf } from '../../../supp
 
 const moved = 'http://new:2380';
 const before = [member('a'), member('b'), member('c')];
-/** Since the disk of `a` was copied to another machine. */
+/** The member list after the disk of `a` was copied to another machine. */
 const since = [member('a', { peerUrls: [moved] }), member('b'), member('c')];
 
 interface Disk {
@@ -27,7 +27,7 @@ function held(name: string, { members, index, known = {} }: Disk) {
   return { data, identity: identity(name, { ...owner, lineage: 'l1', ...known }) };
 }
 
-/** The node with such a disk, as others see it. */
+/** A node with this disk, as its peers see it. */
 function seen(name: string, disk: Disk, changes: Partial<Peer> = {}): Peer {
   const { data, identity: own } = held(name, disk);
   return peer(name, {
@@ -83,7 +83,7 @@ describe('S22: the data of one member on two machines', () => {
     expect(decide(facts).kind).toBe(expected);
   });
 
-  test('is told with both addresses, and with what to do', () => {
+  test('is reported with both addresses and a remedy', () => {
     const decision = decide(lifecycleFacts({ ...held('b', later), peers: [seen('a', old)] }));
     expect(decision).toMatchObject({
       rule: 'S22',

@@ -19,12 +19,12 @@ const rows: readonly [string, Partial<Peer>, boolean][] = [
   ['of another copy of what ours came from', { ...settled, parentLineage: 'l0' }, true],
 ];
 
-describe('S22: who has no say here', () => {
+describe('S22: peers that are ignored as belonging to another cluster', () => {
   test.each(rows)('a peer %s', (_, changes, expected) => {
     expect(isStranger(peer('x', changes), ours)).toBe(expected);
   });
 
-  test('nobody is a stranger to a node that does not know its own cluster', () => {
+  test('a node that does not know its own cluster ignores no peer', () => {
     expect(isStranger(peer('x', settled), { clusterId: null, lineage: null })).toBe(false);
   });
 });

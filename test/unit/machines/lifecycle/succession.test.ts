@@ -38,14 +38,14 @@ const sights: readonly [string, Partial<Peer>, boolean][] = [
   ['does not know its cluster yet', { ...heir, clusterId: null }, false],
 ];
 
-describe('S15: two clusters of one origin', () => {
-  test.each(sights)('whoever %s', (_, changes, expected) => {
+describe('S15: two clusters with the same origin', () => {
+  test.each(sights)('decides whether a peer is a rival if it %s', (_, changes, expected) => {
     expect(rivalsOf({ identity: ours, peers: [peer('b', changes)] })).toHaveLength(
       Number(expected),
     );
   });
 
-  test('nobody is a rival of a node that knows no cluster, or began its own', () => {
+  test('a node with no cluster, or with an unrelated one, has no rivals', () => {
     const peers = [peer('b', heir), peer('c', { ...running, clusterId: 'c9' })];
     expect(rivalsOf({ identity: identity(), peers })).toEqual([]);
     const first = { clusterId: 'c7', lineage: 'l7' };
@@ -67,7 +67,7 @@ function answer(changes: Partial<Answering> = {}): Answering {
   };
 }
 
-describe('S15: a node of a cluster that runs on', () => {
+describe('S15: a node whose cluster is still running', () => {
   const facts = lifecycleFacts({
     identity: known,
     data: { kind: 'readable', member: null },
@@ -75,17 +75,17 @@ describe('S15: a node of a cluster that runs on', () => {
     answer: answer(),
   });
 
-  test('stays with it, whatever was made of a copy', () => {
+  test('stays in it even if a copy was restored elsewhere', () => {
     expect(decide(facts)).toMatchObject({ kind: 'act', path: 'restart-existing' });
   });
 
-  test('leaves it once that was found to be replaced, and keeps its data beside', () => {
+  test('leaves it once it is known to be replaced, and moves its data aside', () => {
     const decision = { kind: 'act', path: 'join', rule: 'S15', moveAside: 'superseded' };
     expect(decide({ ...facts, successor: 'c2' })).toMatchObject(decision);
   });
 });
 
-describe('S15: data of a cluster that was given up for one that has no quorum now', () => {
+describe('S15: data of a discarded cluster whose successor currently has no quorum', () => {
   const { clusterId, members, record } = answer();
   const data = { kind: 'readable', member: null } as const;
   const silent = { kind: 'silent', heir: { clusterId, members, record } } as const;
@@ -146,7 +146,7 @@ describe('S15: data of a cluster that was given up for one that has no quorum no
     expect(`${decision.kind} ${told}`).toBe(expected);
   });
 
-  test('S28: names new certificates as the only remedy if the handshake with it fails', () => {
+  test('S28: lists new certificates as the only remedy if the handshake with the successor fails', () => {
     const waiting = { ...facts, identity: { ...known, supersededBy }, peers: [there, peer('x')] };
     const distrusting = ({ clientUrl }: { readonly clientUrl: string }) =>
       decide({ ...waiting, answer: { kind: 'silent', distrusted: [clientUrl] } });

@@ -7,7 +7,7 @@ const silence = probed({ status: unheard, linearizable: unheard, serializable: u
 const ended = { type: 'etcd.exited', atMs: 0 } as const;
 
 describe('an etcd that does not answer', () => {
-  test('is looked at after the stated time, and started anew once it was ended', () => {
+  test('is checked after the hang timeout, and is no longer watched once it has been killed', () => {
     const run = settledVoter().send(silence);
     expect(run.state).toContain('pulse.silent');
     expect(run.delayOf('hangTimeout')).toBe(60_000);
@@ -18,7 +18,7 @@ describe('an etcd that does not answer', () => {
     expect(run.running).not.toContain('watchEtcd');
   });
 
-  test('is asked about again, and said why, while it is spared', () => {
+  test('is checked again while it is spared, and the reason is recorded', () => {
     const run = settledVoter().send(silence).elapse('hangTimeout');
     run.done('endHungEtcd', { spared: 'a debugger holds it' });
     expect(run.context.hangExcuse).toBe('a debugger holds it');
@@ -29,7 +29,7 @@ describe('an etcd that does not answer', () => {
     expect(run.context.hangExcuse).toBeNull();
   });
 
-  test('has longer to read its data at its start', () => {
+  test('gets more time to read its data at startup', () => {
     expect(launchedAlone().send(silence).delayOf('hangTimeout')).toBe(300_000);
   });
 
@@ -40,7 +40,7 @@ describe('an etcd that does not answer', () => {
     expect(timers.map(({ kind }) => kind)).toEqual(['cancel', 'schedule']);
   });
 
-  test('is not one that refuses to say how it is, or that has lost its quorum', () => {
+  test('does not include one that denies the status request or has lost quorum', () => {
     const refuses = { code: 'permission', message: 'permission denied' };
     for (const probe of [{ status: refuses }, { linearizable: unheard }]) {
       expect(settledVoter().send(probed(probe)).state).toContain('pulse.beating');

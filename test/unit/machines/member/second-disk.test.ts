@@ -21,7 +21,7 @@ function prepares(name: string, data: Partial<OwnData>, adoptedPid: number | nul
   };
 }
 
-/** The machine of before, and a member that has written on since `a` lives elsewhere. */
+/** The old machine of `a`, and a member that has accepted writes since `a` moved. */
 const old = prepares('a', { members, logEnd: { term: 2, index: 10 } });
 const newer = prepares('b', { members: since, logEnd: { term: 2, index: 20 } });
 
@@ -33,7 +33,7 @@ function met(...peers: readonly Peer[]) {
   return { type: 'gossip.changed', atMs: 0, peers } as const;
 }
 
-describe('S22: an old machine comes back whose member lives on another one', () => {
+describe('S22: an old machine returns after its member has moved to another one', () => {
   test('it starts nothing beside a node that knows, and that one goes on', () => {
     const run = old(seen(newer()));
     expect(run.state).toContain('active.deciding.awaitingOperator');
@@ -41,7 +41,7 @@ describe('S22: an old machine comes back whose member lives on another one', () 
     expect(newer(seen(run)).running).toContain('launchEtcd');
   });
 
-  test('a node that knows starts nothing while the old one runs, and goes on once it does not', () => {
+  test('a node that knows of the move does not start etcd until the old machine stands down', () => {
     const run = newer(seen(old()));
     expect(run.running).not.toContain('launchEtcd');
     expect(run.send(met(seen(old(seen(run))))).running).toContain('launchEtcd');
@@ -60,7 +60,7 @@ describe('S22: an old machine comes back whose member lives on another one', () 
     }
   });
 
-  test('an etcd that was adopted ends only if it has no quorum', () => {
+  test('an adopted etcd is stopped only if it has no quorum', () => {
     const adopted = () =>
       prepares('b', { members: since, logEnd: { term: 2, index: 20 } }, 7)(seen(old()));
     expect(adopted().send(probed()).running).not.toContain('stopEtcd');

@@ -58,8 +58,8 @@ function reportOf(run: ChartRun) {
 
 const warningsOf = (run: ChartRun) => reportOf(run).warnings.join('\n');
 
-describe('S15: a second cluster of our origin', () => {
-  test('is named, and asked, while ours runs on', () => {
+describe('S15: a second cluster with the same origin', () => {
+  test('is reported and probed while ours keeps running', () => {
     const run = voterBesideHeir();
     expect(run.state).toContain('succession.disputed');
     expect(run.running).toContain('surveyRivals');
@@ -71,7 +71,7 @@ describe('S15: a second cluster of our origin', () => {
     expect(warningsOf(run)).toBe('');
   });
 
-  test('that was here before our own members were known is asked once they are', () => {
+  test('that appeared before our members were known is probed once they are', () => {
     const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [heir, mate] });
     expect(run.running).not.toContain('surveyRivals');
     const members = ['a', 'b', 'c'].map((name) => member(name));
@@ -79,7 +79,7 @@ describe('S15: a second cluster of our origin', () => {
     expect(run.elapse('hearsay').running).toContain('surveyRivals');
   });
 
-  test('is not given way to by one that was started anew, where another member withstands', () => {
+  test('does not make a restarted node step down if another member refuses to', () => {
     const members = ['a', 'b', 'c'].map((name) => member(name));
     const run = settledVoter()
       .send(observed(0, { members, statuses: statuses('a', 'c') }))
@@ -92,7 +92,7 @@ describe('S15: a second cluster of our origin', () => {
     expect(late.state).toContain('succession.withstanding');
   });
 
-  test('has ours end where it says at a member’s address that it took its place', () => {
+  test('stops our etcd if it confirms, at a member’s address, that it replaced ours', () => {
     const run = voterBesideHeir().send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
     expect(run.state).toBe('active.yielding');
     expect(reportOf(run).next).toMatch(/^end the etcd of this node/);
@@ -116,7 +116,7 @@ describe('S15: a second cluster of our origin', () => {
     ]);
   });
 
-  test('is waited for no more once we have a seat there: it may be replaced itself', () => {
+  test('is no longer awaited once we have joined it, because it may be replaced in turn', () => {
     const run = voterBesideHeir().send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
     run.done('stopEtcd', null, 'endReplacedEtcd');
     const members = [member('a'), member('b')];
@@ -129,7 +129,7 @@ describe('S15: a second cluster of our origin', () => {
     expect(run.context.successor).toBeNull();
   });
 
-  test('has our etcd end, too, where that has no quorum yet: another old member may bring it', () => {
+  test('also stops our etcd if that has no quorum yet, because another old member could provide it', () => {
     const run = settledVoter().send(probed({ linearizable: { code: 'deadline', message: 'x' } }));
     expect(run.state).toContain('quorum.lost');
     run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
@@ -138,7 +138,7 @@ describe('S15: a second cluster of our origin', () => {
     expect(run.context).toMatchObject({ pid: null, successor: 'c2' });
   });
 
-  test('is asked for as soon as our etcd starts, which may find others of the old ones', () => {
+  test('is probed for as soon as our etcd starts, because that may find other old members', () => {
     const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
     const data = { kind: 'readable', member: null } as const;
     const run = new ChartRun(settings()).done('prepare', prepared({ identity: known, data }));
@@ -149,7 +149,7 @@ describe('S15: a second cluster of our origin', () => {
     expect(run.state).toBe('active.yielding');
   });
 
-  describe('that has no quorum now', () => {
+  describe('that currently has no quorum', () => {
     const silent = { kind: 'silent', heir: rebuilt } as const;
     const surveyed: NodeEvent = { type: 'cluster.surveyed', atMs: 0, answer: silent };
     const atRest = peer('x', { ...heirs, status: 'starting', isHeir: true });
@@ -165,7 +165,7 @@ describe('S15: a second cluster of our origin', () => {
       );
     const supersededBy = { clusterId: 'c2', lineage: 'l2' };
 
-    test('has our etcd end, which is written down, and is joined once it has quorum', () => {
+    test('stops our etcd, is recorded on disk, and is joined once it has quorum', () => {
       const run = restarted().done('launchEtcd', { pid: 7 }).send(surveyed);
       expect(run.state).toBe('active.yielding');
       run.done('stopEtcd', null, 'endReplacedEtcd');
@@ -182,27 +182,27 @@ describe('S15: a second cluster of our origin', () => {
       expect(run.state).toContain('active.joining');
     });
 
-    test('has our etcd end, too, where others of the old ones have brought quorum', () => {
+    test('also stops our etcd if other old members have given it quorum', () => {
       const run = settledVoter().send(seen).send(meeting).elapse('hearsay');
       expect(run.state).toContain('succession.disputed');
       expect(warningsOf(run)).toContain('once it has quorum, takes writes beside this one');
       expect(run.send(surveyed).state).toBe('active.yielding');
     });
 
-    test('is waited for after a restart, when nobody tells of it', () => {
+    test('is still awaited after a restart, even if no peer announces it', () => {
       const run = restarted({ supersededBy });
       expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S15' });
       expect(run.send(meeting).context.decision).toMatchObject({ kind: 'wait', rule: 'S15' });
     });
 
-    test('is waited for no more where an operator has ours rebuilt', () => {
+    test('is no longer awaited if an operator rebuilds our cluster', () => {
       const order = { kind: 'rebuild', snapshotId: null, lineage: 'l1' } as const;
       const run = restarted({ supersededBy }).send(meeting);
       run.send({ type: 'operator.restore.requested', order });
       expect(run.state).toContain('active.restoringFromSnapshot');
     });
 
-    test('is withstood where ours had quorum before it came into sight', () => {
+    test('does not make us step down if ours had quorum before it appeared', () => {
       const run = settledVoter().send(seen).elapse('establishment').send(meeting);
       expect(run.state).toContain('succession.withstanding');
       const { identity: own } = run.input('writeIdentity', 'rememberRival');
@@ -233,7 +233,7 @@ describe('S15: a second cluster of our origin', () => {
       settledVoter().send(seen).elapse('establishment').send(missed(rebuildMs));
     const meeting: NodeEvent = { type: 'gossip.changed', atMs: 0, peers: [heir, mate] };
 
-    test('is not given way to, and that is written down', () => {
+    test('does not make us step down, and that is recorded on disk', () => {
       const run = established().send(meeting);
       const { identity } = run.input('writeIdentity', 'rememberRival');
       expect(identity.withstood).toEqual(['l2']);
@@ -245,7 +245,7 @@ describe('S15: a second cluster of our origin', () => {
       expect(run.send(meeting).state).toContain('succession.contested');
     });
 
-    test('counts only from when ours had quorum, however long its etcd ran without', () => {
+    test('is timed from when ours gained quorum, not from when its etcd started', () => {
       const fault = { code: 'no-leader', message: 'no leader' } as const;
       const run = settledVoter().send(probed({ linearizable: fault }));
       expect(run.state).toContain('succession.undisputed');
@@ -255,13 +255,13 @@ describe('S15: a second cluster of our origin', () => {
       expect(timers.map(({ kind }) => kind)).toEqual(['schedule']);
     });
 
-    test('is heard of before our members are known, after a restart of e2d', () => {
+    test('is contested after an e2d restart, even if it appears before our members are known', () => {
       const run = settledVoter(settings(), { withstood: ['l2'] }).send(meeting);
       expect(run.state).toContain('succession.recent');
       expect(run.send(seen).state).toContain('succession.contested');
     });
 
-    test('is not given way to either where that cannot be written down', () => {
+    test('does not make us step down even if that cannot be recorded', () => {
       const run = established().send(meeting).fails('rememberRival', 'EIO');
       expect(run.state).toContain('succession.contested');
     });
@@ -276,7 +276,7 @@ describe('S15: a second cluster of our origin', () => {
       expect(run.state).toBe('active.yielding');
     });
 
-    test('is not given way to where it runs on no member of ours', () => {
+    test('does not make us step down if it runs on none of our members', () => {
       const copy = peer('x', heirs);
       const run = settledVoter()
         .send(observed(0, { members, statuses: statuses('a', 'b', 'c') }))
@@ -285,12 +285,12 @@ describe('S15: a second cluster of our origin', () => {
       expect(run.state).toContain('succession.withstanding');
     });
 
-    test('S17: is, by a node that stood still meanwhile', () => {
+    test('S17: is still treated as a possible successor by a node that was stalled', () => {
       const run = established().send({ type: 'loop.delayed', atMs: 0, delayMs: 60_000 });
       expect(run.send(meeting).elapse('hearsay').state).toContain('succession.disputed');
     });
 
-    test('S17: is, where the time that ours had quorum was spent standing still', () => {
+    test('S17: is timed from the end of a stall, not from before it', () => {
       const run = settledVoter().send(seen);
       const { effects } = nextStep(run.snapshot, {
         type: 'loop.delayed',
@@ -301,7 +301,7 @@ describe('S15: a second cluster of our origin', () => {
       expect(timers.map(({ kind }) => kind)).toEqual(['cancel', 'schedule']);
     });
 
-    test('is, by one that had no quorum', () => {
+    test('is still treated as a possible successor by a node that had lost quorum', () => {
       const fault = { code: 'no-leader', message: 'no leader' } as const;
       const run = established()
         .send(probed({ linearizable: fault }))
@@ -310,7 +310,7 @@ describe('S15: a second cluster of our origin', () => {
     });
   });
 
-  test('C4: ends nothing by what gossip says, nor by a cluster that is none of our origin', () => {
+  test('C4: does not stop our etcd on gossip alone, or if its origin turns out to differ', () => {
     const run = voterBesideHeir();
     const other = { ...parent, lineage: 'l9', replaces: 'l9' };
     const stranger = { ...rebuilt, record: { lineage: 'l2', requiredSize: 3, parent: other } };
@@ -319,7 +319,7 @@ describe('S15: a second cluster of our origin', () => {
     expect(run.context.pid).toBe(7);
   });
 
-  test('on other machines has ours end while it only begins to serve, and a person choose', () => {
+  test('on other machines stops our etcd if that has only just started, and asks an operator', () => {
     const { replaces: _, ...from } = parent;
     const copy = { ...rebuilt, record: { lineage: 'l2', requiredSize: 3, parent: from } };
     const elsewhere = { ...copy, via: 'http://elsewhere:2379' };
@@ -334,7 +334,7 @@ describe('S15: a second cluster of our origin', () => {
     });
   });
 
-  test('that was built in the place of the same one is remembered once it has stayed in use', () => {
+  test('that replaced the same cluster as ours is recorded once it has stayed in use', () => {
     const known = identity('a', { memberId: 'ma', clusterId: 'c3', lineage: 'l3', parent });
     const data = { kind: 'readable', member: null } as const;
     const start = (changes = {}) =>

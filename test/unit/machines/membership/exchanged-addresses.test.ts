@@ -16,7 +16,7 @@ import {
   statuses,
 } from '../../../support/builders.ts';
 
-/** As `a` sees it: `b` and `c` have exchanged their addresses, and are listed at the old ones. */
+/** The view from `a`: `b` and `c` have swapped addresses but are still listed at the old ones. */
 const b = peer('b', { data: 'readable', peerUrl: peerUrlOf('c'), unreachable: ['mc'] });
 const c = peer('c', { data: 'readable', peerUrl: peerUrlOf('b') });
 const running = peer('b', { status: 'running', unreachable: ['mc'] });
@@ -26,7 +26,7 @@ function refusal(change: MembershipChange, changes: Partial<ClusterEvidence>) {
   return refuseChange(change, evidence(changes), policy);
 }
 
-describe('S11: a member whose machine has another address now', () => {
+describe('S11: a member whose machine has changed address', () => {
   test.each<[string, Partial<ClusterEvidence>]>([
     ['its own machine is alive elsewhere', { peers: [b, c] }],
     ['its own machine is only suspected there', { peers: [b, { ...c, liveness: 'suspect' }] }],
@@ -42,7 +42,7 @@ describe('S11: a member whose machine has another address now', () => {
     ['its machine has lost its disk', { peers: [b, { ...c, data: 'lost' }] }],
     ['an empty machine of another name waits at its address', { peers: [running, empty] }],
     ['what its machine has may be a copy', { peers: [b, { ...c, mayBeCopy: true }] }],
-  ])('is removed where nothing else is heard of it, and %s', (_, changes) => {
+  ])('is removed if there is no other sign of life and %s', (_, changes) => {
     const peers = [...(changes.peers ?? []), peer('e')];
     expect(refusal(gone, { peers })).toBeNull();
   });
@@ -52,7 +52,7 @@ describe('S11: a member whose machine has another address now', () => {
     ['its data cannot be seen now', { data: 'unknown' }],
     ['its data is damaged', { data: 'unreadable' }],
     ['it has lost a disk', { data: 'lost' }],
-  ])('may be the machine at its address, where %s', (_, changes) => {
+  ])('is not removed if the machine at its address could be its own: %s', (_, changes) => {
     const peers = [running, { ...empty, ...changes }];
     expect(refusal(gone, { peers })).toMatchObject({ rule: 'S11' });
   });
@@ -69,7 +69,7 @@ describe('S11: a member whose machine has another address now', () => {
   });
 });
 
-describe('the address that another member is listed at', () => {
+describe('an address at which another member is listed', () => {
   const move = { kind: 'move', memberId: 'mb', peerUrl: peerUrlOf('c'), isUnheard: false } as const;
   const elsewhere = { ...c, peerUrl: 'http://elsewhere:2380' };
 
@@ -81,7 +81,7 @@ describe('the address that another member is listed at', () => {
       'is dead, while an empty machine stands at the old one',
       { peers: [{ ...empty, peerUrl: peerUrlOf('b') }] },
     ],
-  ])('passes on where that one %s', (_, changes) => {
+  ])('can be taken over if that member %s', (_, changes) => {
     const peers = evidence().peers.filter(({ name }) => name !== 'b');
     expect(refusal(move, { peers: [peer('a'), ...peers], ...changes })).toBeNull();
   });
@@ -92,11 +92,11 @@ describe('the address that another member is listed at', () => {
       'answers, and gossip does not say where',
       { peers: [peer('a')], statuses: statuses('a', 'c') },
     ],
-  ])('S12: stays with that one while it %s', (_, changes) => {
+  ])('S12: cannot be taken over while that member %s', (_, changes) => {
     expect(refusal(move, changes)).toMatchObject({ rule: 'S12' });
   });
 
-  test('S13: is found by no newcomer while both are listed there', () => {
+  test('S13: blocks new members while two members are listed at it', () => {
     const members = [member('a'), member('b'), member('c', { peerUrls: ['HTTP://b:2380'] })];
     const add = { kind: 'addLearner', peerUrl: peerUrlOf('d') } as const;
     const four = { requiredSize: 4, peers: [peer('b'), peer('d')] };

@@ -14,7 +14,7 @@ test.each([
   [[7, 8, null], { kind: 'disputed' }],
   [[7, 8, 9], { kind: 'disputed' }],
   [[7, 7, 8, 8, 9], { kind: 'disputed' }],
-  // Two of five are no majority, though nobody who answers agrees against them.
+  // Two of five are not a majority, even though no other hash is shared by two members.
   [[7, 7, 8, null, null], { kind: 'disputed' }],
 ])('hashes %j: %j', (hashes, verdict) => {
   expect(judgeData(hashes.map((hash, at) => ({ name: `n${at + 1}`, hash })))).toEqual(verdict);
@@ -28,7 +28,7 @@ test.each([
   ['of all', [7, 7, 7], false],
   ['that no majority speaks against', [8, 7, null], true],
   ['that cannot be compared', [7, null, null], false],
-])('the data %s: is it suspect?', (_, hashes, expected) => {
+])('decides whether data is suspect: data %s', (_, hashes, expected) => {
   expect(
     isSuspect(
       'n1',
@@ -44,7 +44,7 @@ test.each([
   ['most have otherwise', [8, 7, 7], false],
   ['cannot be had', [null, 7, 7], false],
   ['one of two has', [7, 8], false],
-])('the data that %s: is it that of most?', (_, hashes, expected) => {
+])('decides whether data matches the majority: data that %s', (_, hashes, expected) => {
   const members = hashes.map((hash, at) => ({ name: `n${at + 1}`, hash }));
   expect(isOfMost('n1', members)).toBe(expected);
 });

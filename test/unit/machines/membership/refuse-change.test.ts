@@ -33,7 +33,7 @@ const promoteC: MembershipChange = { kind: 'promote', memberId: 'mc' };
 
 const witness = peer('b', { status: 'running', data: 'readable', unreachable: ['mc'] });
 const twoMembers = [member('a'), member('b')];
-/** Only `a` answers, and the node of `b` does not say that it has quorum. */
+/** Only `a` responds, and the node of `b` does not announce quorum. */
 const withoutQuorum = {
   statuses: statuses('a'),
   peers: [peer('b', { status: 'starting', data: 'readable', unreachable: ['mc'] }), peer('d')],
@@ -51,7 +51,7 @@ function refusedBy(
   return refuseChange(change, evidence(changes), { ...policy, ...limits })?.rule ?? null;
 }
 
-describe('what the rules allow', () => {
+describe('the rules allow e2d', () => {
   test.each<[string, MembershipChange, Partial<ClusterEvidence>]>([
     ['to remove a member that is gone by all evidence', gone, {}],
     ['to remove it once gossip has forgotten its node', gone, { peers: [witness, peer('d')] }],
@@ -89,14 +89,14 @@ describe('S10: no change without a gossip majority', () => {
   });
 });
 
-describe('S10: a full database takes no lock', () => {
+describe('S10: without the lock, which a full database cannot take', () => {
   test.each<[string, MembershipChange, Partial<ClusterEvidence>]>([
     ['is replaced at the word of its own node', sameAddress, {}],
     ['that never caught up is removed', staleLearner, { members: withLearner }],
     ['is added', addC, { members: twoMembers }],
     ['is promoted', promoteC, { members: withLearner, statuses: caughtUp }],
     ['that is gone is removed', gone, {}],
-  ])('a member %s all the same', (_, change, changes) => {
+  ])('a member %s anyway', (_, change, changes) => {
     expect(refusedBy(change, { ...changes, isLocked: false })).toBeNull();
   });
 
@@ -112,7 +112,7 @@ describe('S10: a full database takes no lock', () => {
   });
 });
 
-describe('S14: additions that come to nothing', () => {
+describe('S14: additions that never finish', () => {
   const vain = (count: number, name: string) => ({
     members: twoMembers,
     unfinishedAdditions: Array.from({ length: count }, () => peerUrlOf(name)),
@@ -124,7 +124,7 @@ describe('S14: additions that come to nothing', () => {
     expect(refusedBy(addC, vain(12, 'd'))).toBeNull();
   });
 
-  test('have a cap of their own: where nothing may be removed, nodes join all the same', () => {
+  test('have their own cap, so nodes can join even if removals are disabled', () => {
     const noRemovals = { maxRemovalsPerHour: 0 };
     expect(refusedBy(addC, vain(0, 'c'), noRemovals)).toBeNull();
     expect(refusedBy(addC, vain(12, 'c'), noRemovals)).toBe('S14');
@@ -154,7 +154,7 @@ describe('S11: removal', () => {
     expect(refusedBy(gone, changes)).toBe('S11');
   });
 
-  test('rests on the cloud where the leader cannot be asked, and on nothing else in its place', () => {
+  test('accepts only the cloud’s confirmation in place of a leader that cannot be queried', () => {
     expect(refusedBy(gone, { raft: null, isTerminated: true })).toBeNull();
     const following = { raft: raftLooks({ mc: 1_002 }), isTerminated: true };
     expect(refusedBy(gone, following)).toBe('S11');
@@ -166,7 +166,7 @@ describe('S11: removal', () => {
     expect(refusedBy(gone, {}, { healthCheckTimeoutMs: 60_001 })).toBe('S11');
   });
 
-  test('of a healthy member is refused: the margin would shrink', () => {
+  test('of a healthy member is refused because it would reduce fault tolerance', () => {
     const healthy = { ...evidence(), statuses: statuses('a', 'b', 'c') };
     const foreign = { ...sameAddress, ground: { kind: 'gone', heldMs: 60_000 } } as const;
     expect(refusedBy(foreign, healthy)).toBe('S11');
@@ -181,16 +181,19 @@ describe('S11: removal', () => {
     [5, 3, true],
     [5, 2, false],
     [1, 1, false],
-  ])('of one of %i voters, %i of them healthy, keeps the margin: %s', (voters, healthy, keeps) => {
-    const names = ['a', 'b', 'c', 'd', 'e'].slice(0, voters);
-    const target = member(names.at(-1) ?? 'a');
-    const seen = {
-      members: names.map((name) => member(name)),
-      statuses: statuses(...names.slice(0, healthy)),
-      peers: [],
-    };
-    expect(refuseLostMargin(target, seen) === null).toBe(keeps);
-  });
+  ])(
+    'of one of %i voters, %i of them healthy, preserves fault tolerance: %s',
+    (voters, healthy, keeps) => {
+      const names = ['a', 'b', 'c', 'd', 'e'].slice(0, voters);
+      const target = member(names.at(-1) ?? 'a');
+      const seen = {
+        members: names.map((name) => member(name)),
+        statuses: statuses(...names.slice(0, healthy)),
+        peers: [],
+      };
+      expect(refuseLostMargin(target, seen) === null).toBe(keeps);
+    },
+  );
 
   test('is refused while one of several witnesses still reaches the member', () => {
     const members = [...twoMembers, member('c'), member('d'), member('e')];
@@ -203,7 +206,7 @@ describe('S11: removal', () => {
     expect(refusedBy(gone, five)).toBe('S11');
   });
 
-  /** A cluster of so many voters, of which these answer, and nobody waits for a place. */
+  /** A cluster of `size` voters in which the named ones respond and no node is waiting to join. */
   const voters = (size: number, ...answering: string[]): Partial<ClusterEvidence> => ({
     members: ['a', 'b', 'c', 'd', 'e'].slice(0, size).map((name) => member(name)),
     statuses: statuses(...answering),
@@ -290,7 +293,7 @@ describe('S12: same address, empty disk', () => {
     expect(refusedBy(sameAddress, { raft: null })).toBeNull();
   });
 
-  test('is refused while the others name the old member as their leader', () => {
+  test('is refused while the others report the old member as their leader', () => {
     const ledByC = Object.fromEntries(
       Object.entries(statuses('a', 'b')).map(([id, one]) => [id, { ...one, leaderId: 'mc' }]),
     );
@@ -305,7 +308,7 @@ describe('S12: same address, empty disk', () => {
     expect(refusedBy(foreign)).toBe('S12');
   });
 
-  test('is the same address by whatever scheme the member is listed there', () => {
+  test('matches the address regardless of the scheme in the member list', () => {
     const overTls = { kind: 'sameAddress', peerUrl: 'https://c:2380' } as const;
     const members = [secure('a'), secure('b'), member('c')];
     expect(refusedBy({ ...sameAddress, ground: overTls }, { members })).toBeNull();
@@ -314,7 +317,7 @@ describe('S12: same address, empty disk', () => {
   test('is refused where the node could not join afterwards', () => {
     const unfinishedAdditions = Array.from({ length: 12 }, () => peerUrlOf('c'));
     expect(refusedBy(sameAddress, { unfinishedAdditions })).toBe('S14');
-    // One too many: nobody is to succeed it.
+    // The cluster has one member too many, so no replacement will join.
     expect(refusedBy(sameAddress, { unfinishedAdditions, requiredSize: 2 })).toBeNull();
   });
 
@@ -323,7 +326,7 @@ describe('S12: same address, empty disk', () => {
   });
 });
 
-describe('S11: additions and promotions need quorum too', () => {
+describe('S11: additions and promotions also need quorum', () => {
   test.each<[string, MembershipChange, Partial<ClusterEvidence>]>([
     ['addLearner', addC, { ...withoutQuorum, members: twoMembers }],
     [
@@ -335,20 +338,20 @@ describe('S11: additions and promotions need quorum too', () => {
         statuses: { ma: status('a'), mc: status('c', { learner: true }) },
       },
     ],
-  ])('%s is refused without it', (_, change, changes) => {
+  ])('%s is refused without quorum', (_, change, changes) => {
     expect(refusedBy(change, changes)).toBe('S11');
   });
 });
 
-describe('a voter whose client port is closed to us alone', () => {
+describe('a voter whose client port is unreachable from this node only', () => {
   const members = [...twoMembers, member('c')];
-  /** The leader `a` is the one that does not answer, and its node says that it has quorum. */
+  /** The leader `a` does not respond, but its node announces quorum. */
   const hidden = {
     statuses: { mb: status('b') },
     peers: [peer('a', { status: 'running', data: 'readable', unreachable: ['mc'] }), witness],
   };
 
-  test('counts for the quorum while its own node says that it has one', () => {
+  test('counts towards quorum while its own node announces quorum', () => {
     expect(refusedBy(sameAddress, { ...hidden, members, raft: null })).toBeNull();
     expect(refusedBy(addC, { ...hidden, members: twoMembers })).toBeNull();
     const [node, ...others] = hidden.peers;
@@ -356,12 +359,12 @@ describe('a voter whose client port is closed to us alone', () => {
     expect(refusedBy(addC, { ...hidden, members: twoMembers, peers: suspect })).toBe('S11');
   });
 
-  test('does not count where it answers, and knows no leader', () => {
+  test('does not count if it responds and has no leader', () => {
     const lone = { ...hidden.statuses, ma: status('a', { leaderId: null }) };
     expect(refusedBy(addC, { ...hidden, members: twoMembers, statuses: lone })).toBe('S11');
   });
 
-  test('S13: keeps no learner from its vote: a follower, too, knows what is committed', () => {
+  test('S13: does not block a promotion, because followers also know the commit index', () => {
     const behind = (entries: number) => ({
       ...hidden.statuses,
       mc: status('c', { learner: true, raftAppliedIndex: 1_000 - entries }),
@@ -382,7 +385,7 @@ describe('S13: learner first', () => {
     expect(refusedBy({ kind: 'addLearner', peerUrl: peerUrlOf('d') })).toBe('S13');
   });
 
-  test('a peer URL that a member has already is refused', () => {
+  test('a peer URL that is already in use is refused', () => {
     expect(refusedBy(addC)).toBe('S13');
   });
 
@@ -433,24 +436,27 @@ describe('S14: a cap on automatic removals', () => {
     [4, 119_000, 'S14'],
     [4, 120_000, null],
     [12, 960_000, null],
-  ])('a disk lost %i times before is replaced after growing pauses', (times, sinceMs, rule) => {
-    const memberIds = Array.from({ length: times }, (_, at) => `m${at}`);
-    const counted = { removedLastHour: memberIds.slice(-1), lostBefore: { memberIds, sinceMs } };
-    expect(refusedBy(sameAddress, counted)).toBe(rule);
-  });
+  ])(
+    'a member whose disk was lost %i times before is replaced with increasing delays',
+    (times, sinceMs, rule) => {
+      const memberIds = Array.from({ length: times }, (_, at) => `m${at}`);
+      const counted = { removedLastHour: memberIds.slice(-1), lostBefore: { memberIds, sinceMs } };
+      expect(refusedBy(sameAddress, counted)).toBe(rule);
+    },
+  );
 
-  test('an earlier attempt on the same member does not count against it', () => {
+  test('an earlier attempt on the same member does not count towards the cap', () => {
     expect(refusedBy(gone, { removedLastHour: ['m1', 'm2', 'mc'] })).toBeNull();
   });
 
-  test('a learner costs no quorum, and is removed in spite of it', () => {
+  test('a learner is removed despite the cap, because it does not affect quorum', () => {
     expect(
       refusedBy(staleLearner, { members: withLearner, removedLastHour: ['m1', 'm2', 'm3'] }),
     ).toBeNull();
   });
 });
 
-describe('the schemes by which a member is looked for', () => {
+describe('the schemes of a member’s peer URLs', () => {
   const relist = { kind: 'relist', memberId: 'ma' } as const;
 
   test.each<[string, readonly string[], Partial<ClusterEvidence>, string | null]>([
@@ -472,7 +478,7 @@ describe('the address of a member', () => {
     isUnheard: false,
   } as const;
 
-  test('is changed while the member is alone', () => {
+  test('can be changed in a single-member cluster', () => {
     const alone = evidence({ members: [member('a')] });
     expect(refuseChange(move, alone, policy)).toBeNull();
   });
@@ -483,10 +489,10 @@ describe('the address of a member', () => {
     expect(refusedBy(move, { peers: [alive, peer('b')] })).toBe('S11');
   });
 
-  describe('whom nobody can have heard at the new one', () => {
+  describe('that cannot have been contacted at its new address', () => {
     const moveC = { ...move, memberId: 'mc', isUnheard: true };
 
-    test('is changed where it follows nobody, and nothing answers as it', () => {
+    test('is changed if the member neither follows the leader nor responds', () => {
       expect(refusedBy(moveC)).toBeNull();
     });
 
@@ -523,7 +529,7 @@ describe('the address of a member', () => {
     expect(refusedBy(addC, { ...alone, peers: [peer('b', { status: 'running' })] })).toBeNull();
   });
 
-  test('keeps nobody away from several, who find one another as they are listed', () => {
+  test('does not block a join if there are several members, which reach each other as listed', () => {
     expect(refusedBy(addC, { members: twoMembers, peers: [elsewhere] })).toBeNull();
   });
 });

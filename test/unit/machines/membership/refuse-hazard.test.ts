@@ -60,15 +60,18 @@ describe('S23: the peer URLs of a learner', () => {
     return refuseChange(change, facts, policy);
   };
 
-  test.each(['move', 'relist'] as const)('stay as they are (%s)', (kind) => {
-    const refusal = refuse(old, kind);
-    expect(refusal).toMatchObject({ rule: 'S23' });
-    expect(refusal?.sentence).toContain('c is a learner, and with etcd 3.5.16');
-    expect(refuse('3.5.31', kind)).toBeNull();
-  });
+  test.each(['move', 'relist'] as const)(
+    'are not changed on an affected etcd version (%s)',
+    (kind) => {
+      const refusal = refuse(old, kind);
+      expect(refusal).toMatchObject({ rule: 'S23' });
+      expect(refusal?.sentence).toContain('c is a learner, and with etcd 3.5.16');
+      expect(refuse('3.5.31', kind)).toBeNull();
+    },
+  );
 });
 
-test('S23: etcd’s refusal of a member is explained by one that is down', () => {
+test('S23: explains that etcd refused an addition because another member is down', () => {
   const seen = sight(old);
   expect(whyNoAddition(seen)).toBeNull();
   const { mc: _, ...statuses } = seen.statuses;

@@ -41,7 +41,7 @@ test.each<[string, MembershipChange, Partial<ClusterEvidence>]>([
 test.each<MembershipChange>([
   { kind: 'move', memberId: 'ma', peerUrl: peerUrlOf('x'), isUnheard: true },
   { kind: 'relist', memberId: 'ma', peerUrls: ['https://a:2380'] },
-])('S14: nor does the list name one elsewhere: $kind', (change) => {
+])('S14: in a paused cluster no peer URL is changed: $kind', (change) => {
   expect(refuseChange(change, evidence({ pause }), policy)?.command).toBe('e2d cluster resume');
 });
 
@@ -54,7 +54,7 @@ test('S14: in a paused cluster no etcd is restarted', () => {
   expect(refuseRestart(evidence({ ...well, pause }))).toMatchObject({ rule: 'S14' });
 });
 
-test('S1: what cannot be read pauses the cluster all the same', () => {
+test('S1: an unreadable pause record still pauses the cluster', () => {
   const unread = { by: null, why: null };
   expect(refuseChange(gone, evidence({ pause: unread }), policy)).toMatchObject({
     sentence: 'the cluster is paused by somebody (what for cannot be read)',

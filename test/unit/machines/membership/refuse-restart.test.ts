@@ -13,16 +13,16 @@ function refusalFor(changes: Partial<ClusterEvidence>, trustedAnew: readonly str
 }
 
 describe('a member is restarted', () => {
-  test('while all are well', () => {
+  test('while all members are healthy', () => {
     expect(refusalFor({})).toBeNull();
   });
 
-  test('in a cluster of one', () => {
+  test('in a single-member cluster', () => {
     const alone = { members: [member('a')], statuses: statuses('a'), peers: [], requiredSize: 1 };
     expect(refusalFor(alone)).toBeNull();
   });
 
-  test('beside one that is away because the running etcds do not trust it yet', () => {
+  test('while another is down only because the running members do not trust it yet', () => {
     expect(refusalFor({ statuses: statuses('a', 'b') }, ['mc'])).toBeNull();
     expect(refusalFor({ statuses: statuses('a') }, ['mc'])).toMatchObject({ rule: 'S14' });
   });
@@ -36,7 +36,7 @@ describe('one of two members', () => {
     expect(refusalFor({ ...two, peers })?.sentence).toMatch(/^c is about to join/);
   });
 
-  test('is restarted where nobody joins, or nobody is to', () => {
+  test('is restarted if no node is joining, or none is expected', () => {
     const leaving = [{ id: 'mc', name: 'c' }];
     expect(refusalFor({ ...two, peers, leaving })).toBeNull();
     expect(refusalFor({ ...two, peers: peers.slice(0, 1) })).toBeNull();

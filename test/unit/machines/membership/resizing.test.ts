@@ -8,7 +8,7 @@ import { type ChartRun, observed, probed, settledVoter } from '../../../support/
 
 const names = ['a', 'b', 'c'];
 
-/** The leader of a cluster of these members, all of them well. */
+/** The leader of a healthy cluster with these members. */
 function leaderOf(members: readonly string[], known: Partial<Identity>, snapshots = false) {
   const store = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
   const own = settings('a', snapshots ? { snapshots: store } : {});
@@ -31,7 +31,7 @@ function leaderOf(members: readonly string[], known: Partial<Identity>, snapshot
 const hears = (run: ChartRun, size: Omit<RecordedOrders, 'lineage'>, lineage = 'l1') =>
   run.send(probed({ size: { lineage, ...size } }));
 
-describe('S25: a node that leaves the cluster whenever it ends', () => {
+describe('S25: a node configured to leave the cluster on exit', () => {
   const leaving = () => {
     const run = settledVoter(settings('a', { leavesOnExit: true }));
     run.send({ type: 'operator.stop.requested' });
@@ -39,21 +39,21 @@ describe('S25: a node that leaves the cluster whenever it ends', () => {
     return run.done('handOverLeadership', { moved: false });
   };
 
-  test('orders that before it stops etcd', () => {
+  test('requests its removal before it stops etcd', () => {
     const run = leaving();
     expect(run.input('leaveCluster')).toMatchObject({ name: 'a', reason: { rule: 'S25' } });
     expect(run.running).not.toContain('stopEtcd');
     expect(run.done('leaveCluster', null).running).toContain('stopEtcd');
   });
 
-  test('ends all the same where the others cannot see to it', () => {
+  test('still stops if the removal fails or times out', () => {
     expect(leaving().fails('leaveCluster').running).toContain('stopEtcd');
     expect(leaving().elapse('departureDeadline').running).toContain('stopEtcd');
   });
 });
 
-describe('S25: an order for another size', () => {
-  test('is taken from the record of the cluster, and written down', () => {
+describe('S25: a request to change the membership', () => {
+  test('is read from the cluster record and saved to disk', () => {
     const run = hears(leaderOf(names, {}), { requiredSize: 3, wantedSize: 5 });
     expect(run.state).toContain('standing.settling');
     run.done('recordCluster', { lineage: 'l1', requiredSize: 3, wantedSize: 5 });
@@ -63,7 +63,7 @@ describe('S25: an order for another size', () => {
     expect(run.state).toContain('standing.voting');
   });
 
-  test('to leave that a node gave as it ended is taken back once it runs again', () => {
+  test('that a node made on exit is withdrawn when the node runs again', () => {
     const leaving = [{ id: 'ma', name: 'a', mayReturn: true, isEnding: true }] as const;
     const run = hears(leaderOf(names, {}), { requiredSize: 3, leaving });
     run
@@ -74,12 +74,12 @@ describe('S25: an order for another size', () => {
     expect(run.writes('rememberIdentity').state).toContain('standing.voting');
   });
 
-  test('of another lineage is none of ours', () => {
+  test('is ignored if it belongs to another lineage', () => {
     const run = hears(leaderOf(names, {}), { requiredSize: 5 }, 'l9');
     expect(run.state).toContain('standing.voting');
   });
 
-  test('of before the latest one is not heeded, whoever wrote it back', () => {
+  test('is ignored if it is older than the latest one, even when written back', () => {
     const run = hears(leaderOf(names, { edition: 7 }), {
       requiredSize: 3,
       wantedSize: 1,
@@ -91,7 +91,7 @@ describe('S25: an order for another size', () => {
     expect(run.state).toContain('standing.settling');
   });
 
-  test('has members leave one by one, after a snapshot where there is a store', () => {
+  test('removes members one at a time, after a snapshot if there is a backup store', () => {
     const five = ['a', 'b', 'c', 'd', 'e'];
     const run = leaderOf(five, { requiredSize: 5, wantedSize: 3 });
     expect(run.input('changeMembership', 'remove')).toMatchObject({
@@ -104,7 +104,7 @@ describe('S25: an order for another size', () => {
     expect(backed.running).toContain('remove');
   });
 
-  test('has a member leave that shares the zone of this very node', () => {
+  test('removes a member in the same zone as this node', () => {
     const zones = { a: 'x', b: 'y', c: 'z', d: 'x' };
     const others = ['b', 'c', 'd'] as const;
     const run = settledVoter(settings('a', { zone: zones.a }), { requiredSize: 5, wantedSize: 3 });
@@ -120,7 +120,7 @@ describe('S25: an order for another size', () => {
     });
   });
 
-  test('is concluded by the steward once it is reached', () => {
+  test('is marked complete by the steward once the size is reached', () => {
     const run = leaderOf(names, { requiredSize: 5, wantedSize: 3 });
     expect(run.input('concludeSize')).toMatchObject({ size: 3 });
     run.done('concludeSize', null);
@@ -137,7 +137,7 @@ describe('S25: an order for another size', () => {
     expect(growing.state).toContain('membership.watching');
   });
 
-  test('is concluded also while a member is missed', () => {
+  test('is marked complete even while a member is unreachable', () => {
     const run = leaderOf(names, { requiredSize: 5, wantedSize: 3 });
     run.done('concludeSize', null);
     const seen = { members: names.map((name) => member(name)), statuses: statuses('a', 'b') };
@@ -148,13 +148,13 @@ describe('S25: an order for another size', () => {
     expect(run.running).toContain('concludeSize');
   });
 
-  test('forbids to go back meanwhile', () => {
+  test('blocks a rollback while it is in progress', () => {
     const run = leaderOf(['a'], { requiredSize: 1, wantedSize: 3 });
     const order = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
     expect(refuseOrder(run.context, order)).toContain('on its way from 1 to 3');
   });
 
-  test('to leave has the leader hand over first, and not while the cluster is paused', () => {
+  test('that removes the leader transfers leadership first, unless the cluster is paused', () => {
     const leaving = [{ id: 'ma', name: 'a' }];
     const run = leaderOf(names, { leaving });
     expect(run.running).toContain('handOverBeforeLeaving');
@@ -165,7 +165,7 @@ describe('S25: an order for another size', () => {
     expect(paused.running).not.toContain('handOverBeforeLeaving');
   });
 
-  test('to leave has no successor hand over again, though it last saw the other one lead', () => {
+  test('does not make the new leader transfer leadership again because of a stale observation', () => {
     const run = leaderOf(names, { leaving: [{ id: 'mb', name: 'b' }] });
     const before = names.map((name) => [`m${name}`, status(name, { leaderId: 'mb' })] as const);
     const members = names.map((name) => member(name));
@@ -177,7 +177,7 @@ describe('S25: an order for another size', () => {
     expect(ownLeaderIsToLeave({ ...run.context, observation })).toBe(false);
   });
 
-  test('has a node that is alone meet the others first', () => {
+  test('makes a single node connect to its peers first', () => {
     const run = hears(leaderOf(['a'], { requiredSize: 1 }), { requiredSize: 1, wantedSize: 3 });
     run.done('recordCluster', { lineage: 'l1', requiredSize: 1, wantedSize: 3 });
     run.done(

@@ -32,7 +32,7 @@ const ahead = Object.fromEntries(
 const replaced = (name: string) => ({ id: `m${name}`, name, mayReturn: true }) as const;
 const behind = { ...status('d'), raftAppliedIndex: 1 };
 
-describe('S25: the member that leaves a cluster that is to have fewer', () => {
+describe('S25: the member that leaves a shrinking cluster', () => {
   test.each<[string, string | undefined, Partial<ClusterEvidence>]>([
     ['is one that is far behind', 'd', { statuses: { ...ahead, md: behind } }],
     [
@@ -121,7 +121,7 @@ describe('S25: the member that leaves a cluster that is to have fewer', () => {
   const refusedBy = (name: string, changes: Partial<ClusterEvidence> = {}) =>
     refuseChange(remove(name), evidence({ ...healthy, ...changes }), policy)?.rule ?? null;
 
-  test('may go although fewer may fail after it, and whatever was removed in this hour', () => {
+  test('is removed even though fault tolerance drops, and regardless of the hourly cap', () => {
     expect(refusedBy('b')).toBeNull();
     expect(refusedBy('b', { removedLastHour: ['m1', 'm2', 'm3', 'm4'] })).toBeNull();
   });
@@ -132,17 +132,17 @@ describe('S25: the member that leaves a cluster that is to have fewer', () => {
     expect(refusedBy('b', { isLocked: false })).toBe('S25');
   });
 
-  test('S11: does not take quorum with it', () => {
+  test('S11: is not removed if that would lose quorum', () => {
     const two = { members: five.slice(0, 2), statuses: statuses('a'), peers: [], wantedSize: 1 };
     expect(refusedBy('b', two)).not.toBeNull();
   });
 
-  test('S14: has to wait while the cluster is paused', () => {
+  test('S14: is not removed while the cluster is paused', () => {
     expect(refusedBy('b', { pause: { by: 'ann@db1', why: 'racks' } })).toBe('S14');
   });
 });
 
-test('S13: a cluster that is to grow has room, and one that is to shrink has none', () => {
+test('S13: a growing cluster accepts a new member, and a shrinking one does not', () => {
   const add = { kind: 'addLearner', peerUrl: 'http://f:2380' } as const;
   const three = { ...healthy, members: five.slice(0, 3), statuses: statuses('a', 'b', 'c') };
   const refusal = (changes: Partial<ClusterEvidence>) =>
@@ -151,7 +151,7 @@ test('S13: a cluster that is to grow has room, and one that is to shrink has non
   expect(refusal({ requiredSize: 5, wantedSize: 3 })).toBe('S13');
 });
 
-test('S13: a cluster of one grows only once two nodes are there', () => {
+test('S13: a single-member cluster grows only when two more nodes are available', () => {
   const add = { kind: 'addLearner', peerUrl: 'http://b:2380' } as const;
   const one = { ...healthy, members: [member('a')], statuses: statuses('a') };
   const leader = node('a');
@@ -166,13 +166,13 @@ test('S13: a cluster of one grows only once two nodes are there', () => {
   expect(refusal([leader, seeking('b'), asking]), 'it may ask at the same time').toBeNull();
 });
 
-describe('the plan for another size', () => {
+describe('the resize plan', () => {
   const shortly = (changes: Partial<typeof healthy>, standingBy: readonly string[] = []) =>
     planSize({ ...healthy, ...changes }, standingBy).steps.map(
       ({ kind, name, members, margin }) => `${name} ${kind}: ${members}, ${margin}`,
     );
 
-  test('names who joins, and what may fail after each step', () => {
+  test('lists the joining nodes and the fault tolerance after each step', () => {
     const one = { members: [member('a')], statuses: statuses('a'), peers: [], wantedSize: 5 };
     expect(shortly(one, ['b', 'c', 'd'])).toEqual([
       'b joins: 2, 0',
@@ -182,7 +182,7 @@ describe('the plan for another size', () => {
     ]);
   });
 
-  test('names who leaves', () => {
+  test('lists the leaving members', () => {
     expect(shortly({})).toEqual(['b leaves: 4, 1', 'c leaves: 3, 1']);
     expect(shortly({ wantedSize: 1 })).toHaveLength(4);
     expect(shortly({ wantedSize: 5 })).toEqual([]);

@@ -55,7 +55,7 @@ describe('the steward', () => {
   });
 
   test.each(['ma', 'mb', null])(
-    'is one node where members are listed by other names: %s',
+    'is exactly one node when members are listed under other host names: %s',
     (leaderId) => {
       const listed = ['a', 'b', 'c'].map((name) =>
         member(name, { peerUrls: [`http://${name}.example:2380`] }),
@@ -79,14 +79,14 @@ describe('members without an e2d', () => {
   const among = (changes: Partial<typeof report>) =>
     untendedMembers({ ...report, ...changes }).map(({ name }) => name);
 
-  test('are those that answer, and whose node gossip does not know to live', () => {
+  test('are those that respond but have no live node in gossip', () => {
     expect(among({ peers: [] })).toEqual(['m2']);
     expect(among({ peers: report.peers.map((one) => ({ ...one, liveness: 'failed' })) })).toEqual([
       'm2',
     ]);
   });
 
-  test('are not those that are listed by another name than their node has', () => {
+  test('exclude those that are only listed under a different host name than their node', () => {
     const peers = report.peers.map((one) => ({
       ...one,
       peerUrl: 'http://elsewhere:2380',
@@ -95,7 +95,7 @@ describe('members without an e2d', () => {
     expect(among({ peers })).toEqual([]);
   });
 
-  test('are neither our own, nor those that do not answer, nor those of living nodes', () => {
+  test('exclude our own member, unresponsive members and members of live nodes', () => {
     expect(among({})).toEqual([]);
     expect(among({ peers: [], members: report.members.slice(0, 1) })).toEqual([]);
   });

@@ -12,7 +12,7 @@ function facts(atMs: number, changes: Partial<SuspicionFacts> = {}): SuspicionFa
   return { ...evidence(), atMs, ownMemberId: 'ma', maxGapMs: 5_000, ...changes };
 }
 
-/** Folds observations of the same evidence, one a second, from `fromMs` to `toMs`. */
+/** Applies the same evidence once a second, from `fromMs` to `toMs`. */
 function observed(fromMs: number, toMs: number, before: readonly Suspicion[] = []) {
   let suspicions = before;
   for (let atMs = fromMs; atMs <= toMs; atMs += 1_000) {
@@ -64,11 +64,11 @@ describe('suspicions', () => {
     ['reached by another node', { peers: [peer('b', { status: 'running' })] }],
     ['heard by the leader', { raft: raftLooks({ mc: 900 }, { mc: 901 }) }],
     ['ourselves', { ownMemberId: 'mc' }],
-  ])('never begin against a member that is %s', (_, changes) => {
+  ])('are never raised against a member that is %s', (_, changes) => {
     expect(updateSuspicions([], facts(0, changes))).toEqual([]);
   });
 
-  test('hold where the leader does not say, or nothing was written: the removal asks again', () => {
+  test('are raised even if the leader’s view is missing or inconclusive, because the removal checks again', () => {
     for (const raft of [null, raftLooks({ mc: 1_002 })]) {
       expect(updateSuspicions([], facts(0, { raft }))).toMatchObject([{ memberId: 'mc' }]);
     }
@@ -80,7 +80,7 @@ describe('suspicions', () => {
     expect(dueRemoval(stopped, policy, evidence())).toBeNull();
   });
 
-  test('S13: are due for the learner alone while there is one, however long a voter is gone', () => {
+  test('S13: are due only for the learner while there is one, however long a voter has been gone', () => {
     const members = ['a', 'b', 'c', 'd'].map((name) => member(name));
     const seats = { ...evidence(), members: [...members, member('e', { learner: true })] };
     const gone = { memberId: 'mc', ground: 'gone', sinceMs: 0, lastMs: 90_000 } as const;
@@ -90,7 +90,7 @@ describe('suspicions', () => {
     expect(dueRemoval(ripe, policy, seats)).toMatchObject({ memberId: 'me' });
   });
 
-  test('have the next one removed where a removal was held back, and come back to the first', () => {
+  test('move to the next member when a removal was blocked, and wrap around to the first', () => {
     const members = ['a', 'b', 'e', 'c', 'd'].map((name) => member(name));
     const seats = { ...evidence(), members, requiredSize: 5 };
     const ripe = ['mc', 'md', 'me'].map(
@@ -103,7 +103,7 @@ describe('suspicions', () => {
     expect(dueAfter('me')).toMatchObject({ memberId: 'mc' });
   });
 
-  test('S13: fall on a learner that does not become a voter, however alive it is', () => {
+  test('S13: are raised against a learner that is never promoted, even if it is alive', () => {
     const members = [member('a'), member('b'), member('d', { learner: true })];
     let suspicions: readonly Suspicion[] = [];
     for (let atMs = 0; atMs <= 120_000; atMs += 1_000) {

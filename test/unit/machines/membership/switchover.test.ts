@@ -4,14 +4,14 @@ import { decideSwitchover } from '../../../../machines/membership/switchover.ts'
 import { member, status, statuses } from '../../../support/builders.ts';
 
 interface Case {
-  /** The name that an operator gives; null for none. */
+  /** The member that the operator named, or null if none was named. */
   readonly wanted: string | null;
   readonly members?: readonly Member[];
   readonly answers?: Readonly<Record<string, MemberStatus>>;
 }
 
 const three = [member('a'), member('b'), member('c')];
-/** All of them follow a, and are equally far. */
+/** All members follow a and have the same applied index. */
 const well = statuses('a', 'b', 'c');
 const at = (name: string, raftAppliedIndex: number) => status(name, { raftAppliedIndex });
 const following = (leaderId: string | null, ...names: readonly string[]) =>
@@ -21,7 +21,7 @@ function decided({ wanted, members = three, answers = well }: Case) {
   return decideSwitchover({ members, statuses: answers }, wanted);
 }
 
-describe('leadership is handed', () => {
+describe('leadership is transferred', () => {
   test.each<[string, string, Case]>([
     ['to the member that is named', 'b', { wanted: 'b' }],
     [
@@ -54,14 +54,14 @@ describe('leadership is handed', () => {
   });
 });
 
-test('there is nothing to do where the member leads already, be it the only one', () => {
+test('does nothing if the member is already the leader, even in a single-member cluster', () => {
   const already = { kind: 'leadsAlready', leader: member('a') };
   expect(decided({ wanted: 'a' })).toEqual(already);
   const alone = { members: [member('a')], answers: statuses('a') };
   expect(decided({ wanted: 'a', ...alone })).toEqual(already);
 });
 
-describe('leadership stays where it is', () => {
+describe('leadership is not transferred', () => {
   test.each<[string, string, RegExp, Case]>([
     [
       'without quorum',

@@ -20,7 +20,7 @@ import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 const tended = (name: string) => peer(name, { status: 'running', data: 'readable' });
 const witness = peer('b', { status: 'running', data: 'readable', unreachable: ['mc'] });
 
-/** While a cluster moves to e2d, `c` has none: gossip has never heard of it. */
+/** During a migration to e2d, `c` has no e2d yet and has never appeared in gossip. */
 const mixed: Partial<ClusterEvidence> = {
   peers: [tended('b')],
   statuses: statuses('a', 'b', 'c'),
@@ -41,12 +41,12 @@ describe('S11: a member that has no e2d yet', () => {
     ['it follows the leader', { raft: raftLooks({ ma: 1_002, mb: 1_002, mc: 1_002 }) }],
     ['its log grows', { raft: raftLooks({ ma: 1_002, mb: 1_002, mc: 1 }, { mc: 2 }) }],
     ['the leader cannot be asked', { raft: null }],
-  ])('stays where clients do not reach it from here, and %s', (_, changes) => {
+  ])('is kept if its client port is unreachable from here but %s', (_, changes) => {
     const silent = { statuses: statuses('a', 'b'), peers: [witness, peer('d')], ...changes };
     expect(refuseChange(gone, evidence(silent), policy)).toMatchObject({ rule: 'S11' });
   });
 
-  test('goes by the word of its ports and of the leader, once another waits for its place', () => {
+  test('is removed on the evidence of its ports and the leader, once a replacement is waiting', () => {
     const silent = { statuses: statuses('a', 'b'), peers: [witness, peer('d')] };
     expect(refuseChange(gone, evidence(silent), policy)).toBeNull();
     expect(refuseChange(gone, evidence({ ...silent, peers: [witness] }), policy)?.rule).toBe('S11');
@@ -56,30 +56,30 @@ describe('S11: a member that has no e2d yet', () => {
 describe('while most members have no e2d', () => {
   const alone = { ...mixed, peers: [] };
 
-  test('S10: no member is changed, and no etcd restarted', () => {
+  test('S10: no member is changed and no etcd is restarted', () => {
     expect(refuseChange(gone, evidence(alone), policy)?.rule).toBe('S10');
     expect(refuseRestart(evidence(alone))?.rule).toBe('S10');
   });
 
-  test('the only e2d tends the cluster, whoever leads', () => {
+  test('the only e2d is the steward, whichever member is the leader', () => {
     const members = ['a', 'b', 'c'].map((name) => member(name));
     const own = { name: 'a', memberId: 'ma' };
     expect(isSteward({ own, leaderId: 'mc', members, peers: [] })).toBe(true);
   });
 });
 
-describe('S14: a turn to restart', () => {
-  test('is had beside a member without e2d that is well, and not while it is away', () => {
+describe('S14: the restart lock', () => {
+  test('is granted while a member without e2d is healthy, but not while it is down', () => {
     expect(refuseRestart(evidence(mixed))).toBeNull();
     const away = { ...mixed, statuses: statuses('a', 'b') };
     expect(refuseRestart(evidence(away))?.sentence).toContain('member c is not healthy');
   });
 });
 
-describe('S25: settings that are ordered for every member', () => {
+describe('S25: cluster-wide etcd settings', () => {
   const wantedSettings = { flags: { 'max-txn-ops': '9' } };
 
-  test('reach those with an e2d, and the order stays until the last one has them', () => {
+  test('are applied to members with e2d, and stay pending until every member has them', () => {
     const size = { lineage: 'l1', requiredSize: 3, wantedSettings };
     const run = settledVoter(settings('a'))
       .send(observed(0, { members: evidence().members, statuses: statuses('a', 'b', 'c') }))
@@ -87,7 +87,7 @@ describe('S25: settings that are ordered for every member', () => {
       .send(probed({ size }))
       .done('recordCluster', size)
       .writes('rememberIdentity');
-    // b restarts first, for a leads; nobody waits for c.
+    // b restarts first because a is the leader. No node waits for c.
     expect(run.running).not.toContain('takeTurn');
     expect(nextSettings(run.context.identity)).toEqual(wantedSettings);
     expect(run.context.identity.wantedSettings).toEqual(wantedSettings);

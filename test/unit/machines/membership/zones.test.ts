@@ -10,7 +10,7 @@ const spare = peer('d', { zone: 'z3' });
 const better = (zone: string | undefined, ...others: readonly Peer[]) =>
   spareInFreeZone({ zone, members, peers: [...mates, ...others] })?.name;
 
-test('a spare in a zone without a member goes before one in a zone that has one', () => {
+test('a spare in an unused zone is preferred to one in a zone that has a member', () => {
   expect(zoneOf(member('b'), mates)).toBe('z2');
   expect(better('z1', spare)).toBe('d');
   expect(better('z3', spare), 'both are in free zones').toBeUndefined();
@@ -18,7 +18,7 @@ test('a spare in a zone without a member goes before one in a zone that has one'
   expect(better('z1', { ...spare, zone: 'z2' })).toBeUndefined();
 });
 
-test('only one that can take the seat goes first', () => {
+test('only a spare that is able to join is preferred', () => {
   for (const why of [
     { liveness: 'failed' },
     { status: 'starting' },

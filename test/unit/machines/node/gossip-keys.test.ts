@@ -8,7 +8,7 @@ import { prepared, settledVoter } from '../../../support/chart-run.ts';
 
 const reading = { inFile: ['b', 'a'], inUse: ['a'], warnings: [], problem: null };
 
-/** The effects that a node has begun once it has read this in its key file. */
+/** Returns the effects that a node starts after this reading of its key file. */
 function effectsOf(snapshot: NodeSnapshot, news: Partial<GossipKeyReading>): readonly StepEffect[] {
   const event = { type: 'gossipKeys.read', atMs: 9, reading: { ...reading, ...news } };
   const step = nextStep(snapshot, event);
@@ -25,7 +25,7 @@ function deciding(): NodeSnapshot {
 test.each([
   ['that runs etcd', () => settledVoter().snapshot],
   ['that has yet to decide', deciding],
-])('S22: a node %s gossips with the keys of the file, once others are there', (_, at) => {
+])('S22: a node %s switches to the gossip keys in its file when they change', (_, at) => {
   const input = { ids: ['b', 'a'], reason: { rule: 'S22' } };
   const start = { kind: 'start', id: 'useGossipKeys', src: 'useGossipKeys', input };
   expect(effectsOf(at(), {})).toMatchObject([start]);
@@ -33,7 +33,7 @@ test.each([
   expect(effectsOf(at(), { inFile: [], problem: 'it is open to others' })).toEqual([]);
 });
 
-test('the keys may change again and again', () => {
+test('the keys can change repeatedly', () => {
   const changed = { type: 'gossipKeys.read', atMs: 9, reading };
   const done = { type: 'xstate.done.actor.useGossipKeys', output: null, actorId: 'useGossipKeys' };
   const { snapshot } = nextStep(nextStep(settledVoter().snapshot, changed).snapshot, done);

@@ -13,7 +13,7 @@ import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 const silent = { code: 'deadline', message: 'no answer' };
 const logEnd = { term: 2, index: 9, revision: 7 };
 
-test('S15: others know what is on the disk of a node whose etcd never served', () => {
+test('S15: a node whose etcd never served announces the log position on its disk', () => {
   const run = new ChartRun()
     .done('prepare', prepared({ data: { kind: 'readable', member: null, logEnd } }))
     .done('launchEtcd', { pid: 7 })
@@ -59,7 +59,7 @@ function rejected(check: NonNullable<HostSurvey['check']>): ChartRun {
 
 const fromBackup = { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1', ownRevision: 0 } as const;
 
-test('a damaged database is named as such, is no source, and does not block the backup', () => {
+test('a damaged database is reported, cannot be a source, and does not block a restore from backup', () => {
   const problem = 'the database is damaged';
   const { context } = rejected({ damaged: 'database', problem });
   expect(context.data).toMatchObject({ kind: 'unreadable', problem });
@@ -67,7 +67,7 @@ test('a damaged database is named as such, is no source, and does not block the 
   expect(refuseOrder(context, { ...fromBackup, snapshotId: null })).toBe(problem);
 });
 
-test('S15: the database behind a damaged WAL is announced, and is not given up unseen', () => {
+test('S15: the database behind a damaged WAL is announced, and is discarded only after the operator saw it', () => {
   const { context, snapshot } = rejected({ damaged: 'wal', problem: 'x', end: logEnd });
   const told = announcementOf(snapshot);
   expect(told).toMatchObject({ data: 'unreadable', salvage: logEnd });
@@ -90,7 +90,7 @@ test('S1: after a failed check, only an operator who was shown no revision can d
   expect(refuseOrder(context, { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1' })).toBeNull();
 });
 
-test('peers learn that a check found nothing readable', () => {
+test('peers learn that a check found no readable data', () => {
   const told = announcementOf(rejected({ damaged: 'database', problem: 'x' }).snapshot);
   const heard = decodeAnnouncement(encodeAnnouncement(told) ?? new Uint8Array());
   expect(heard && survivorOf(heard, false).damage).toBe('total');

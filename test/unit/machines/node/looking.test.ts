@@ -24,7 +24,7 @@ const missing = {
 
 const silent = { code: 'unavailable', message: 'nobody answers' };
 
-/** A cluster of one, its etcd about to be launched for the first time. */
+/** A single-member cluster that is about to launch etcd for the first time. */
 function launching(): ChartRun {
   const own = identity('a', { requiredSize: 1 });
   const run = new ChartRun(settings('a', { requiredSize: 1 }));
@@ -35,7 +35,7 @@ function exited(kind: EtcdExitKind): NodeEvent {
   return { type: 'etcd.exited', atMs: 0, reason: { kind, sentence: `it was ${kind}` } };
 }
 
-describe('before each start of etcd the disks are looked at', () => {
+describe('the disks are checked before each start of etcd', () => {
   test('S8: data that is gone is a lost disk, not a first start to be made again', () => {
     const run = settledVoter();
     run.host = hostSurvey();
@@ -44,7 +44,7 @@ describe('before each start of etcd the disks are looked at', () => {
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S8' });
   });
 
-  test('S8: a plan that was launched, and whose data is gone, is not launched again', () => {
+  test('S8: a launched plan whose data is gone is not launched again', () => {
     const run = launchedAlone().send(probed());
     run.host = hostSurvey();
     run.send(exited('killed')).elapse('restartBackoff');
@@ -56,17 +56,20 @@ describe('before each start of etcd the disks are looked at', () => {
   test.each([
     ['after a probe that failed', [probed({ status: silent, serializable: silent })], 'killed'],
     ['as damaged', [], 'corrupt-data'],
-  ] as const)('S8: nor is one that has served, and ended %s', (_, seen, kind) => {
-    const run = launchedAlone().send(probed());
-    for (const event of seen) run.send(event);
-    run.host = hostSurvey();
-    run.send(exited(kind));
-    if (kind === 'killed') run.elapse('restartBackoff');
-    expect(run.running).not.toContain('writeIdentity');
-    expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S8' });
-  });
+  ] as const)(
+    'S8: a plan is not launched again if its etcd served and then exited %s',
+    (_, seen, kind) => {
+      const run = launchedAlone().send(probed());
+      for (const event of seen) run.send(event);
+      run.host = hostSurvey();
+      run.send(exited(kind));
+      if (kind === 'killed') run.elapse('restartBackoff');
+      expect(run.running).not.toContain('writeIdentity');
+      expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S8' });
+    },
+  );
 
-  test('S8: nor is one that was started again on its data before anybody heard from it', () => {
+  test('S8: a plan is not launched again if its etcd was restarted with data but never responded', () => {
     const run = launchedAlone();
     run.host = hostSurvey({ data: readable });
     run.send(exited('killed')).elapse('restartBackoff').done('launchEtcd', { pid: 8 });
@@ -75,14 +78,14 @@ describe('before each start of etcd the disks are looked at', () => {
     expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S8' });
   });
 
-  test('S18: a first start that could not even be made is made again', () => {
+  test('S18: a first start is retried if etcd could not be launched', () => {
     const run = launching();
     run.host = hostSurvey();
     pinAll(run.fails('launchEtcd').elapse('restartBackoff'));
     expect(run.input('launchEtcd').launch.clusterState).toBe('new');
   });
 
-  test('S18: a first start that left nothing, or only the beginning, is made again', () => {
+  test('S18: a first start is retried if it left no data or only partial data', () => {
     for (const survey of [hostSurvey(), hostSurvey({ abandonedStart: true, stamp: 's1' })]) {
       const run = launchedAlone();
       run.host = survey;
@@ -94,7 +97,7 @@ describe('before each start of etcd the disks are looked at', () => {
     }
   });
 
-  test('S23: which etcd is here, and which ran last, is looked at as well', () => {
+  test('S23: the installed and the last-run etcd versions are also checked', () => {
     const beside = peer('b', { status: 'running', clusterId: 'c1', etcdVersion: '3.5.16' });
     const run = new ChartRun()
       .done('prepare', prepared({ identity: known, data: readable, lastEtcdVersion: '3.5.16' }))
@@ -106,7 +109,7 @@ describe('before each start of etcd the disks are looked at', () => {
     expect(run.running).toContain('launchEtcd');
   });
 
-  test('after a total loss the store is read anew, whatever it held long ago', () => {
+  test('after a total loss the backup store is read again, ignoring the earlier result', () => {
     const run = new ChartRun(
       settings('a', {
         snapshots: { intervalMs: 1, verifyIntervalMs: null, presumeLostAfterMs: null },
@@ -127,7 +130,7 @@ describe('before each start of etcd the disks are looked at', () => {
     expect(run.context.path).toBe('restore-from-snapshot');
   });
 
-  test('a start is refused where the data is otherwise by then, and it is decided anew', () => {
+  test('a start is refused if the data has changed in the meantime, and the node decides again', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: known, data: readable }));
     expect(run.input('launchEtcd').premise).toBe('data');
     run.host = hostSurvey();
@@ -136,7 +139,7 @@ describe('before each start of etcd the disks are looked at', () => {
   });
 });
 
-describe('what is missing may come', () => {
+describe('missing data may appear later', () => {
   test('S1: data that cannot be seen is waited for, whatever the cluster says, and found', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: known, data: missing }));
     expect(run.state).toContain('awaitingOperator');
@@ -157,13 +160,13 @@ describe('what is missing may come', () => {
     expect(run.input('launchEtcd').premise).toBe('data');
   });
 
-  test('a disk that came late ends the search for a replacement', () => {
+  test('a disk that is attached late is used instead of replacing the member', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: known }));
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S8' });
     expect(run.looks(whole).input('launchEtcd').premise).toBe('data');
   });
 
-  test('etcd’s word on damaged data counts for those files, not for what was brought back', () => {
+  test('etcd’s report of damaged data applies only to those files, not to their replacements', () => {
     const run = settledVoter();
     run.host = whole;
     run.send(exited('corrupt-data'));
@@ -181,7 +184,7 @@ describe('what is missing may come', () => {
   });
 });
 
-test('a removal that nobody confirms is doubted after a while, by a node of a silent cluster', () => {
+test('a node retries its data after a delay if no cluster confirms its removal', () => {
   const run = settledVoter().send(exited('removed-from-cluster')).elapse('restartBackoff');
   expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S1' });
   expect(run.state).toContain('doubting');
@@ -189,7 +192,7 @@ test('a removal that nobody confirms is doubted after a while, by a node of a si
   expect(run.input('launchEtcd').premise).toBe('data');
 });
 
-test('S2: a new machine writes down the cluster that it waits beside', () => {
+test('S2: a spare node records the cluster that it is standing by for', () => {
   const full = {
     kind: 'answers',
     clusterId: 'c1',
@@ -213,7 +216,7 @@ test('S2: a new machine writes down the cluster that it waits beside', () => {
   expect(off.running).not.toContain('writeIdentity');
 });
 
-test('S11: a removed member stands by while its seat is taken, and joins once one is free', () => {
+test('S11: a removed member stands by while the cluster is full, and joins when there is a vacancy', () => {
   const answered = (...names: readonly string[]): NodeEvent => ({
     type: 'cluster.surveyed',
     atMs: 0,
@@ -232,7 +235,7 @@ test('S11: a removed member stands by while its seat is taken, and joins once on
   expect(run.send(answered('b', 'c')).running).toContain('addLearner');
 });
 
-describe('a restored copy of the cluster that answers while ours runs', () => {
+describe('a restored copy of the cluster that responds while ours is running', () => {
   const ours = { status: 'running', data: 'readable', clusterId: 'c1', lineage: 'l1' } as const;
   const copy: NodeEvent = {
     type: 'cluster.surveyed',
@@ -252,19 +255,19 @@ describe('a restored copy of the cluster that answers while ours runs', () => {
   const besideOurs = () =>
     settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [peer('b', ours)] });
 
-  test('S15: does not call a member away that has lost quorum', () => {
+  test('S15: does not make a member without quorum leave our cluster', () => {
     const run = besideOurs().send(probed({ linearizable: silent }));
     expect(run.send(copy).state).toContain('quorum.lost');
   });
 
-  test('S1: confirms no removal, and keeps nobody from doubting it', () => {
+  test('S1: does not confirm a removal or stop the node from retrying its data', () => {
     const run = besideOurs().send(exited('removed-from-cluster')).elapse('restartBackoff');
     run.send(copy).elapse('removalDoubt');
     expect(run.input('launchEtcd').premise).toBe('data');
   });
 });
 
-test('S4: stores that differ are compared for a while: one that is written to differs at times', () => {
+test('S4: differing backup stores are compared for a while, because writes cause brief differences', () => {
   const reads = (content: string): NodeEvent => ({
     type: 'store.read',
     atMs: 0,
@@ -282,7 +285,7 @@ test('S4: stores that differ are compared for a while: one that is written to di
   expect(run.send(reads('old')).context.path).toBe('restore-from-snapshot');
 });
 
-describe('members that are missed before a restore', () => {
+describe('members that are missing before a restore', () => {
   const missing = (...names: string[]): NodeEvent => missingOn({}, ...names);
   const missingOn = (machines: Record<string, string>, ...names: string[]): NodeEvent => {
     const voters = names.map((name) => ({
@@ -304,7 +307,7 @@ describe('members that are missed before a restore', () => {
       .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b'), peer('c')] })
       .send(missing('x', 'y', 'z'));
 
-  test('S2: count as lost once they were missed for the stated time', () => {
+  test('S2: are presumed lost after the configured time', () => {
     const run = waiting();
     expect(run.state).toContain('presuming');
     expect(run.elapse('presumeLost').context.path).toBe('restore-from-snapshot');
@@ -340,7 +343,7 @@ describe('members that are missed before a restore', () => {
     expect(run.done('chooseSnapshot', { choice, passedOver: [] }).state).toContain('presuming');
   });
 
-  test('S2: count as lost once their cloud says so of the machines of all', () => {
+  test('S2: are presumed lost once the cloud confirms that all their machines are gone', () => {
     const patient = settings('a', { snapshots: { ...snapshots, presumeLostAfterMs: null } });
     const run = new ChartRun(patient)
       .done('prepare', prepared({ store: 'unread' }))
@@ -353,14 +356,14 @@ describe('members that are missed before a restore', () => {
     expect(run.done('awaitMachinesGone', null).context.path).toBe('restore-from-snapshot');
   });
 
-  test('S2: are missed, too, where this machine has only their name and address', () => {
+  test('S2: still count as missing if this machine only shares their name and address', () => {
     const run = new ChartRun(settings('a', { snapshots, requiredSize: 1, machine: 'i-2' }))
       .done('prepare', prepared({ identity: identity('a', { requiredSize: 1 }), store: 'unread' }))
       .send(missingOn({ a: 'i-1' }, 'a'));
     expect(run.input('awaitMachinesGone').machines).toEqual(['i-1']);
   });
 
-  test('S2: are missed until the cloud has said that this is their machine', () => {
+  test('S2: count as missing until the cloud confirms that this is their machine', () => {
     const unplaced = settings('a', { snapshots, requiredSize: 1, machineIsUnknown: true });
     const run = new ChartRun(unplaced)
       .done('prepare', prepared({ identity: identity('a', { requiredSize: 1 }), store: 'unread' }))
@@ -373,21 +376,21 @@ describe('members that are missed before a restore', () => {
     expect(announcementOf(run.snapshot)).not.toHaveProperty('machineIsUnknown');
   });
 
-  test('S2: are not waited for while something else is asked', () => {
+  test('S2: are not timed while the operator is needed for something else', () => {
     const run = waiting().looks(hostSurvey({ occupied: 'a:2379 is taken by process 9' }));
     expect(run.state).toContain('awaitingOperator');
     expect(run.delayOf('presumeLost')).toBeUndefined();
     expect(run.looks(hostSurvey()).state).toContain('presuming');
   });
 
-  test('S2: get the whole time when they are others than before', () => {
+  test('S2: are tracked again when the set of missing members changes', () => {
     const run = waiting();
     expect(run.context.membersMissed).toMatch(/^x at .*, y at .*, z at /);
     run.send(missing('x', 'y', 'w'));
     expect(run.context.membersMissed).toMatch(/^x at .*, y at .*, w at /);
   });
 
-  test('S2: get the whole time when a newer snapshot shows that they are alive', () => {
+  test('S2: get the full time again when a newer snapshot shows that they are alive', () => {
     const run = waiting();
     const voters = ['x', 'y', 'z'].map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
     const origin = { requiredSize: 3, raftIndex: 9, voters };

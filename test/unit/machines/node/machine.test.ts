@@ -59,7 +59,7 @@ const admitted: ChangeOutcome = {
 const learnerStatus = status('a', { memberId: 'mnew', learner: true });
 
 describe('the five paths', () => {
-  test('restart-existing: with data nothing is waited for', () => {
+  test('restart-existing: a node with data starts etcd without waiting', () => {
     const run = new ChartRun().done(
       'prepare',
       prepared({ identity: known, data: { kind: 'readable', member: null } }),
@@ -103,7 +103,7 @@ describe('the five paths', () => {
   });
 
   test.each(['bad-flags', 'port-taken'] as const)(
-    'bootstrap-new: a first launch that ended by %s is taken back on disk',
+    'bootstrap-new: a first launch that failed with %s is reverted on disk',
     (kind) => {
       const run = launchedAlone();
       run.send(exited(kind));
@@ -116,7 +116,7 @@ describe('the five paths', () => {
     },
   );
 
-  test('bootstrap-new: a launch that was taken back is pinned again before it is made again', () => {
+  test('bootstrap-new: a reverted launch is persisted again before it is retried', () => {
     const run = launchedAlone();
     run.send(exited('port-taken'));
     const { identity: written } = run.input('writeIdentity', 'takeLaunchBack');
@@ -125,7 +125,7 @@ describe('the five paths', () => {
     expect(run.running).not.toContain('launchEtcd');
   });
 
-  test('a launch that has served, or ended later than its flags are read, is not taken back', () => {
+  test('a launch is not reverted if etcd has served, or failed after reading its flags', () => {
     expect(launchedAlone().send(exited('crashed')).state).toContain('etcd.backingOff');
     const served = launchedAlone().send(probed());
     expect(served.send(exited('port-taken')).state).toContain('etcd.obstructed');
@@ -139,7 +139,7 @@ describe('the five paths', () => {
     expect(announcementOf(run.snapshot).plan).toMatchObject({ stage: 'acknowledged' });
   });
 
-  test('S1: bootstrap-new: waits until all sources of discovery have answered', () => {
+  test('S1: bootstrap-new: waits until all discovery sources have answered', () => {
     const peers = [peer('b'), peer('c')];
     const undiscovered = ['--peer-discovery dns has yet to tell where the others are'];
     const run = new ChartRun().done('prepare', prepared({ peers, undiscovered }));
@@ -149,7 +149,7 @@ describe('the five paths', () => {
     expect(run.send(gossip(...peers)).state).toBe('active.bootstrappingNew.pinning');
   });
 
-  test('bootstrap-new: is left when a node with data shows up before anything was pinned', () => {
+  test('bootstrap-new: is abandoned if a node with data appears before the plan is persisted', () => {
     const run = new ChartRun(settings('b'))
       .done('prepare', prepared({ identity: identity('b') }))
       .send(gossip(peer('a'), peer('c')));
@@ -158,7 +158,7 @@ describe('the five paths', () => {
     expect(run.state).toBe('active.deciding.surveying');
   });
 
-  test('join: a spare in a zone without a member goes first, unless it is slow', () => {
+  test('join: defers to a spare in an unused zone, but only for a limited time', () => {
     const run = new ChartRun(settings('a', { zone: 'z1' }))
       .done('prepare', prepared())
       .send(gossip(peer('b', { status: 'running', zone: 'z1' }), peer('d', { zone: 'z2' })))
@@ -186,13 +186,13 @@ describe('the five paths', () => {
     });
   });
 
-  test('remove-dead-then-rejoin: asks for the member that has our peer URL', () => {
+  test('remove-dead-then-rejoin: replaces the member that has our peer URL', () => {
     const run = new ChartRun().done('prepare', prepared()).send(surveyed());
     expect(run.context.path).toBe('remove-dead-then-rejoin');
     expect(run.input('replaceMember')).toMatchObject({ memberId: 'ma', peerUrl: 'http://a:2380' });
   });
 
-  test('remove-dead-then-rejoin: the member may still be listed by another scheme', () => {
+  test('remove-dead-then-rejoin: the member may still be listed with another scheme', () => {
     const own = settings('a', { peerUrl: 'https://a:2380' });
     const secure = identity('a', { peerUrl: 'https://a:2380' });
     const members = [member('a'), member('b', { peerUrls: ['https://b:2380'] })];
@@ -211,22 +211,25 @@ describe('the five paths', () => {
     ],
     ['retrying', 'changeRetry', { kind: 'busy', holder: 'b' }],
     ['retrying', 'changeRetry', { kind: 'failed', fault: silent }],
-  ] as const)('a change that is %s is planned again from fresh facts', (state, delay, outcome) => {
-    const run = new ChartRun().done('prepare', prepared()).send(surveyed());
-    run.done('replaceMember', outcome);
-    expect(run.state).toBe(`active.replacingSelf.${state}`);
-    run.elapse(delay);
-    expect(run.state).toBe('active.deciding.surveying');
-    expect(run.context.answer).toEqual({ kind: 'silent' });
-  });
+  ] as const)(
+    'a change that ends in state %s is planned again from fresh facts',
+    (state, delay, outcome) => {
+      const run = new ChartRun().done('prepare', prepared()).send(surveyed());
+      run.done('replaceMember', outcome);
+      expect(run.state).toBe(`active.replacingSelf.${state}`);
+      run.elapse(delay);
+      expect(run.state).toBe('active.deciding.surveying');
+      expect(run.context.answer).toEqual({ kind: 'silent' });
+    },
+  );
 
-  test('S22: a node whose member was removed, and no more, still looks for its own cluster', () => {
+  test('S22: a node still looks for its own cluster after a replacement failed halfway', () => {
     const run = new ChartRun().done('prepare', prepared()).send(surveyed());
     run.done('replaceMember', { kind: 'failed', fault: silent }).elapse('changeRetry');
     expect(run.context.identity).toMatchObject({ clusterId: 'c1', memberId: null });
   });
 
-  test('S14: so is an admission past the cap', () => {
+  test('S14: a join that hits the cap is also planned again', () => {
     const others = members.filter(({ id }) => id !== 'ma');
     const run = new ChartRun().done('prepare', prepared()).send(surveyed({ members: others }));
     run.done('addLearner', { kind: 'refused', refusal: { rule: 'S14', sentence: 'enough' } });
@@ -234,7 +237,7 @@ describe('the five paths', () => {
     expect(run.elapse('capRetry').state).toBe('active.deciding.surveying');
   });
 
-  test('S18: a node that was added as a learner, and has not started yet, starts', () => {
+  test('S18: a node that was added as a learner but never started now starts', () => {
     const own = { ...member('a'), name: '', clientUrls: [], learner: true };
     const others = members.filter(({ id }) => id !== 'ma');
     const run = new ChartRun().done('prepare', prepared({ identity: known }));
@@ -243,7 +246,7 @@ describe('the five paths', () => {
     expect(run.running).not.toContain('addLearner');
   });
 
-  test('changes that fail one after the other are asked for less and less often', () => {
+  test('consecutive failed changes are retried with backoff', () => {
     const run = new ChartRun().done('prepare', prepared());
     const delays = [1, 2, 3, 4, 5, 6, 7, 8].map(() => {
       run.send(surveyed()).done('replaceMember', { kind: 'failed', fault: silent });
@@ -259,7 +262,7 @@ describe('the five paths', () => {
     expect(run.contextOf('remove-dead-then-rejoin')).toMatchObject({ failedChanges: 0 });
   });
 
-  test('a node that etcd lets join only some seconds after another does not wait for longer', () => {
+  test('does not back off when etcd briefly refuses a join after another member joined', () => {
     const run = new ChartRun().done('prepare', prepared());
     const fault = { code: 'unhealthy-cluster', message: 'etcdserver: unhealthy cluster' };
     for (const _ of [1, 2, 3, 4, 5, 6]) {
@@ -269,7 +272,7 @@ describe('the five paths', () => {
     }
   });
 
-  test('old data that cannot be moved aside costs the cluster no further change', () => {
+  test('a failure to move old data aside causes no further membership change', () => {
     const run = new ChartRun()
       .done('prepare', prepared({ data: { kind: 'unreadable', problem: 'torn' } }))
       .send(surveyed())
@@ -287,7 +290,7 @@ describe('the five paths', () => {
     expect(run.running).toContain('launchEtcd');
   });
 
-  test('a member alone that is listed where nobody finds it is listed anew', () => {
+  test('a single member that is listed at an unreachable address updates its peer URL', () => {
     const elsewhere = { ...member('a'), peerUrls: ['http://localhost:2380'] };
     const run = settledVoter();
     run.send(observed(1_000, { members: [member('a')], statuses: statuses('a') }));
@@ -301,7 +304,7 @@ describe('the five paths', () => {
       memberId: 'ma',
     } as const;
     run.done('changeMembership', moved, 'move').elapse('refusalRetry');
-    // Once is enough, however late the members are looked at again.
+    // The change is not repeated, even if the next observation of the members is late.
     expect(run.running).not.toContain('move');
   });
 
@@ -336,7 +339,7 @@ describe('the five paths', () => {
 });
 
 describe('deciding', () => {
-  test('asks an operator, and goes on by itself when the facts change', () => {
+  test('asks an operator, and continues automatically when the facts change', () => {
     const run = new ChartRun().done('prepare', prepared());
     run.send(surveyed({ answering: ['ma'] }));
     expect(run.state).toContain('active.deciding.awaitingOperator');
@@ -372,7 +375,7 @@ describe('deciding', () => {
     expect(run.running).toContain('writeIdentity');
   });
 
-  test('S22: the record of the cluster is kept by what this node knows', () => {
+  test('S22: maintains the cluster record from this node’s identity', () => {
     const parent = { lineage: 'l0', snapshotId: 's1', revision: 9 };
     const restored = { ...known, parentLineage: 'l0', parent };
     const run = new ChartRun()
@@ -385,7 +388,7 @@ describe('deciding', () => {
     expect(run.running).toContain('keepRecord');
   });
 
-  test('ends once the address that it was started with stays away', () => {
+  test('exits if the machine no longer has the address that the node started with', () => {
     const lost = hostSurvey({ lostAddress: 'this machine has 10.0.0.7 no more' });
     const run = new ChartRun().done('prepare', prepared()).looks(lost);
     expect(run.state).toBe('active.deciding.contradicted');
@@ -396,7 +399,7 @@ describe('deciding', () => {
     expect(run.running).toEqual([]);
   });
 
-  test('has an operator look when nodes are late, and goes on waiting for them', () => {
+  test('alerts an operator when nodes are overdue, and keeps waiting for them', () => {
     const missing = new ChartRun().done('prepare', prepared()).send(gossip(peer('b')));
     expect(missing.delayOf('bootstrapTimeout')).toBe(1_800_000);
     expect(missing.elapse('bootstrapTimeout').state).toBe('active.deciding.overdue');
@@ -413,13 +416,13 @@ describe('deciding', () => {
     expect(spare.elapse('bootstrapTimeout').state).toBe('active.deciding.surveying');
   });
 
-  test('a machine that cannot be read ends the node, and etcd is not touched', () => {
+  test('exits without touching etcd if the host cannot be prepared', () => {
     const run = new ChartRun().fails('prepare', 'E2D_IDENTITY_CHANGED');
     expect(run.state).toBe('failed');
     expect(run.context.fault?.code).toBe('E2D_IDENTITY_CHANGED');
   });
 
-  test('a disk in trouble is waited for with growing pauses, until a stop', () => {
+  test('retries a failing disk with backoff until it is asked to stop', () => {
     const run = new ChartRun().fails('prepare', 'E2D_DISK');
     const firstMs = run.delayOf('restartBackoff') ?? 0;
     run.elapse('restartBackoff').fails('prepare', 'E2D_DISK');
@@ -432,7 +435,7 @@ describe('deciding', () => {
 });
 
 describe('etcd', () => {
-  test('is healthy when it answers, unhealthy when it stops to', () => {
+  test('is healthy while it responds and unhealthy when it does not', () => {
     const run = settledVoter();
     expect(run.state).toContain('etcd.up.healthy');
     run.send(probed({ status: silent, serializable: silent, linearizable: silent }));
@@ -455,11 +458,11 @@ describe('etcd', () => {
     ['removed-from-cluster', 'etcd.backingOff'],
     ['corrupt-data', 'active.deciding.surveying'],
     ['member-mismatch', 'etcd.backingOff'],
-  ])('that ended %s leads to %s', (kind, state) => {
+  ])('that exited as %s leads to %s', (kind, state) => {
     expect(settledVoter().send(exited(kind)).state).toContain(state);
   });
 
-  test('S2: starts without a comparison after one that nobody could judge', () => {
+  test('S2: skips the data comparison for one start after an inconclusive one', () => {
     const run = settledVoter().send(exited('disputed-data')).elapse('restartBackoff');
     expect(run.input('launchEtcd').launch).toMatchObject({ isRestored: true });
     const again = run.done('launchEtcd', { pid: 8 }).send(exited('crashed'));
@@ -467,7 +470,7 @@ describe('etcd', () => {
     expect(launch).not.toHaveProperty('isRestored');
   });
 
-  test('S2: is started again where its disk may only have failed for a moment', () => {
+  test('S2: is restarted if the disk error may be transient', () => {
     const refused = {
       type: 'etcd.exited',
       atMs: 0,
@@ -486,7 +489,7 @@ describe('etcd', () => {
     expect(failing([mate])).toContain('active.deciding.surveying');
   });
 
-  test('is started again after a pause that doubles, up to a bound', () => {
+  test('is restarted with exponential backoff, up to a limit', () => {
     const run = settledVoter();
     const pauses: (number | undefined)[] = [];
     for (let start = 0; start < 9; start += 1) {
@@ -524,7 +527,7 @@ describe('etcd', () => {
     });
   });
 
-  test('quorum is lost and held as a linearizable read says, and unknown while etcd is down', () => {
+  test('quorum follows the result of a linearizable read, and is unknown while etcd is down', () => {
     const run = settledVoter();
     expect(run.state).toContain('quorum.held');
     expect(run.send(probed({ linearizable: silent })).state).toContain('quorum.lost');
@@ -554,7 +557,7 @@ describe('standing', () => {
     },
   });
 
-  test('a learner that hears from no running e2d says to start one (S28)', () => {
+  test('a learner that sees no running e2d tells the operator to start one (S28)', () => {
     const run = learner();
     expect(waitingFor(run.snapshot)).toMatchObject({
       rule: 'S13',
@@ -586,7 +589,7 @@ describe('standing', () => {
     expect(run.send(observed(220, seen(50))).state).toContain('standing.promoting');
   });
 
-  describe('that has caught up by the leader’s account, while its etcd does not serve', () => {
+  describe('a learner that has caught up according to the leader but does not serve', () => {
     const unresponsive = (match: number) => ({
       members: [member('b'), member('c'), member('a', { id: 'mnew', name: '', learner: true })],
       statuses: { mb: status('b', { leaderId: 'mb' }) },
@@ -600,7 +603,7 @@ describe('standing', () => {
       return run.done('writeIdentity', written, 'rememberAdmission').done('launchEtcd', { pid: 7 });
     }
 
-    test('is started anew once, after a grace', () => {
+    test('is restarted once, after a grace period', () => {
       const run = launchedLearner()
         .send(observed(0, unresponsive(950)))
         .send(observed(399, unresponsive(950)));
@@ -612,7 +615,7 @@ describe('standing', () => {
       expect(run.send(observed(9_100, unresponsive(950))).state).toContain('etcd.up.starting');
     });
 
-    test('gets more time where it has a large database to take in', () => {
+    test('gets more time if it has a large database to load', () => {
       const leader = status('b', { leaderId: 'mb', dbSizeBytes: 100_000_000 });
       const large = { ...unresponsive(950), statuses: { mb: leader } };
       const run = launchedLearner().send(observed(0, large)).send(observed(3_399, large));
@@ -620,7 +623,7 @@ describe('standing', () => {
       expect(run.send(observed(3_400, large)).state).toContain('etcd.rousing');
     });
 
-    test('is left alone while it still lags, or the leader says nothing', () => {
+    test('is not restarted while it lags or the leader reports no progress', () => {
       const run = launchedLearner()
         .send(observed(0, unresponsive(100)))
         .send(observed(9_000, unresponsive(100)));
@@ -629,7 +632,7 @@ describe('standing', () => {
       expect(run.send(observed(19_000, unresponsive(950))).state).toContain('etcd.up.starting');
     });
 
-    test('gets its whole grace again after a crash', () => {
+    test('gets the full grace period again after a crash', () => {
       const run = launchedLearner()
         .send(observed(0, unresponsive(950)))
         .send(exited('crashed'));
@@ -640,14 +643,14 @@ describe('standing', () => {
       expect(run.send(observed(1_400, unresponsive(950))).state).toContain('etcd.rousing');
     });
 
-    test('is left alone once it serves', () => {
+    test('is not restarted once it serves', () => {
       const run = launchedLearner().send(observed(0, unresponsive(950)));
       run.send(probed({ status: learnerStatus, linearizable: silent }));
       expect(run.send(observed(500, unresponsive(950))).state).toContain('etcd.up.healthy');
     });
   });
 
-  test('a promotion that was refused is asked for again', () => {
+  test('a refused promotion is retried', () => {
     const run = learner()
       .send(observed(0, seen(0)))
       .send(observed(100, seen(0)));
@@ -656,7 +659,7 @@ describe('standing', () => {
     expect(run.elapse('promotionRetry').state).toContain('standing.learning');
   });
 
-  test('a new voter writes down who it is, in the cluster first and then on disk (S8)', () => {
+  test('a new voter records its identity in the cluster first, then on disk (S8)', () => {
     const run = learner()
       .send(observed(0, seen(0)))
       .send(observed(100, seen(0)));
@@ -679,7 +682,7 @@ describe('standing', () => {
     expect(fresh.state).toContain('standing.voting');
   });
 
-  test('S8: what was written while its etcd was silent is written again', () => {
+  test('S8: an identity written while etcd was down is written again', () => {
     const fresh = pinAll(
       new ChartRun(settings('a', { requiredSize: 1 })).done(
         'prepare',
@@ -697,7 +700,7 @@ describe('standing', () => {
 });
 
 describe('membership', () => {
-  /** `a` leads and has seen `c` gone from 0 to `untilMs`, once a second. */
+  /** `a` is the leader and has observed `c` as gone once a second, from 0 to `untilMs`. */
   function suspecting(untilMs: number, run = settledVoter()): ChartRun {
     const { peers, statuses: answering } = evidence();
     run.send(gossip(...peers));
@@ -707,7 +710,7 @@ describe('membership', () => {
     return run;
   }
 
-  test('suspects, and asks for the removal at the time-out, not before (S11)', () => {
+  test('suspects a member, and requests its removal at the timeout but not before (S11)', () => {
     expect(suspecting(59_000).state).toContain('membership.suspecting');
     const run = suspecting(60_000);
     expect(run.input('changeMembership', 'remove').change).toEqual({
@@ -717,7 +720,7 @@ describe('membership', () => {
     });
   });
 
-  test('S11: gives a member its whole time after a pause of the cluster', () => {
+  test('S11: gives a member the full timeout again after a cluster pause', () => {
     const pause = { by: 'ann@db1', why: 'moving racks', untilMs: null };
     const run = suspecting(59_000).send(probed({ pause }));
     const look = (atMs: number) =>
@@ -736,7 +739,7 @@ describe('membership', () => {
     expect(run.state).toContain('membership.suspecting');
   });
 
-  test('does nothing while it does not lead beside a leader whose e2d runs', () => {
+  test('does nothing on a follower while the leader’s e2d is running', () => {
     const run = settledVoter().send(probed({ status: status('a', { leaderId: 'mb' }) }));
     expect(suspecting(120_000, run).state).toContain('membership.suspecting');
   });
@@ -763,7 +766,7 @@ describe('stopping', () => {
   const stop: NodeEvent = { type: 'operator.stop.requested' };
   const hurry: NodeEvent = { type: 'operator.hurry.requested' };
 
-  test('hands over, stops etcd, leaves gossip, ends', () => {
+  test('transfers leadership, stops etcd, leaves gossip and exits', () => {
     const run = settledVoter().send(stop);
     expect(run.running).toEqual(['handOverLeadership']);
     run.done('handOverLeadership', { moved: true });
@@ -774,7 +777,7 @@ describe('stopping', () => {
     expect(run.state).toBe('stopped');
   });
 
-  test('goes on when a step fails or takes too long', () => {
+  test('continues when a step fails or times out', () => {
     const run = settledVoter().send(stop).fails('handOverLeadership').elapse('stopDeadline');
     expect(run.elapse('leaveDeadline').state).toBe('stopped');
   });
@@ -785,14 +788,14 @@ describe('stopping', () => {
     expect(run.done('leaveGossip', null).state).toBe('stopped');
   });
 
-  test('kills etcd at once on a second request', () => {
+  test('kills etcd immediately on a second request', () => {
     const run = settledVoter().send(stop).send(hurry);
     expect(run.input('stopEtcd', 'killEtcd').graceMs).toBe(0);
     expect(run.done('stopEtcd', null, 'killEtcd').state).toBe('stopped');
   });
 
-  describe('a first launch that nobody heard from', () => {
-    /** Ended before or while etcd was up, with these disks left behind. */
+  describe('a first launch whose etcd never responded', () => {
+    /** Stops the node before or while etcd is up, leaving the disks as in `survey`. */
     const ended = (run: ChartRun, survey: HostSurvey) => {
       run.host = survey;
       run.send(stop);
@@ -801,7 +804,7 @@ describe('stopping', () => {
     };
     const withData = hostSurvey({ data: { kind: 'readable', member: null } });
 
-    test('is taken back on disk when it left no data (S7)', () => {
+    test('is reverted on disk if it left no data (S7)', () => {
       const run = ended(launchedAlone(), hostSurvey());
       const { identity: written } = run.input('writeIdentity', 'takeLaunchBack');
       expect(written.plan?.stage).toBe('committed');
@@ -809,7 +812,7 @@ describe('stopping', () => {
       expect(run.running).toEqual(['leaveGossip']);
     });
 
-    test('is taken back after a second request too', () => {
+    test('is also reverted after a second stop request', () => {
       const run = launchedAlone();
       run.host = hostSurvey();
       run.send(stop).send(hurry).done('stopEtcd', null, 'killEtcd');
@@ -818,7 +821,7 @@ describe('stopping', () => {
       expect(run.done('writeIdentity', written, 'takeLaunchBack').state).toBe('stopped');
     });
 
-    test('is taken back while it is still being written down, also where etcd is kept', () => {
+    test('is reverted while it is still being persisted, even if etcd is to keep running', () => {
       const own = settings('a', { requiredSize: 1, keepEtcdOnExit: true });
       const run = new ChartRun(own);
       run.done('prepare', prepared({ identity: identity('a', { requiredSize: 1 }) }));
@@ -837,7 +840,7 @@ describe('stopping', () => {
       }
     });
 
-    test('stands when etcd may run on, or has answered (S8)', () => {
+    test('is not reverted if etcd may still be running or has responded (S8)', () => {
       const run = launchedAlone();
       run.host = hostSurvey();
       expect(run.send(stop).fails('handOverLeadership').elapse('stopDeadline').running).toEqual([
@@ -850,11 +853,11 @@ describe('stopping', () => {
     });
   });
 
-  test('before the host was read, an etcd may run on it all the same', () => {
+  test('stops etcd even before the host was inspected, because one may be running', () => {
     expect(new ChartRun().send(stop).running).toEqual(['stopEtcd']);
   });
 
-  test('a launch under way is stopped too', () => {
+  test('also stops a launch that is in progress', () => {
     const run = new ChartRun().done(
       'prepare',
       prepared({ identity: known, data: { kind: 'readable', member: null } }),

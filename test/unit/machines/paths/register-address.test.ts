@@ -37,7 +37,7 @@ describe('data of a member whose address has changed', () => {
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S22' });
   });
 
-  test('S2: is no sign of life where it is an older copy, so that the member is replaced', () => {
+  test('S2: is not a sign of life if it is an older copy, so the member can be replaced', () => {
     const older = { ...data, logEnd: { term: 2, index: 5 }, reached: 9 };
     const run = new ChartRun().done('prepare', prepared({ identity: moved, data: older }));
     expect(announcementOf(run.snapshot)).not.toHaveProperty('mayBeCopy');
@@ -46,7 +46,7 @@ describe('data of a member whose address has changed', () => {
     expect(announcementOf(run.snapshot)).toMatchObject({ mayBeCopy: true });
   });
 
-  test('S22: is started once the cluster lists it here, and not before', () => {
+  test('S22: is started only after the cluster lists the new address', () => {
     const run = asking();
     expect(run.running).not.toContain('launchEtcd');
     expect(run.input('changeMembership', 'registerAddress').change).toEqual({
@@ -68,7 +68,7 @@ describe('data of a member whose address has changed', () => {
   });
 
   test.each([{}, { mayBeCopy: true }] as const)(
-    'is written down first where the cluster lists it here already, but nobody remembers: %o',
+    'updates its identity first if the cluster already lists the new address: %o',
     (remembered) => {
       const run = new ChartRun()
         .done('prepare', prepared({ identity: { ...moved, ...remembered }, data }))
@@ -95,7 +95,7 @@ describe('data of a member whose address has changed', () => {
     expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S22' });
   });
 
-  test('is asked for again, after pauses that grow, where a rule forbids it for now', () => {
+  test('retries the address change with backoff while a rule forbids it', () => {
     const refusal = { rule: 'S11', sentence: 'no quorum' } as const;
     const outcome = { kind: 'refused', refusal } as const;
     const run = asking().done('changeMembership', outcome, 'registerAddress');
@@ -105,7 +105,7 @@ describe('data of a member whose address has changed', () => {
     expect(run.delayOf('refusalRetry')).toBeGreaterThan(first);
   });
 
-  test('joins anew where the cluster has removed the member', () => {
+  test('rejoins if the cluster has removed the member', () => {
     const run = new ChartRun().done(
       'prepare',
       prepared({ identity: { ...moved, mayBeCopy: true }, data }),
@@ -117,28 +117,28 @@ describe('data of a member whose address has changed', () => {
   });
 });
 
-describe('where nobody can be asked', () => {
+describe('when no cluster answers', () => {
   const run = () => new ChartRun().done('prepare', prepared({ identity: moved, data }));
   const mate = { clusterId: 'c1', lineage: 'l1', data: 'readable' } as const;
 
-  test('etcd starts once most nodes are here: their addresses may have changed too', () => {
+  test('etcd starts once a majority of nodes is present, because their addresses may also have changed', () => {
     const event = { type: 'gossip.changed', atMs: 0, peers: [peer('b', mate)] } as const;
     expect(run().send(event).running).toContain('launchEtcd');
   });
 
-  test('S22: it waits for those who have quorum, and can be asked', () => {
+  test('S22: the node waits if a peer has quorum and can be asked', () => {
     const serving = peer('b', { ...mate, status: 'running' });
     const event = { type: 'gossip.changed', atMs: 0, peers: [serving] } as const;
     expect(run().send(event).running).not.toContain('launchEtcd');
   });
 
-  test('one that runs unheard is listed anew once the others have quorum', () => {
+  test('a member that started without contact updates its address once the others have quorum', () => {
     const event = { type: 'gossip.changed', atMs: 0, peers: [peer('b', mate)] } as const;
     const started = run().send(event).done('launchEtcd', { pid: 7 });
     started.send(probed({ linearizable: { code: 'deadline', message: 'no leader' } }));
     started.send(surveyed(atOldAddress));
     expect(started.input('changeMembership', 'registerAddress').change.kind).toBe('move');
-    // The leader may have heard from this very etcd.
+    // The sign of life that the leader saw may have come from this node's own etcd.
     const refusal = { rule: 'S22', sentence: 'it lives' } as const;
     started.done('changeMembership', { kind: 'refused', refusal }, 'registerAddress');
     expect(started.context.identity).not.toHaveProperty('mayBeCopy');
