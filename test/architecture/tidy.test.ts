@@ -10,7 +10,7 @@ import {
 import { findMarkers, findPrivateNames, findTitleProblems, findVagueNames } from './text-checks.ts';
 
 const CLOCKS = /^src\/(clock\/clock|gossip\/random)\.ts$|^src\/cli\//;
-/** Wall time that the outside gives or wants: file ages, and the deadline of a gRPC call. */
+/** Files that need wall time for external interfaces: file ages and gRPC deadlines. */
 const WALL_TIME =
   /^src\/clock\/clock\.ts$|^src\/cli\/|^src\/etcd\/(binaries\/admit|client\/connection)\.ts$|^src\/e2db\/(etcd|store)\.ts$/;
 
@@ -39,7 +39,7 @@ const bans: readonly Ban[] = [
   { use: 'console.*', instead: 'log through the logger, or print through the terminal of src/cli' },
 ];
 
-/** What the charts may not touch: everything they know comes in events. */
+/** What the charts must not use, because all their input comes from events. */
 const impurities: readonly Ban[] = [
   ...['Date.now', 'new Date()', 'Math.random', 'performance'].map((use) => ({
     use,
@@ -62,7 +62,7 @@ const STORED_DATA =
 const TEXT = /\.(ts|[cm]?js|json|md|mmd|yaml|yml|service|sh)$|^Dockerfile$|^\.ci\/|^\.[\w-]+$/;
 
 describe('the code', () => {
-  test('has functions that fit on a page', () => {
+  test('has no long functions', () => {
     expect(readFiles(CODE).flatMap(findLongFunctions)).toEqual([]);
   });
 
@@ -70,7 +70,7 @@ describe('the code', () => {
     expect(readFiles(/\.ts$/).flatMap(findWideLines)).toEqual([]);
   });
 
-  test('takes time, chance and output from where they belong', () => {
+  test('gets time, randomness and output only from the allowed sources', () => {
     const files = readFiles(/^src\/.*\.ts$/);
     expect(files.flatMap((file) => findBanned(file, bans))).toEqual([]);
   });
@@ -79,7 +79,7 @@ describe('the code', () => {
     expect(readFiles(STORED_DATA).flatMap(findSpreadArguments)).toEqual([]);
   });
 
-  test('is pure where it decides', () => {
+  test('of the charts is pure', () => {
     const files = readFiles(/^machines\/.*\.ts$/);
     expect(files.flatMap((file) => findBanned(file, impurities))).toEqual([]);
   });
@@ -90,11 +90,11 @@ describe('the project', () => {
     expect(readFiles(TEXT).flatMap(findMarkers)).toEqual([]);
   });
 
-  test('names neither the machine it was written on nor the host of a registry', () => {
+  test('mentions no local paths and no registry hosts', () => {
     expect(readFiles(TEXT).flatMap(findPrivateNames)).toEqual([]);
   });
 
-  test('has no file or folder that could hold anything', () => {
+  test('has no vague file or directory names', () => {
     expect(projectFiles().flatMap(findVagueNames)).toEqual([]);
   });
 
@@ -131,7 +131,7 @@ describe('each of these checks', () => {
     ['const t = Date.now();'],
     ['process.env;'],
     ['return setTimeout(f, 1);'],
-  ])('finds %s impure', (text) => {
+  ])('reports %s as impure', (text) => {
     expect(findBanned(file(text), impurities)).toHaveLength(1);
   });
 
@@ -140,7 +140,7 @@ describe('each of these checks', () => {
     expect(findSpreadArguments(file('a.push([...b], { ...c }); join(...parts);'))).toEqual([]);
   });
 
-  test('lets be what only looks alike', () => {
+  test('ignores code that only looks similar', () => {
     const text = 'new Date(0); // Date.now()\nconst text = "process.exit"; self.process.run();';
     expect(findBanned(file(text), [...bans])).toEqual([]);
     expect(findBanned(file('const p = { process: 1, fetch() {} };'), impurities)).toEqual([]);

@@ -8,43 +8,43 @@ import { underLoad } from '../support/deadline-under-load.ts';
 import { mutated } from './mutate.ts';
 import { mutatedJson } from './mutate-json.ts';
 
-/** A reader of something that comes from outside. */
+/** A parser of untrusted input. */
 export interface Target {
   readonly name: string;
   /** Valid inputs. */
   readonly corpus: readonly (string | Uint8Array)[];
   readonly words?: readonly (string | Uint8Array)[];
-  /** `json`: half of the inputs keep their syntax, so that what is behind the parser is reached. */
+  /** With `json`, many inputs stay valid JSON, so that they reach the code after the parser. */
   readonly syntax?: 'json';
-  /** Has the input read. What it throws must be `expected`; what it finds wrong it throws, too. */
+  /** Parses the input, and throws if a check fails. Any error must match `expected`. */
   feed(input: Uint8Array, random: SeededRandom): unknown;
-  /** Errors that readers of this kind throw; an `E2dError` with a listed code unless given. */
+  /** The errors that this parser may throw. Default: an `E2dError` with a documented code. */
   readonly expected?: (error: unknown) => boolean;
-  /** May stand in no error. */
+  /** Strings that must not appear in any error. */
   readonly secrets?: readonly string[];
-  /** What one input may take; 250 ms unless given. */
+  /** The time limit for one input. Default: 250 ms. */
   readonly maxMs?: number;
   close?(): unknown;
 }
 
 export interface Budget {
   readonly seed: number;
-  /** It ends at whichever comes first, but has fed 20 inputs at least. */
+  /** Fuzzing stops at whichever limit comes first. The time limit applies only after 20 inputs. */
   readonly inputs: number;
   readonly durationMs: number;
-  /** Only this input of the seed. */
+  /** Runs only the input with this index. */
   readonly only?: number;
 }
 
 export interface Count {
   readonly name: string;
   readonly inputs: number;
-  /** That the reader took. */
+  /** The number of inputs that the parser accepted. */
   readonly taken: number;
   readonly slowestMs: number;
 }
 
-/** What a reader did that none may do, and the input that had it do so. */
+/** A parser failure, with the input that caused it. */
 export class Broken extends Error {
   constructor(
     target: Target,
@@ -70,7 +70,10 @@ const hangsAfterMs = 10_000;
 const mostKeptBytes = 64 * 2 ** 20;
 const longestMessage = 32 * 1024;
 
-/** Feeds a target with inputs that follow from the seed alone. @throws Broken */
+/**
+ * Fuzzes a target with inputs that depend only on the seed.
+ * @throws Broken
+ */
 export async function fuzz(target: Target, budget: Budget): Promise<Count> {
   const stock = { corpus: bytesOf(target.corpus), words: bytesOf(target.words ?? []) };
   const texts = target.syntax === 'json' ? stock.corpus.map((one) => Buffer.from(one)) : [];
@@ -104,7 +107,7 @@ export async function fuzz(target: Target, budget: Budget): Promise<Count> {
       const isOver = performance.now() - startedMs > budget.durationMs;
       if (isOver && inputs >= leastInputs) break;
     }
-    // A rejection nobody waits for is told a turn later.
+    // An unhandled rejection is reported in a later turn of the event loop.
     await new Promise((resolve) => setTimeout(resolve, 5));
     if (unhandled.length > 0) throw unhandled[0];
     const kept = keptBytes() - before;
@@ -125,7 +128,7 @@ interface Fed {
 async function feed(target: Target, input: Uint8Array, random: SeededRandom): Promise<Fed> {
   const startedMs = performance.now();
   const cpuMs = cpuTimer();
-  // Others may have the processor or the disk meanwhile. A reader that hangs is noticed apart.
+  // Do not count time that other processes used. Hangs are detected separately.
   const elapsed = () => Math.min(performance.now() - startedMs, cpuMs());
   try {
     const work = target.feed(input, random);
@@ -165,14 +168,14 @@ async function unlessItHangs(work: Promise<unknown>): Promise<void> {
   await Promise.race([work, hung]).finally(() => clearTimeout(timer));
 }
 
-/** What is in use, after all that is not has been given back. */
+/** Returns the memory in use after garbage collection. */
 function keptBytes(): number {
   collectGarbage();
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;
 }
 
-/** What an input has put into the prototypes that all objects share. */
+/** Detects prototype pollution. */
 function pollution(): string | null {
   for (const shared of [Object.prototype, Array.prototype, Function.prototype, String.prototype]) {
     const [key] = Object.keys(shared);

@@ -43,12 +43,12 @@ const numbers = [
   -1e308,
 ];
 
-/** A JSON value with some of its parts exchanged, left out, repeated or put elsewhere. */
+/** Returns the JSON with some parts replaced, removed, repeated or moved. */
 export function mutatedJson(text: string, random: SeededRandom): string {
   let value = JSON.parse(text) as Json;
   for (let left = random.pick([1, 1, 2, 4]); left > 0; left -= 1) value = changed(value, random, 0);
   const written = withNesting(JSON.stringify(value));
-  // A literal `__proto__` key, which assignment could not make.
+  // Add a literal `__proto__` key, which an assignment cannot create.
   return random.chance(0.1) ? written.replace('{', '{"__proto__":{"polluted":true},') : written;
 }
 
@@ -96,12 +96,12 @@ function hostile(value: Json, random: SeededRandom, depth: number): Json {
   }
 }
 
-/** Stands for nesting as deep as a parser goes, and a recursive reader does not. */
+/** A placeholder for nesting that JSON.parse accepts, but that overflows a recursive reader. */
 function nested(random: SeededRandom): Json {
   return `${random.pick(['nested list', 'nested map'])} ${random.pick([10, 1000, 20_000])}`;
 }
 
-/** Once only: what is copied with it stays small. */
+/** Expands only the first placeholder, so that copies of it do not inflate the input. */
 function withNesting(written: string): string {
   return written.replace(/"nested (list|map) (\d+)"/, (_, kind: string, depth: string) => {
     const [open, close] = kind === 'list' ? ['[', ']'] : ['{"a":', '}'];

@@ -1,9 +1,9 @@
 import type { SeededRandom } from '../../src/simulation/seeded-random.ts';
 
-/** What valid inputs are changed with, beside chance. */
+/** The material for mutations. */
 export interface Stock {
   readonly corpus: readonly Uint8Array[];
-  /** Pieces that mean something to the reader, or that readers of their kind stumble over. */
+  /** Tokens that are meaningful to the parser, or that often break parsers of its kind. */
   readonly words: readonly Uint8Array[];
 }
 
@@ -25,7 +25,7 @@ const boundaries = [
   0xffff_ffff_ffff_ffffn,
 ];
 
-/** Readers of texts and of JSON stumble over these, whatever they read. */
+/** Strings that often break text and JSON parsers. */
 const hostileTexts = [
   '\u0000',
   '\u001b]0;title\u0007',
@@ -61,10 +61,10 @@ const hostileTexts = [
 ];
 
 const changes: readonly Change[] = [
-  // One bit, one byte.
+  // Change one bit or one byte.
   (input, random) => replaced(input, random, 1, (byte) => byte ^ (1 << random.integer(0, 7))),
   (input, random) => replaced(input, random, 1, () => random.integer(0, 255)),
-  // A number, as a length or a count may stand there.
+  // Write a boundary value, in case the position holds a length or a count.
   (input, random) => {
     const size = random.pick([1, 2, 4, 8]);
     const number = Buffer.alloc(8);
@@ -76,10 +76,10 @@ const changes: readonly Change[] = [
     const at = place(input, random);
     return Buffer.concat([input.subarray(0, at), bytes, input.subarray(at + size)]);
   },
-  // Cut off.
+  // Truncate.
   (input, random) => input.subarray(0, place(input, random)),
   (input, random) => input.subarray(place(input, random)),
-  // Taken out, repeated, moved.
+  // Remove, repeat or move a range.
   (input, random) => {
     const [from, to] = range(input, random);
     return Buffer.concat([input.subarray(0, from), input.subarray(to)]);
@@ -95,7 +95,7 @@ const changes: readonly Change[] = [
     const rest = Buffer.concat([input.subarray(0, from), input.subarray(to)]);
     return inserted(rest, place(rest, random), input.subarray(from, to));
   },
-  // Put together with another one.
+  // Splice with another input.
   (input, random, { corpus }) => {
     const other = Buffer.from(random.pick(corpus));
     return Buffer.concat([
@@ -103,7 +103,7 @@ const changes: readonly Change[] = [
       other.subarray(place(other, random)),
     ]);
   },
-  // Words, noise, and the digits of a number.
+  // Insert tokens or noise, or replace a decimal number.
   (input, random, { words }) =>
     words.length === 0
       ? input
@@ -120,7 +120,7 @@ const changes: readonly Change[] = [
   },
 ];
 
-/** A valid input, changed in one to eight ways; now and then nothing but noise. */
+/** Returns a valid input with one to eight mutations, or occasionally pure noise. */
 export function mutated(stock: Stock, random: SeededRandom): Uint8Array {
   if (random.chance(0.02)) return noise(random, random.integer(0, 4096));
   let input: Buffer = Buffer.from(random.pick(stock.corpus));

@@ -3,13 +3,13 @@ import { type Count, fuzz, type Target } from './fuzz.ts';
 import { targets } from './targets.ts';
 
 /**
- * Feeds readers of outside input with changed inputs for as long as it is told to.
+ * Fuzzes the parsers of untrusted input for a given time.
  *
- *   npm run fuzz -- [--minutes=N] [--seed=S] [--only=INDEX] [TARGET ...]
+ * `npm run fuzz -- [--minutes=N] [--seed=S] [--only=INDEX] [TARGET ...]`
  *
- * The minutes (1 unless given) are shared by all targets, or those whose names hold one of the
- * texts. Exits 1 when one breaks; the same seed and `--only` with the index that is printed do it
- * again.
+ * The time (default: 1 minute) is divided among all targets, or those whose names contain a TARGET.
+ * Exits with 1 if a target fails. To reproduce a failure, pass the same seed, and the printed index
+ * as `--only`.
  */
 async function main(args: string[]): Promise<number> {
   const { values, positionals } = parseArgs({

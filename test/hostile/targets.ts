@@ -13,7 +13,7 @@ import { snapshotTargets } from './targets/snapshots.ts';
 import { stateTargets } from './targets/state.ts';
 import { storeTargets } from './targets/store.ts';
 
-/** Every reader of what others wrote or sent. */
+/** All parsers of untrusted input. */
 export const targets: readonly Target[] = [
   ...gossipTargets,
   ...controlTargets,

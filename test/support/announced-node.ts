@@ -4,8 +4,8 @@ import { encodeAnnouncement } from '../../src/peers/announcement-codec.ts';
 import { peer } from './builders.ts';
 
 /**
- * A node of which there is nothing but its gossip: what it says of itself, said over real sockets.
- * Ends with what is returned.
+ * Starts a fake node that only gossips its announcement, over real sockets. Returns a function that
+ * stops it.
  */
 export async function announceNode(
   host: string,

@@ -8,7 +8,7 @@ import { waitUntil } from './wait-until.ts';
 
 const script = join(import.meta.dirname, 'booted-machine.sh');
 
-/** The reason why no machine can be booted here; null where one can. */
+/** Returns why a machine cannot be booted here, or null if it can. */
 export function obstacleToBoot(): string | null {
   if (process.geteuid?.() !== 0) return 'it takes root';
   if (!existsSync('/lib/systemd/systemd')) return 'systemd is not there';
@@ -16,7 +16,7 @@ export function obstacleToBoot(): string | null {
   return spawnSync('unshare', mayMount).status === 0 ? null : 'control groups cannot be mounted';
 }
 
-/** A machine with a systemd of its own, and the programs of this one. What it writes is lost. */
+/** A machine with its own systemd and this host's binaries. Its writes are discarded at the end. */
 export class BootedMachine {
   readonly #folder = mkdtempSync(join(tmpdir(), 'e2d-booted-'));
   readonly #shell = spawn('unshare', ['--mount', 'bash', script, this.#folder], {
@@ -31,7 +31,7 @@ export class BootedMachine {
     return machine;
   }
 
-  /** Restarts it in order. What was written there stays, but for `/run` and `/tmp`. */
+  /** Reboots cleanly. Files are kept, except in `/run` and `/tmp`. */
   async reboot(): Promise<void> {
     const before = this.#pid();
     await this.run('systemctl --no-block reboot');
@@ -40,30 +40,30 @@ export class BootedMachine {
     await this.#isUp();
   }
 
-  /** Runs lines of a shell there, and returns what they print; rejects where they fail. */
+  /** Runs a shell script on the machine and returns its output. Rejects if it fails. */
   run(lines: string, input = ''): Promise<string> {
     const into = ['--mount', '--pid', '--net', '--uts', '--ipc', '--cgroup', '--root', '--wd'];
     const args = [`--target=${this.#pid()}`, ...into, 'bash', '-euc', lines];
     return new Promise((done, fail) => {
       const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
       const options = { timeout: underLoad(120_000), env };
-      // A process group reaches through namespaces: without one of their own, lines that signal
-      // process 0 would stop or end all tests.
+      // Process groups span namespaces. Without its own group, a script that signals process 0
+      // would stop or kill all tests.
       const child = execFile('setsid', ['nsenter', ...args], options, (problem, stdout, stderr) => {
         if (problem === null) done(stdout.trim());
         else fail(new Error(`${lines}: ${problem.message}\n${stdout}${stderr}`));
       });
-      // Whoever ends without reading it says by the exit code whether that is a failure.
+      // If the script exits without reading its input, the exit code decides whether it failed.
       child.stdin?.on('error', () => undefined).end(input);
     });
   }
 
-  /** Copies a file there. */
+  /** Copies a file to the machine. */
   async copy(from: string, to: string): Promise<void> {
     await this.run(`base64 --decode > ${to}`, readFileSync(from).toString('base64'));
   }
 
-  /** Copies parts of a folder there. The machine has a `/tmp` of its own, and sees none of ours. */
+  /** Copies parts of a directory to the machine, which has its own `/tmp` and cannot see ours. */
   async copyParts(from: string, parts: readonly string[], to: string): Promise<void> {
     const packed = execFileSync('tar', ['-cz', '-C', from, ...parts], { maxBuffer: 2 ** 28 });
     await this.run(`mkdir -p ${to}; base64 --decode | tar -xz -C ${to}`, packed.toString('base64'));

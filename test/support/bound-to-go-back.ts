@@ -8,7 +8,7 @@ export function plannedMember(name: string): PlannedMember {
   return { nodeId, name, peerUrl };
 }
 
-/** By it a cluster of lineage `l1` is to go back, as `c` coordinates it. */
+/** A plan to roll back the cluster of lineage `l1`, coordinated by `c`. */
 export const plan: BootstrapPlan = makePlan('nonce-c.0', ['a', 'b', 'c'].map(plannedMember), {
   coordinator: plannedMember('c').nodeId,
   snapshot: { id: 's1', sha256: 'f'.repeat(64), revision: 7, replaces: 'l1' },
@@ -16,7 +16,7 @@ export const plan: BootstrapPlan = makePlan('nonce-c.0', ['a', 'b', 'c'].map(pla
 
 export const callOff = { kind: 'callOff', snapshotId: null, lineage: 'l1' } as const;
 
-/** `a` has acknowledged a plan for a cluster that does not run yet; its e2d was started anew. */
+/** `a` has acknowledged a plan for a cluster that is not running yet, and its e2d has restarted. */
 export function boundToBegin(snapshot?: BootstrapPlan['snapshot']): ChartRun {
   const { snapshot: _, ...empty } = plan;
   const pinned = snapshot === undefined ? empty : { ...empty, snapshot };
@@ -24,7 +24,7 @@ export function boundToBegin(snapshot?: BootstrapPlan['snapshot']): ChartRun {
   return new ChartRun().done('prepare', prepared({ identity: own }));
 }
 
-/** `a` has acknowledged the plan, and its e2d was started anew; its etcd is still running. */
+/** `a` has acknowledged the plan, and its e2d has restarted. Its etcd is still running. */
 export function bound(coordinator: Partial<Peer>): ChartRun {
   const known = identity('a', {
     memberId: 'ma',
@@ -53,14 +53,14 @@ export function bound(coordinator: Partial<Peer>): ChartRun {
 const mate = (name: string, changes: Partial<Peer> = {}): Peer =>
   peer(name, { status: 'running', data: 'readable', lineage: 'l1', clusterId: 'c1', ...changes });
 
-/** What gossip tells to `a` of `b` and `c`, which run the same cluster. */
+/** The gossip that `a` gets about `b` and `c`, which run in the same cluster. */
 export function mates(b: Partial<Peer> = {}, c: Partial<Peer> = {}) {
   return { type: 'gossip.changed', atMs: 0, peers: [mate('b', b), mate('c', c)] } as const;
 }
 
 const taken = { kind: 'taken', id: 's9', revision: 90, storedBytes: 1, atMs: 0 } as const;
 
-/** `a` was told to have its cluster go back, and is about to choose the snapshot. */
+/** `a` got a request to roll back its cluster, and is about to choose the snapshot. */
 export function ordered(): ChartRun {
   return settledVoter()
     .send(mates())
@@ -71,7 +71,7 @@ export function ordered(): ChartRun {
     .done('takeSnapshot', taken, 'secureBeforeRestore');
 }
 
-/** `a` has told the others its plan to go back, and is ready for it itself. */
+/** `a` has announced its rollback plan, and has staged its own data. */
 export function coordinating(): ChartRun {
   const choice = { id: 's1', sha256: 'f'.repeat(64), revision: 7 };
   const run = ordered().done('chooseSnapshot', { choice, passedOver: [] });
@@ -79,13 +79,13 @@ export function coordinating(): ChartRun {
   return run.done('stageSnapshot', { planId: run.input('stageSnapshot').plan.id });
 }
 
-/** What `a` hears of the plan that `c` proposes. */
+/** The gossip that `a` gets about the plan that `c` proposes. */
 export function asked() {
   const vote = { id: plan.id, stage: 'acknowledged', proposal: proposalOf(plan) } as const;
   return mates({}, { status: 'restoring', plan: vote });
 }
 
-/** `a` was told by its cluster that it goes back, and fails so many times to get ready for it. */
+/** The cluster has confirmed the rollback to `a`, which then fails `times` times to stage it. */
 export function failing(times: number): ChartRun {
   const run = settledVoter().send(asked());
   for (let failure = 1; failure <= times; failure += 1) {

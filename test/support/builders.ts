@@ -9,7 +9,7 @@ import type {
 } from '../../machines/membership/evidence.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 
-/** Facts for tests: ordinary ones, of which a test changes what it is about. */
+/** Builders of ordinary test data. A test overrides only the fields that it is about. */
 
 export function peerUrlOf(name: string): string {
   return `http://${name}:2380`;
@@ -116,7 +116,7 @@ export function lifecycleFacts(changes: Partial<LifecycleFacts> = {}): Lifecycle
   };
 }
 
-/** What a look at a host's disks tells: no data, unless a test says otherwise. */
+/** The result of a disk check. By default it finds no data. */
 export function hostSurvey(changes: Partial<HostSurvey> = {}): HostSurvey {
   return { data: { kind: 'none' }, abandonedStart: false, stamp: null, ...changes };
 }
@@ -128,7 +128,9 @@ export const policy: MembershipPolicy = {
   learnerLagMaxEntries: 100,
 };
 
-/** The leader's account, looked at twice, of logs that reach so far; 1,002 are committed. */
+/**
+ * Two samples of the leader's Raft progress with these match indexes. The commit index is 1,002.
+ */
 export function raftLooks(
   match: Readonly<Record<string, number>>,
   later: Readonly<Record<string, number>> = {},
@@ -140,8 +142,8 @@ export function raftLooks(
 }
 
 /**
- * Three members a, b and c as `a` sees them; c is gone by every kind of evidence, and node d waits
- * for its place.
+ * Three members a, b and c, as `a` sees them. All evidence shows that c is gone, and node d is
+ * waiting to replace it.
  */
 export function evidence(changes: Partial<ClusterEvidence> = {}): ClusterEvidence {
   return {
@@ -162,7 +164,7 @@ export function evidence(changes: Partial<ClusterEvidence> = {}): ClusterEvidenc
   };
 }
 
-/** The removal of the dead `c` of `evidence`. */
+/** The removal of the dead member `c` in `evidence`. */
 export const removalOfGone = {
   kind: 'remove',
   memberId: 'mc',

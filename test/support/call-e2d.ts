@@ -6,7 +6,7 @@ export interface Answer {
   readonly err: string;
 }
 
-/** Calls a command in this process, where nobody sits at a terminal. */
+/** Runs a command in this process, without a terminal. */
 export async function callE2d(...args: readonly string[]): Promise<Answer> {
   const said = { out: '', err: '' };
   const exit = await runCli(args, {
@@ -21,7 +21,7 @@ export async function callE2d(...args: readonly string[]): Promise<Answer> {
   return { exit, ...said };
 }
 
-/** What a command answers to programs; throws what it said when it failed. */
+/** Returns the JSON output of a command. Throws its error output if it fails. */
 export async function askE2d(...args: readonly string[]): Promise<Record<string, unknown>> {
   const { exit, out, err } = await callE2d(...args, '--json');
   if (exit !== 0) throw new Error(`e2d ${args.join(' ')} ended with ${exit}: ${err}${out}`);

@@ -19,23 +19,23 @@ export interface Lifetime {
 }
 
 export interface LeafOptions extends Lifetime {
-  /** Both unless given; null leaves the extension out. */
+  /** Default: both. Null omits the extension. */
   readonly usages?: readonly ('server' | 'client')[] | null;
   readonly dnsNames?: readonly string[];
-  /** In its subject, in order. */
+  /** The organizations in its subject, in order. */
   readonly organizations?: readonly string[];
-  /** An authority for others, below this one. */
+  /** Makes it an intermediate CA. */
   readonly isAuthority?: boolean;
-  /** Makes its key an RSA key, of this length. */
+  /** Uses an RSA key of this length. */
   readonly rsaBits?: number;
 }
 
 export interface AuthorityOptions extends Lifetime {
-  /** Who signs its certificate; it itself unless given. */
+  /** The CA that signs its certificate. Default: self-signed. */
   readonly below?: CertificateAuthority;
-  /** False: it signs others all the same, without the right to. */
+  /** If false, the certificate lacks the CA extensions, but still signs others. */
   readonly isAuthority?: boolean;
-  /** Its private key in PEM; a new one unless given. */
+  /** Its private key in PEM. Default: a new key. */
   readonly key?: string;
 }
 
@@ -43,7 +43,7 @@ export type { KeyPair };
 
 const dayMs = 86_400_000;
 
-/** An authority for the certificates of one test; it also issues what e2d never would. */
+/** A CA for one test. It can also issue certificates that e2d never would. */
 export class CertificateAuthority {
   readonly certificate: string;
   readonly key: string;
@@ -59,7 +59,7 @@ export class CertificateAuthority {
     this.certificate = above.#issue({ commonName: name }, this.#key, { ...options, extensions });
   }
 
-  /** For a server and a client at these addresses. */
+  /** Issues a server and client certificate for these addresses. */
   issue(name: string, addresses: readonly string[], options: LeafOptions = {}): KeyPair {
     const { usages = ['server', 'client'], dnsNames = [], organizations = [] } = options;
     const key = newKey(options.rsaBits);
@@ -92,7 +92,7 @@ export class CertificateAuthority {
   }
 }
 
-/** Also one that e2d would refuse to write: empty, or made to be read as another. */
+/** Also encodes names that e2d would refuse, such as empty or misleading ones. */
 function anyName({ commonName, organizations = [] }: Subject): RelativeDistinguishedNames {
   const parts = [
     ...organizations.map((value) => ({ type: '2.5.4.10', value })),
@@ -107,7 +107,9 @@ function anyName({ commonName, organizations = [] }: Subject): RelativeDistingui
 
 type Extensions = ReturnType<typeof authorityExtensions>;
 
-/** An RSA key where a test wants a length: to make one takes up to a second, and others none. */
+/**
+ * Uses RSA only if a test asks for a length, because generating an RSA key takes up to a second.
+ */
 function newKey(rsaBits?: number): KeyObject {
   const pair =
     rsaBits === undefined

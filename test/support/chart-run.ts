@@ -15,14 +15,14 @@ import { hostSurvey, identity, settings, status } from './builders.ts';
 
 type Inputs = { [Name in keyof NodeEffects]: NodeEffects[Name]['input'] } & NodeObservers;
 
-/** The node's chart folded by hand: facts in, states and asked-for effects out. No time, no I/O. */
+/** Steps the node's chart manually: events in, states and effects out. It uses no time or I/O. */
 export class ChartRun {
   #snapshot: NodeSnapshot;
-  /** All that came in, in order. */
+  /** All events so far, in order. */
   readonly events: AnyEventObject[] = [];
   readonly #asked = new Map<string, unknown>();
   readonly #timers = new Map<string, Extract<StepEffect, { readonly kind: 'schedule' }>>();
-  /** What the next looks at the disks tell; null: what the chart believes of its data. */
+  /** What the next disk checks report. If null, they confirm what the chart believes. */
   host: HostSurvey | null = null;
 
   constructor(own: NodeSettings = settings()) {
@@ -48,12 +48,12 @@ export class ChartRun {
     return this.#snapshot.charts[chart].context;
   }
 
-  /** The ids of effects and observers that run now. */
+  /** The IDs of the running effects and observers. */
   get running(): readonly string[] {
     return [...this.#asked.keys()];
   }
 
-  /** What a running effect or observer was asked for. */
+  /** Returns the input of a running effect or observer. */
   input<Name extends keyof Inputs>(_: Name, id: string = _): Inputs[Name] {
     if (!this.#asked.has(id)) throw new Error(`${id} does not run; ${this.running.join()} do`);
     return this.#asked.get(id) as Inputs[Name];
@@ -63,7 +63,7 @@ export class ChartRun {
     return this.#step(event);
   }
 
-  /** An effect comes back with its output. */
+  /** Completes an effect with its output. */
   done<Name extends keyof NodeEffects>(
     _: Name,
     output: NodeEffects[Name]['output'],
@@ -73,7 +73,7 @@ export class ChartRun {
     return this.#step({ type: `xstate.done.actor.${id}`, output, actorId: id });
   }
 
-  /** The identity that an effect was asked to write is on disk. */
+  /** Completes an effect that writes the identity to disk. */
   writes(id: string): this {
     return this.done('writeIdentity', this.input('writeIdentity', id).identity, id);
   }
@@ -84,12 +84,12 @@ export class ChartRun {
     return this.#step({ type: `xstate.error.actor.${id}`, error, actorId: id });
   }
 
-  /** The delay in milliseconds of the timer of this name. */
+  /** Returns the delay of the named timer in milliseconds. */
   delayOf(name: string): number | undefined {
     return this.#timers.get(name)?.delayMs;
   }
 
-  /** A delay of the chart runs out. */
+  /** Fires the named timer. */
   elapse(name: string): this {
     const timer = this.#timers.get(name);
     if (timer === undefined)
@@ -107,7 +107,7 @@ export class ChartRun {
     return seen === null ? this : this.#step(seen);
   }
 
-  /** Another look at the disks, which are as `host` says. */
+  /** Reports another disk check with the result `host`. */
   looks(host: HostSurvey | null = this.host): this {
     this.host = host;
     return this.#step(hostSeen(this.#snapshot, host));
@@ -129,8 +129,8 @@ function hostSeen({ context }: NodeSnapshot, host: HostSurvey | null): NodeEvent
 }
 
 /**
- * What a host says at once when it is asked for its disks, which is nothing where it is not: they
- * are as the chart believes, or as `host` says.
+ * Returns the host's immediate answer if a step started a disk check, and null otherwise. The
+ * answer is `host`, or by default what the chart believes.
  */
 export function looked(
   { snapshot, effects }: Step,
@@ -170,7 +170,7 @@ export function observed(
   return { type: 'members.observed', atMs, observation: { ...seen, progress } };
 }
 
-/** A settled voter of a 3-node cluster, its etcd healthy. */
+/** A voter in steady state in a 3-node cluster, with a healthy etcd. */
 export function settledVoter(
   own: NodeSettings = settings(),
   more: Partial<Identity> = {},
@@ -182,7 +182,7 @@ export function settledVoter(
     .send(probed());
 }
 
-/** Answers every request to write the identity down, as a disk would. */
+/** Completes every pending write of the identity file. */
 export function pinAll(run: ChartRun): ChartRun {
   while (run.running.includes('writeIdentity')) {
     run.done('writeIdentity', run.input('writeIdentity').identity);
@@ -190,7 +190,7 @@ export function pinAll(run: ChartRun): ChartRun {
   return run;
 }
 
-/** A cluster of one, its etcd launched for the first time. */
+/** A single-node cluster whose etcd was just launched for the first time. */
 export function launchedAlone(): ChartRun {
   const own = identity('a', { requiredSize: 1 });
   const run = new ChartRun(settings('a', { requiredSize: 1 }));

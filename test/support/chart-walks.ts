@@ -20,7 +20,7 @@ export const admitted = {
   memberId: 'mnew',
 } as const satisfies ChangeOutcome;
 
-/** The answer of a running cluster that has the members b, c and these. */
+/** The answer of a running cluster with the members b, c and `more`. */
 export function surveyed(...more: readonly Member[]) {
   const members = [...more, member('b'), member('c')];
   const record = { lineage: 'l1', requiredSize: 3 };

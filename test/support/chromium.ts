@@ -16,8 +16,8 @@ const installTimeoutMs = 8 * 60_000;
 const lockFile = join(tmpdir(), 'e2d-chromium.lock');
 
 /**
- * The path of a Chromium: the one that `TEST_CHROMIUM` names, or one on the PATH, or else Debian's,
- * which is installed where this user may. Null, with the reason, where none can be had.
+ * Finds Chromium: the one in `TEST_CHROMIUM`, or one on the PATH. Otherwise it installs Debian's,
+ * if this user is allowed to. Returns the reason if none is available.
  */
 export function provideChromium(): { readonly path: string } | { readonly reason: string } {
   const named = process.env['TEST_CHROMIUM'];
@@ -44,12 +44,12 @@ function onPath(): string | null {
   return candidates.find((path) => existsSync(path) && answers(path)) ?? null;
 }
 
-/** Some distributions put a script of that name that only says how to get it. */
+/** Some distributions ship a stub script that only prints installation instructions. */
 function answers(path: string): boolean {
   return spawnSync(path, ['--version'], { timeout: 30_000, stdio: 'ignore' }).status === 0;
 }
 
-/** The words before a command that let it run as root; none where that cannot be. */
+/** Returns the command prefix for running as root, or the reason why that is not possible. */
 function waysToRoot(): [readonly string[], null] | [null, string] {
   if (!existsSync('/usr/bin/apt-get')) return [null, 'this machine has no apt-get'];
   if (process.getuid?.() === 0) return [[], null];
@@ -57,7 +57,7 @@ function waysToRoot(): [readonly string[], null] | [null, string] {
   return sudo.status === 0 ? [['sudo', '-n'], null] : [null, 'packages are installed by root only'];
 }
 
-/** Test files run side by side: one installs, and the others wait for it. */
+/** Test files run in parallel, so one installs while the others wait. */
 function install(asRoot: readonly string[]): void {
   const apt =
     `${asRoot.join(' ')} env DEBIAN_FRONTEND=noninteractive apt-get -q ` +
@@ -74,7 +74,7 @@ function install(asRoot: readonly string[]): void {
   throw new Error(`Chromium cannot be installed; name one in TEST_CHROMIUM.\n${stdout}${stderr}`);
 }
 
-/** What is being installed is not whole yet. */
+/** An installation in progress is not usable yet. */
 function waitForInstallation(): void {
   if (existsSync(lockFile)) spawnSync('flock', [lockFile, 'true'], { timeout: installTimeoutMs });
 }

@@ -1,4 +1,4 @@
-/** Paths of what a client shows to the etcd of a test, and whom it trusts. */
+/** The paths of a test client's certificate, key and trusted CA. */
 export interface ClientFiles {
   readonly ca: string;
   readonly certificate: string;
@@ -7,17 +7,17 @@ export interface ClientFiles {
 
 const known = new Map<string, ClientFiles>();
 
-/** From now on whoever asks `host:port` for something does it over TLS. */
+/** Makes all later test requests to `host:port` use TLS. */
 export function reachOverTls(endpoint: string, files: ClientFiles): void {
   known.set(endpoint, files);
 }
 
-/** Null for an endpoint that speaks plain HTTP. */
+/** Returns null for a plain HTTP endpoint. */
 export function accessTo(endpoint: string): ClientFiles | null {
   return known.get(endpoint) ?? null;
 }
 
-/** What leads etcdctl to these endpoints of one cluster. */
+/** Returns the etcdctl flags for these endpoints of one cluster. */
 export function etcdctlFlags(endpoints: readonly string[]): readonly string[] {
   const files = accessTo(endpoints[0] ?? '');
   if (files === null) return ['--endpoints', endpoints.join(',')];

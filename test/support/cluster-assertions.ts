@@ -17,7 +17,7 @@ export interface Witnesses {
   readonly recorder: MembershipRecorder;
 }
 
-/** What must hold after every fault, however it was healed. */
+/** Asserts the invariants that must hold after every fault. */
 export async function expectNothingLost(
   cluster: TestCluster,
   witnesses: Witnesses,
@@ -44,7 +44,7 @@ export function expectNoMembershipChange(before: HealthyView, recorder: Membersh
   expect([...recorder.memberIds].sort(), 'no member was removed or added').toEqual(ids.sort());
 }
 
-/** Asserts that all members hold the same keys, by hash, at one revision that all have reached. */
+/** Asserts that all members have the same key hash at a revision that all have reached. */
 export async function expectEqualData(
   nodes: readonly { readonly gateway: EtcdGateway }[],
 ): Promise<void> {
@@ -56,7 +56,7 @@ export async function expectEqualData(
   expect(new Set(hashes).size, `HashKV at revision ${revision}: ${hashes.join(' ')}`).toBe(1);
 }
 
-/** The gateway has no HashKV up to a revision, so `etcdctl` asks for it. */
+/** Uses `etcdctl`, because the gateway has no HashKV at a given revision. */
 async function hashesOf(endpoints: readonly string[], revision: number): Promise<string[]> {
   const folder = process.env['E2D_ETCD_BIN_DIR'];
   const etcdctl = folder === undefined ? 'etcdctl' : join(folder, 'etcdctl');

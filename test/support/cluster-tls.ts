@@ -9,15 +9,17 @@ import {
 import type { ClientFiles } from './client-access.ts';
 
 export interface ClusterTlsOptions {
-  /** Members are then checked against an authority of their own: `--peer-ca-cert`. */
+  /** Verifies peers against a separate CA, with `--peer-ca-cert`. */
   readonly separatePeers?: boolean;
-  /** How long certificates of servers and members last from now on; months unless given. */
+  /** The remaining lifetime of server and peer certificates. Default: several months. */
   readonly lifeMs?: number;
-  /** Leaves etcd's JSON gateway off, as e2d has it; then `TestNode.gateway` is of no use. */
+  /**
+   * Leaves etcd's JSON gateway off, which is e2d's default. `TestNode.gateway` does not work then.
+   */
   readonly withoutGateway?: boolean;
-  /** Nodes have files of authorities and client certificates of their own, which e2d may change. */
+  /** Gives each node its own CA file and client certificate, which e2d may change. */
   readonly ownFiles?: boolean;
-  /** A further authority that the clients of the test trust (PEM). */
+  /** An additional CA, in PEM, that the test's clients trust. */
   readonly alsoTrusted?: string;
 }
 
@@ -27,8 +29,9 @@ interface PairFiles {
 }
 
 /**
- * The certificates of a test's cluster: servers may only serve, clients only ask, members both, as
- * those of `e2d pki gencerts`. Connections from a loopback address come from 127.0.0.1.
+ * The certificates of a test cluster. As with `e2d pki gencerts`, server and client certificates
+ * have one usage each, and peer certificates have both. Connections from any loopback address come
+ * from 127.0.0.1.
  */
 export class ClusterTls {
   readonly authority = new CertificateAuthority('e2d-ca', life);
@@ -36,7 +39,7 @@ export class ClusterTls {
   readonly caFile: string;
   readonly caKeyFile: string;
   readonly peerCaFile: string;
-  /** What etcd must have in its environment to answer a test in JSON; empty where it shall not. */
+  /** The environment that enables etcd's JSON gateway for tests. Empty with `withoutGateway`. */
   readonly gatewayVariables: Readonly<Record<string, string>>;
   readonly #folder: string;
   readonly #client: PairFiles;
@@ -68,7 +71,7 @@ export class ClusterTls {
     return { ca: this.caFile, ...this.#client };
   }
 
-  /** Names what a node at this address needs, which is issued at the first time. */
+  /** Returns the TLS flags for a node at this address. The first call issues its certificates. */
   flagsFor(host: string): readonly string[] {
     const flags = this.#flags.get(host) ?? this.#issueFor(host);
     this.#flags.set(host, flags);
@@ -116,7 +119,7 @@ function lifeFromNow(lifeMs: number): Lifetime {
   return { from: new Date(Date.now() - 1_000), to: new Date(Date.now() + lifeMs) };
 }
 
-/** Longer than e2d warns of. */
+/** Long enough that e2d does not warn about expiry. */
 const life = { to: new Date(Date.now() + 90 * 86_400_000) };
 const asServer: LeafOptions = { ...life, usages: ['server'] };
 const asClient: LeafOptions = { ...life, usages: ['client'] };

@@ -9,7 +9,7 @@ import { MembershipRecorder } from './membership-recorder.ts';
 import { TestNode, type TestNodeOptions } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** Where a node lives, when that is not a loopback address of its own. */
+/** Where a node runs, if not on its own loopback address. */
 export type Place = Pick<TestNodeOptions, 'host'> &
   Partial<Pick<TestNodeOptions, 'commandPrefix' | 'reachableAt'>>;
 
@@ -17,13 +17,13 @@ export interface TestClusterOptions {
   readonly size: number;
   /** Added to every node's flags; later ones win. */
   readonly flags?: readonly string[];
-  /** Leaves e2d's own time-outs as they are; otherwise they are made short. */
+  /** Keeps e2d's default timeouts. Otherwise they are shortened. */
   readonly defaultTimeouts?: boolean;
-  /** One place for each node; loopback addresses unless given. */
+  /** One place per node. Default: loopback addresses. */
   readonly places?: readonly Place[];
-  /** Names no bootstrap addresses: the flags say how the nodes find one another. */
+  /** Passes no bootstrap addresses, so `flags` must configure discovery. */
   readonly isDiscovered?: boolean;
-  /** Gives every node certificates, and has it be reached over TLS only. */
+  /** Gives every node certificates, and connects to it only over TLS. */
   readonly tls?: ClusterTlsOptions;
 }
 
@@ -35,11 +35,11 @@ export const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 /** With `stableLeader`, a write gap below this means that no leader was lost. */
 export const noElectionMs = 4_500;
 
-/** Several machines on one: real e2d and etcd processes, each node on an address of its own. */
+/** A cluster of real e2d and etcd processes on this machine, with one address per node. */
 export class TestCluster {
   readonly nodes: TestNode[] = [];
   readonly folder = mkdtempSync(join(tmpdir(), 'e2d-cluster-'));
-  /** Null: plain HTTP. */
+  /** Null for plain HTTP. */
   readonly tls: ClusterTls | null;
   readonly #size: number;
   readonly #flags: readonly string[];
@@ -62,12 +62,12 @@ export class TestCluster {
     process.on('exit', this.#destroyNow);
   }
 
-  /** The very machine of a node that was stopped, at another address. */
+  /** Returns a node with the name and files of a stopped one, at another address. */
   moved(node: TestNode, options: { place?: Place; flags?: string[] } = {}): TestNode {
     return this.addNode({ ...options, name: node.name, folder: dirname(node.dataDir) });
   }
 
-  /** A further machine, not started, that knows the cluster's bootstrap addresses. */
+  /** Adds a node that knows the cluster's bootstrap addresses, without starting it. */
   addNode(
     options: {
       place?: Place;
@@ -96,7 +96,7 @@ export class TestCluster {
     return node;
   }
 
-  /** The node by its index; throws where there is none. */
+  /** Returns the node at this index. Throws if there is none. */
   node(index: number): TestNode {
     const node = this.nodes[index];
     if (node === undefined) throw new Error(`the cluster has no node ${index}`);
@@ -128,12 +128,12 @@ export class TestCluster {
     });
   }
 
-  /** The node that leads, among those that run. */
+  /** Returns the leader among the running nodes. */
   async leader(): Promise<TestNode> {
     return waitUntil(
       async () => {
         for (const node of this.nodes) {
-          // A frozen node must not hold up the search, which is repeated anyway.
+          // A frozen node must not block the search, which is retried anyway.
           const status = await node.gateway.status(1_500).catch(() => null);
           if (status !== null && status.leaderId === status.memberId) return node;
         }
@@ -143,7 +143,7 @@ export class TestCluster {
     );
   }
 
-  /** A node that does not lead. */
+  /** Returns a running follower. */
   async follower(): Promise<TestNode> {
     const leader = await this.leader();
     const follower = this.nodes.find((node) => node !== leader && node.e2dPid !== null);
@@ -151,7 +151,7 @@ export class TestCluster {
     return follower;
   }
 
-  /** A client that writes from now on until the cluster is destroyed, or it is stopped. */
+  /** Starts a client that writes until it is stopped or the cluster is destroyed. */
   writer(nodes: readonly TestNode[] = this.nodes, everyMs?: number): ContinuousWriter {
     const writer = new ContinuousWriter(
       nodes.map((node) => node.endpoint),
@@ -161,7 +161,7 @@ export class TestCluster {
     return writer;
   }
 
-  /** Remembers from now on which members and clusters there ever were. */
+  /** Starts recording all member IDs and cluster IDs that appear. */
   recorder(nodes: readonly TestNode[] = this.nodes): MembershipRecorder {
     const recorder = new MembershipRecorder(nodes.map((node) => node.endpoint));
     this.#watchers.push(recorder);
@@ -181,11 +181,11 @@ export class TestCluster {
     return [...parts, ...lists].join('\n');
   }
 
-  /** Kills what still runs and removes every file; `E2D_KEEP_TEST_FOLDERS=1` keeps the files. */
+  /** Kills all processes and removes all files. `E2D_KEEP_TEST_FOLDERS=1` keeps the files. */
   async destroy(): Promise<void> {
     await Promise.all(this.#watchers.map((watcher) => watcher.stop()));
     const isGone = () => {
-      // An etcd that e2d was just starting has its name only after e2d itself was killed.
+      // Kill repeatedly, because an etcd that e2d was just spawning may appear only afterwards.
       this.#destroyNow();
       return this.nodes.every((node) => node.etcdPids.length === 0);
     };

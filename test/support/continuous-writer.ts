@@ -19,8 +19,8 @@ const awaitedEveryMs = 5;
 const tickMs = 100;
 
 /**
- * A client that writes one key after the other, to whichever endpoint takes it, and remembers every
- * write that was acknowledged. A write that failed may or may not be there: its key is not reused.
+ * A client that writes keys sequentially to any endpoint that accepts them, and records every
+ * acknowledged write. A failed write may or may not have been applied, so its key is not reused.
  */
 export class ContinuousWriter {
   readonly acknowledged: Acknowledged[] = [];
@@ -35,7 +35,7 @@ export class ContinuousWriter {
   readonly #ticker = setInterval(() => this.#tick(), tickMs).unref();
   readonly #loop: Promise<void>;
 
-  /** Two writers of one cluster need a prefix each. */
+  /** Each writer of a cluster needs its own prefix. */
   constructor(endpoints: readonly string[], everyMs = defaultEveryMs, prefix = '/written/') {
     this.#gateways = endpoints.map((endpoint) => new EtcdGateway(endpoint));
     this.#everyMs = everyMs;
@@ -43,7 +43,7 @@ export class ContinuousWriter {
     this.#loop = this.#write();
   }
 
-  /** Resolves when `count` more writes than now are acknowledged. */
+  /** Resolves when `count` more writes have been acknowledged. */
   async hasWritten(count: number, withinMs = 20_000): Promise<void> {
     const goal = this.acknowledged.length + count;
     this.#awaitedCount = Math.max(this.#awaitedCount, goal);
@@ -75,9 +75,9 @@ export class ContinuousWriter {
   }
 
   /**
-   * Reads everything back through a member and throws unless every write acknowledged so far is
-   * there with its value and in the very revision that was acknowledged. One that was copied into a
-   * cluster of another version has the revision of the copy.
+   * Reads everything back through a member, and throws unless every acknowledged write has its
+   * value and its acknowledged revision. `isCopied` skips the revision check, for data that was
+   * copied into a cluster of another version.
    */
   async assertAllAcknowledged(reader: EtcdGateway, { isCopied = false } = {}): Promise<number> {
     const expected = [...this.acknowledged];

@@ -7,9 +7,8 @@ const timesFolder = `${projectFolder}coverage/test-times`;
 const shown = 20;
 
 /**
- * Closes the run with its slowest files and with `N passed, N failed, N skipped`, the line that
- * continuous integration reads. What each file took, in milliseconds, is written to
- * `coverage/test-times/`, to a file for each project.
+ * Prints the slowest files and then `N passed, N failed, N skipped`, which CI reads. Writes each
+ * file's duration in milliseconds to `coverage/test-times/`, in one file per project.
  */
 export default class CountReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {

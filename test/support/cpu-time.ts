@@ -1,6 +1,6 @@
 /**
- * Begins to count the processor time of this process, in milliseconds; each call says how much it
- * is by now. For tests of what a computation costs: others may keep the machine busy meanwhile.
+ * Returns a function that gives this process's CPU time since the call, in milliseconds. Use it to
+ * test the cost of a computation on a busy machine.
  */
 export function cpuTimer(): () => number {
   const before = process.cpuUsage();

@@ -7,7 +7,7 @@ import type { Secrets } from '../../src/e2db/secrets.ts';
 import { openStore, type Store } from '../../src/e2db/store.ts';
 import type { Table } from '../../src/e2db/table.ts';
 
-/** Everything that a namespace has in etcd, in the order of the keys. */
+/** Returns all key-value pairs of a namespace, sorted by key. */
 export async function allPairs(url: string, namespace: string): Promise<readonly Pair[]> {
   const store = openStore(url, 5_000);
   const root = `/e2db/${namespace}/`;
@@ -17,9 +17,7 @@ export async function allPairs(url: string, namespace: string): Promise<readonly
   return found[0]?.pairs ?? [];
 }
 
-/**
- * Asserts that the entries of a table's indexes are those of its rows, and nothing is left over.
- */
+/** Asserts that the index entries match the rows exactly, and that no stale keys are left. */
 export async function expectWhole(
   url: string,
   namespace: string,
@@ -52,10 +50,10 @@ export async function expectWhole(
   expect([...new Set(folders)].filter((folder) => !known.includes(folder))).toEqual([]);
 }
 
-/** What happens to the requests of a program: `next` sends one on. */
+/** Intercepts a request. `next` forwards it to etcd. */
 export type Tamper = (request: Request, next: () => Promise<Answer>) => Promise<Answer>;
 
-/** A way to etcd on which transactions go through somebody's hands. */
+/** Returns a store whose transactions pass through `tamper`. */
 export function tampered(url: string, tamper: Tamper): Store {
   const store = openStore(url, 5_000);
   return {
@@ -66,7 +64,7 @@ export function tampered(url: string, tamper: Tamper): Store {
 
 export const lostAnswer = () => new E2dbError('outcome-unknown', 'the connection was lost');
 
-/** Whether a request writes rows, or anything else. */
+/** Checks whether a request contains a put or a delete. */
 export function isWrite({ success }: Request): boolean {
   return success.some((one) => 'put' in one || 'delete' in one);
 }

@@ -5,7 +5,7 @@ import {
   type PacketEncodeOptions,
 } from '../../src/gossip/wire/packet-encode.ts';
 
-/** Makes one datagram of messages, as another node of a pool might send it. */
+/** Encodes messages into one datagram, as another node of a pool would. */
 export function encodePacket(
   messages: readonly PacketMessage[],
   options: PacketEncodeOptions = {},

@@ -14,8 +14,8 @@ export interface StoredKey {
 type Json = Record<string, unknown>;
 
 /**
- * One member of etcd, asked over its JSON gateway. It is deliberately not the client that e2d uses:
- * each call is one request to one member, without retries, fail-over or caching.
+ * A client for one etcd member's JSON gateway. It is deliberately not e2d's own client: each call
+ * is one request to one member, without retries, failover or caching.
  */
 export class EtcdGateway {
   readonly endpoint: string;
@@ -55,7 +55,7 @@ export class EtcdGateway {
     });
   }
 
-  /** Every key with the prefix in one revision, read through the leader. */
+  /** Returns all keys with the prefix, from one linearizable read. */
   async list(prefix: string): Promise<StoredKey[]> {
     const bytes = Buffer.from(prefix);
     bytes[bytes.length - 1] = (bytes[bytes.length - 1] ?? 0) + 1;
@@ -76,7 +76,7 @@ export class EtcdGateway {
     await this.#call('/v3/kv/range', { key: encode('linearizable') }, timeoutMs);
   }
 
-  /** The member list; unless `linearizable`, as this member has it, which may be old. */
+  /** Returns the member list. Without `linearizable`, it is the local one and may be stale. */
   async members(options: { readonly linearizable?: boolean } = {}): Promise<MemberList> {
     const linearizable = options.linearizable ?? false;
     const answer = await this.#call(

@@ -15,9 +15,7 @@ export const stableLeader = ['--heartbeat-interval=500', '--election-timeout=500
 /** Client options for a busy machine, where a healthy etcd can miss the default deadline. */
 export const longDeadline = { timeoutMs: 60_000 };
 
-/**
- * Plain etcd processes on loopback addresses, without e2d: what the etcd client is tested against.
- */
+/** Plain etcd processes on loopback addresses, without e2d, for testing the etcd client. */
 export class EtcdCluster {
   readonly #directory: string;
   readonly #addresses = new LoopbackBlock();
@@ -37,7 +35,7 @@ export class EtcdCluster {
     return member;
   }
 
-  /** A member that is not in the cluster yet: addresses and a data dir, no process. */
+  /** Allocates addresses and a data directory for a new member, without starting it. */
   async addBlank(scheme: Scheme = 'http', peerScheme: Scheme = 'http'): Promise<EtcdProcess> {
     const name = `m${this.members.length}`;
     const address = this.#addresses.next();
@@ -95,7 +93,7 @@ export class EtcdProcess {
     this.restart();
   }
 
-  /** Starts again with the arguments of the latest start. */
+  /** Restarts with the arguments of the latest start. */
   restart(): void {
     const child = spawn(etcdPath(), this.#arguments, {
       env: { PATH: process.env['PATH'] },
@@ -108,7 +106,7 @@ export class EtcdProcess {
     this.#child = child;
   }
 
-  /** The number of the process; undefined when none was started. */
+  /** Undefined if no process was started. */
   get pid(): number | undefined {
     return this.#child?.pid;
   }
@@ -123,7 +121,7 @@ export class EtcdProcess {
     await gone;
   }
 
-  /** Resolves once every thread stands still: the signal alone only asks for it. */
+  /** Resolves once every thread has stopped, because the signal is asynchronous. */
   async pause(): Promise<void> {
     this.#child?.kill('SIGSTOP');
     const tasks = `/proc/${this.#child?.pid}/task`;
@@ -138,7 +136,7 @@ export class EtcdProcess {
     this.#child?.kill('SIGCONT');
   }
 
-  /** Has each sync of its disk take so much longer; it must not run with `--unsafe-no-fsync`. */
+  /** Delays each disk sync by `delayMs`. etcd must not run with `--unsafe-no-fsync`. */
   async slowDisk(delayMs: number): Promise<void> {
     await delaySyncs(Number(this.#child?.pid), delayMs);
   }
@@ -163,13 +161,13 @@ export async function delaySyncs(pid: number, delayMs: number): Promise<() => vo
   return () => void strace.kill();
 }
 
-/** Tells whether strace is here and may look at other processes: it makes disks slow. */
+/** Checks whether strace, which delays the syncs, is installed and may attach to processes. */
 export function canSlowDisks(): boolean {
   const { pid } = spawn('sleep', ['0.5'], { stdio: 'ignore' });
   return spawnSync('strace', ['-qq', '-o', '/dev/null', '-p', String(pid)]).status === 0;
 }
 
-/** A cluster to which members are yet to be added. */
+/** Returns a cluster without members. */
 export async function emptyEtcdCluster(): Promise<EtcdCluster> {
   return new EtcdCluster(await mkdtemp(join(tmpdir(), 'e2d-etcd-')));
 }
@@ -197,7 +195,7 @@ export function initialClusterOf(members: readonly EtcdProcess[]): string {
   return members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
 }
 
-/** Waits until etcd says of itself that it serves linearizable reads. */
+/** Waits until etcd's health endpoint reports that it serves linearizable reads. */
 export async function healthy(member: EtcdProcess, withinMs = 30_000): Promise<void> {
   const health = async () =>
     (await fetch(`${member.clientUrl}/health`, { signal: AbortSignal.timeout(2_000) })).ok;

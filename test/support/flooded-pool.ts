@@ -17,25 +17,23 @@ import { waitUntil } from './wait-until.ts';
 const pingEveryMs = 20;
 const answerWithinMs = 500;
 
-/** How a pool did while it was watched. */
+/** Measurements of a pool during one observation. */
 export interface PoolHealth {
   readonly pings: number;
-  /** Of those that were answered in time. */
+  /** The fraction of pings that were answered in time. */
   readonly answeredShare: number;
   readonly roundTripP50Ms: number;
   readonly roundTripP99Ms: number;
   readonly loopDelayP99Ms: number;
-  /** Whoever was suspected or declared failed, though all live. */
+  /** The nodes that were suspected or declared failed, although all are alive. */
   readonly accused: readonly string[];
-  /** What the nodes told a person. */
+  /** The problems that the nodes reported. */
   readonly problems: readonly string[];
-  /** What the flooder sent in the time, packets and connections. */
+  /** The number of packets and connections that the flooder sent meanwhile. */
   readonly flooded: number;
 }
 
-/**
- * Packets as networks carry them, packets of 60 kB that only loopback carries whole, or streams.
- */
+/** Normal-sized packets, 60 kB packets that only loopback carries unfragmented, or streams. */
 export type Flood = 'none' | 'packets' | 'largePackets' | 'streams';
 
 /** Three encrypted nodes on loopback in this process, and a flooder in another one. */
@@ -80,9 +78,9 @@ export class FloodedPool {
     await once(this.#prober, 'listening');
   }
 
-  /** Pings the first node steadily for this long, which is flooded meanwhile. */
+  /** Floods the first node for `forMs`, and pings it at a steady rate meanwhile. */
   async watch(flood: Flood, forMs: number): Promise<PoolHealth> {
-    // The prober holds the key, and is known by its first ping.
+    // The prober has the key, and its first ping makes it a known sender.
     await this.#pingFor(200);
     const sent = flood === 'none' ? () => 0 : await this.#startFlood(flood);
     const before = sent();
@@ -114,7 +112,7 @@ export class FloodedPool {
     await Promise.all(this.nodes.map((node) => node.stop()));
   }
 
-  /** Round trips in ms; null for one that was not answered in time. */
+  /** Returns round-trip times in ms, with null for a ping that was not answered in time. */
   async #pingFor(forMs: number): Promise<(number | null)[]> {
     const prober = this.#prober;
     const [target] = this.#addresses;
@@ -142,7 +140,7 @@ export class FloodedPool {
     return trips;
   }
 
-  /** Gives how much was sent so far, once it has begun. */
+  /** Starts the flood, and returns a function that gives the number sent so far. */
   async #startFlood(flood: Exclude<Flood, 'none'>): Promise<() => number> {
     const plan = {
       targets: this.#addresses.slice(0, 1),
@@ -165,7 +163,7 @@ export class FloodedPool {
   }
 }
 
-/** Garbage, gossip in the clear, gossip under another key; or packets as large as they get. */
+/** Garbage, unencrypted gossip and gossip under another key, or very large packets. */
 function floodPackets(flood: Flood): readonly string[] {
   if (flood === 'streams') return [];
   if (flood === 'largePackets') {
@@ -185,7 +183,7 @@ function floodPackets(flood: Flood): readonly string[] {
   ].map(base64);
 }
 
-/** Silence, garbage, another key, and lengths that are never kept to. */
+/** Idle streams, garbage, another key, and length prefixes whose data never arrives. */
 function floodStreams(): readonly string[] {
   const keyring = new Keyring([randomBytes(32)]);
   const ping = { type: 'ping', seqNo: 1, node: 'n1' } as const;

@@ -5,8 +5,8 @@ import { createServer } from 'node:net';
 const handedOut = new Set<number>();
 
 /**
- * A port for another process to listen on. Port 0 will not do: the kernel may give the same port
- * to the next caller, or to an outgoing connection, before that process has bound it.
+ * Returns a port for another process to listen on. Port 0 is not safe: the kernel may give that
+ * port to the next caller or to an outgoing connection before the process binds it.
  */
 export async function freePort(address = '127.0.0.1'): Promise<number> {
   for (;;) {

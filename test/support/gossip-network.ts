@@ -13,9 +13,7 @@ interface Timer {
   readonly run: () => void;
 }
 
-/**
- * Time that passes only when a test says so. Timers run in order of their time, then of their age.
- */
+/** A clock that only the test advances. Timers run by due time, then in creation order. */
 export class VirtualClock implements Timers {
   #nowMs = 0;
   #lastId = 0;
@@ -44,10 +42,7 @@ export class VirtualClock implements Timers {
     await this.#advance(this.#nowMs + ms, () => false);
   }
 
-  /**
-   * Runs until the condition holds; throws when it does not within `withinMs`. Gives the time
-   * taken.
-   */
+  /** Runs until the condition holds, and returns the elapsed time. Throws after `withinMs`. */
   async runUntil(condition: () => boolean, withinMs: number): Promise<number> {
     const startMs = this.#nowMs;
     if (await this.#advance(startMs + withinMs, condition)) return this.#nowMs - startMs;
@@ -78,8 +73,8 @@ export class VirtualClock implements Timers {
 }
 
 /**
- * One node's clock on the common time: it may show another hour, and a stalled node's timers run
- * late, all at once, as in a process that was stopped.
+ * One node's view of the shared clock, with an optional offset. The timers of a stalled node fire
+ * together when it resumes, as in a stopped process.
  */
 export class NodeClock implements Timers {
   readonly #time: VirtualClock;
@@ -122,7 +117,7 @@ export class NodeClock implements Timers {
   }
 }
 
-/** Lets everything run that waits for promises only. */
+/** Lets pending promise callbacks run. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 8; turn += 1) await Promise.resolve();
 }
@@ -156,7 +151,7 @@ export class GossipNetwork {
     this.clock = clock;
   }
 
-  /** A transport for one node at this address; several may follow one another there. */
+  /** Returns a transport for one node at this address. A later node can reuse the address. */
   transport(bind: SocketAddress): Transport {
     return new SimulatedTransport(this, bind);
   }
@@ -176,7 +171,7 @@ export class GossipNetwork {
     this.passes = () => true;
   }
 
-  /** The host reads nothing until it is thawed; what arrives meanwhile waits. */
+  /** The host reads nothing until it is thawed. Incoming data is buffered. */
   freeze(address: SocketAddress): void {
     const host = this.#hosts.get(formatAddress(address));
     if (host !== undefined) host.frozen = true;
@@ -199,7 +194,7 @@ export class GossipNetwork {
     return host;
   }
 
-  /** Forwards whatever comes for another address to this node, as a NAT does. */
+  /** Forwards traffic for another address to this node, like a NAT. */
   forward(alias: SocketAddress, to: SocketAddress): void {
     const host = this.#hosts.get(formatAddress(to));
     if (host !== undefined) this.#hosts.set(formatAddress(alias), host);
@@ -220,7 +215,7 @@ export class GossipNetwork {
     }, this.latencyMs);
   }
 
-  /** Connects after one latency: refused where nobody listens, silent where nothing passes. */
+  /** Connects after one latency. It is refused if nothing listens, and hangs if blocked. */
   connect(client: Host, to: SocketAddress, handlers: StreamHandlers): ByteStream {
     const near = new SimulatedStream(this, client, handlers);
     this.clock.setTimeout(() => {
@@ -278,7 +273,7 @@ class SimulatedTransport implements Transport {
   }
 }
 
-/** One end of a stream. What is written before the other end is there waits for it. */
+/** One end of a stream. Writes are buffered until the other end exists. */
 class SimulatedStream implements ByteStream {
   handlers: StreamHandlers;
   closed = false;
@@ -318,14 +313,14 @@ class SimulatedStream implements ByteStream {
     this.#network.clock.setTimeout(() => this.handlers.onClose(), 0);
   }
 
-  /** The other end is gone, or was never there. */
+  /** Closes this end because the other end is gone or never existed. */
   fail(problem?: string): void {
     if (this.closed) return;
     this.vanish();
     this.handlers.onClose(problem);
   }
 
-  /** Gone without a word. */
+  /** Closes this end without notifying anyone. */
   vanish(): void {
     this.closed = true;
     this.#host.streams.delete(this);

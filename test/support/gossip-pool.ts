@@ -6,7 +6,7 @@ import type { Keyring } from '../../src/gossip/wire/keyring.ts';
 import { SeededRandom } from '../../src/simulation/seeded-random.ts';
 import { GossipNetwork, NodeClock, VirtualClock } from './gossip-network.ts';
 
-/** A gossip node of a simulated pool, with all that it has told so far. */
+/** A node of a simulated gossip pool, with all events and problems that it has reported. */
 export interface PoolNode {
   readonly name: string;
   readonly addr: string;
@@ -30,7 +30,7 @@ export interface PoolNodeOptions {
 
 export const POOL_PORT = 7946;
 
-/** A whole pool on one network and one clock, repeatable by its seed. */
+/** A whole pool on one simulated network and clock, deterministic for a seed. */
 export class GossipPool {
   readonly clock = new VirtualClock();
   readonly network = new GossipNetwork(this.clock);
@@ -41,7 +41,7 @@ export class GossipPool {
     this.#seed = seed;
   }
 
-  /** Starts a node; `name` n3 lives at 10.0.0.3 unless told otherwise. */
+  /** Starts a node. By default, the node n3 has the address 10.0.0.3. */
   async start(name: string, options: PoolNodeOptions = {}): Promise<PoolNode> {
     const { addr = `10.0.0.${name.replace(/\D/g, '')}`, ...rest } = options;
     const { resolveHost, clockOffsetMs, ...config } = rest;
@@ -65,7 +65,7 @@ export class GossipPool {
     return node;
   }
 
-  /** Nodes n1 to nN, each with all addresses as bootstrap, until all see all alive. */
+  /** Starts nodes n1 to nN with all addresses as bootstrap, and runs until each sees all alive. */
   async form(size: number, options: PoolNodeOptions = {}): Promise<PoolNode[]> {
     const names = Array.from({ length: size }, (_, index) => `n${index + 1}`);
     const bootstrap = names.map((_, index) => `10.0.0.${index + 1}:${POOL_PORT}`);
@@ -78,19 +78,19 @@ export class GossipPool {
     return nodes;
   }
 
-  /** As kill -9 does it. */
+  /** Simulates SIGKILL. */
   async kill(node: PoolNode): Promise<void> {
     this.nodes.delete(node.name);
     await node.gossip.stop();
   }
 
-  /** As SIGSTOP does it: it neither reads nor thinks, and others get no answer. */
+  /** Simulates SIGSTOP: the node reads nothing, runs no timers and does not answer. */
   stall(node: PoolNode): void {
     node.clock.stall();
     this.network.freeze({ addr: node.addr, port: POOL_PORT });
   }
 
-  /** As SIGCONT does it: first all overdue timers run, then what has arrived is read. */
+  /** Simulates SIGCONT: overdue timers run first, and then buffered data is read. */
   resume(node: PoolNode): void {
     node.clock.resume();
     this.network.thaw({ addr: node.addr, port: POOL_PORT });
@@ -101,7 +101,7 @@ export class GossipPool {
   }
 }
 
-/** Names of the nodes that this one sees alive, itself included. */
+/** Returns the names of the nodes that this one sees as alive, including itself. */
 export function aliveNames({ gossip }: PoolNode): string[] {
   const members = [...gossip.view().members.values()];
   return members
@@ -114,7 +114,7 @@ export function stateOf({ gossip }: PoolNode, name: string): string | undefined 
   return gossip.view().members.get(name)?.state;
 }
 
-/** Events about one node, by type, in order. */
+/** Returns the types of the events about one node, in order. */
 export function eventsAbout({ events }: PoolNode, name: string): string[] {
   return events.filter(({ member }) => member.name === name).map(({ type }) => type);
 }

@@ -7,7 +7,7 @@ interface SnapshotMessage {
   readonly remaining: number;
 }
 
-/** A `SnapshotResponse` behind gRPC's prefix, with a header and a version as of etcd 3.6. */
+/** Encodes a gRPC-framed `SnapshotResponse`, with a header and a version as in etcd 3.6. */
 export function snapshotMessage({ blob, remaining }: SnapshotMessage): Buffer {
   const fields = Buffer.concat([
     Buffer.from('0a0410011802', 'hex'),
@@ -27,7 +27,7 @@ function varint(value: number): Buffer {
   return Buffer.of(...bytes, rest);
 }
 
-/** Answers every call as `answer` does, over real HTTP/2: for what a real etcd never does. */
+/** Starts an HTTP/2 server that handles calls with `answer`, for cases that etcd never produces. */
 export async function startGrpcServer(answer: (call: ServerHttp2Stream) => void | Promise<void>) {
   const sessions = new Set<ServerHttp2Session>();
   const server = createServer();
@@ -56,7 +56,7 @@ export async function startGrpcServer(answer: (call: ServerHttp2Stream) => void 
   };
 }
 
-/** Begins an answer and returns what ends it, with the trailers of a gRPC call. */
+/** Starts a response, and returns a function that ends it with gRPC trailers. */
 export function beginAnswer(call: ServerHttp2Stream) {
   const trailers = { 'grpc-status': '0', 'grpc-message': '' };
   call.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });

@@ -1,24 +1,24 @@
 import type { Member, MemberList } from '../../machines/facts.ts';
 import type { EtcdGateway } from './etcd-gateway.ts';
 
-/** A member as it should be, and the way to ask it. */
+/** An expected member, and a client for it. */
 export interface ExpectedMember {
   readonly peerUrl: string;
   readonly gateway: EtcdGateway;
 }
 
-/** What is true of a cluster at one moment in which all of its members are well. */
+/** The state of a cluster at a time when all its members are healthy. */
 export interface HealthyView {
   readonly clusterId: string;
   readonly leaderId: string;
   readonly raftTerm: number;
-  /** In the order of their ids. */
+  /** Sorted by ID. */
   readonly members: readonly Member[];
 }
 
 /**
- * The view that all members share when the cluster consists of exactly the expected ones as started
- * voters and each answers a linearizable read; null, or a rejection, otherwise.
+ * Returns the view that all members share, if exactly the expected members are started voters and
+ * each answers a linearizable read. Otherwise it returns null or rejects.
  */
 export async function healthyView(
   expected: readonly ExpectedMember[],

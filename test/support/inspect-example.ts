@@ -16,7 +16,7 @@ const recording: RecordingReport = {
   problem: null,
 };
 
-/** The node's chart folded by hand and inspected as a driver would have it; time is the test's. */
+/** Steps the node's chart manually and feeds an inspection, like a driver on the test's clock. */
 export class InspectedRun {
   readonly inspection: Inspection;
   readonly #timers = new Map<string, number>();
@@ -59,12 +59,12 @@ export class InspectedRun {
     return this.send({ type: `xstate.error.actor.${id}`, error, actorId: id });
   }
 
-  /** What an effect was asked for, the last time. */
+  /** Returns the latest input of an effect. */
   input(id: string): unknown {
     return this.#inputs.get(id);
   }
 
-  /** The delay of this name runs out. */
+  /** Fires the named timer. */
   elapse(name: string): this {
     if (!this.#timers.has(name)) throw new Error(`no timer ${name}`);
     return this.send({ type: `timer.${name}` });
@@ -100,7 +100,7 @@ export class InspectedRun {
   }
 }
 
-/** A settled voter and leader, a of three, that suspects c since four seconds. */
+/** `a` is the leader of three voters, and has suspected `c` for four seconds. */
 export function suspectingRun(): InspectedRun {
   const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const members = [member('a'), member('b'), member('c')];
@@ -127,7 +127,7 @@ export function suspectingRun(): InspectedRun {
     .after(4_000);
 }
 
-/** A node alone that has lost its disk: only a person can go on. */
+/** A single node that has lost its disk, and needs an operator. */
 export function askingRun(): InspectedRun {
   const own = { memberId: 'ma', clusterId: 'c1', lineage: 'l1', requiredSize: 1 };
   const known = identity('a', own);

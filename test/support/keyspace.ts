@@ -25,7 +25,7 @@ async function etcdctl(endpoint: string, ...args: string[]): Promise<string> {
   return stdout;
 }
 
-/** All there is, e2d's own keys too, in the order of the keys. */
+/** Returns all keys in order, including e2d's own. */
 export async function allPairs(endpoint: string): Promise<Pair[]> {
   const answer = JSON.parse(await etcdctl(endpoint, 'get', '', '--from-key', '-w', 'json')) as {
     readonly kvs?: readonly { readonly key: string; readonly value?: string }[];
@@ -33,7 +33,7 @@ export async function allPairs(endpoint: string): Promise<Pair[]> {
   return (answer.kvs ?? []).map(({ key, value }) => [decoded(key), decoded(value ?? '')]);
 }
 
-/** All but e2d's own keys. */
+/** Returns all keys except e2d's own. */
 export async function clientPairs(endpoint: string): Promise<Pair[]> {
   return (await allPairs(endpoint)).filter(([key]) => !key.startsWith('/_e2d'));
 }
@@ -61,7 +61,7 @@ export async function putKey(gateway: EtcdGateway, key: string, value: string): 
   }
 }
 
-/** Writes so many keys, and some of them twice; gives the revision of the last write. */
+/** Makes `count` writes, some of them to the same key. Returns the revision of the last one. */
 export async function fill(gateway: EtcdGateway, count = 40, label = 'value'): Promise<number> {
   let revision = 0;
   for (let number = 0; number < count; number++) {
@@ -71,7 +71,7 @@ export async function fill(gateway: EtcdGateway, count = 40, label = 'value'): P
   return revision;
 }
 
-/** What a client is told that goes on watching from a revision it had seen. */
+/** Returns the output that a client gets when it resumes a watch from a revision. */
 export async function watchFrom(endpoint: string, revision: number): Promise<string> {
   try {
     return await etcdctl(endpoint, 'watch', '/app/', '--prefix', `--rev=${revision}`);
@@ -81,7 +81,7 @@ export async function watchFrom(endpoint: string, revision: number): Promise<str
   }
 }
 
-/** Runs `etcdutl snapshot status` and gives the revision; rejects where the file is not whole. */
+/** Returns the revision from `etcdutl snapshot status`. Rejects if the file is damaged. */
 export async function revisionInFile(file: string): Promise<number> {
   const args = ['snapshot', 'status', file, '-w', 'json'];
   const { stdout } = await run(toolOfEtcd('etcdutl'), args);

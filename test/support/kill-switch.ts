@@ -5,20 +5,20 @@ import { join, resolve } from 'node:path';
 const hook = resolve(import.meta.dirname, 'kill-switch-hook.mjs');
 
 /**
- * Has an e2d die of SIGKILL at an exact moment: right after it has written a step of its chart into
- * its event log, and so before any effect of that step begins, or right after it renamed a file.
+ * Kills e2d with SIGKILL at an exact point: right after it renames a file, or right after it writes
+ * a chart step to its event log, before any effect of that step starts.
  */
 export class KillSwitch {
   readonly #folder = mkdtempSync(join(tmpdir(), 'e2d-kill-switch-'));
   readonly #file = join(this.#folder, 'armed');
-  /** What a node's command is put behind. */
+  /** The prefix for a node's command line. */
   readonly commandPrefix: readonly string[] = [
     'env',
     `NODE_OPTIONS=--import=${hook}`,
     `KILL_SWITCH_FILE=${this.#file}`,
   ];
 
-  /** The next line of the event log, or `renamed FROM to TO`, that matches is the last. */
+  /** Kills e2d at the next matching event log line or `renamed FROM to TO`. */
   arm(pattern: RegExp): void {
     // A running e2d must never read the file while it is empty: an empty pattern matches any line.
     const partial = `${this.#file}.partial`;

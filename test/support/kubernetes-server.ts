@@ -15,8 +15,8 @@ interface StoredObject {
 }
 
 /**
- * Keeps objects as the Kubernetes API documents it: lists by equality of labels, versions that a
- * replacement must know, and answers 404 and 409.
+ * A mock Kubernetes API server. It supports equality label selectors and resource versions, and
+ * answers 404 and 409 as documented.
  */
 export class KubernetesServer {
   /** The objects by their paths. */

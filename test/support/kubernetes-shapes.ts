@@ -1,8 +1,8 @@
 import { z } from 'zod';
 
 /**
- * The fields of Kubernetes that our manifests use, by their published definitions: nothing else may
- * stand there, for the API drops what it does not know, with a warning at most.
+ * The Kubernetes fields that our manifests use, from the published definitions. Other fields are
+ * rejected, because the API server would drop them with at most a warning.
  */
 const texts = z.record(z.string(), z.string());
 const metadata = z.strictObject({
@@ -29,7 +29,7 @@ const containerSecurity = z.strictObject({
 const fieldPath = z.enum(['status.hostIP', 'spec.nodeName']);
 const variable = z.strictObject({
   name: z.string(),
-  // A number or a truth value would be refused: only texts are variables.
+  // Kubernetes rejects numbers and booleans as variable values.
   value: z.string().optional(),
   valueFrom: z.strictObject({ fieldRef: z.strictObject({ fieldPath }) }).optional(),
 });
@@ -61,7 +61,7 @@ const container = z.strictObject({
   image: z.string(),
   args: z.array(z.string()),
   env: z.array(variable),
-  // There is no livenessProbe here: it would end a healthy etcd.
+  // A livenessProbe is not allowed, because it would kill a healthy etcd.
   readinessProbe: probe,
   resources: z.strictObject({ requests: z.strictObject({ cpu: z.string(), memory: z.string() }) }),
   securityContext: containerSecurity,
@@ -137,7 +137,7 @@ export const manifestShape = z.discriminatedUnion('kind', [
     apiVersion: z.literal('policy/v1'),
     kind: z.literal('PodDisruptionBudget'),
     metadata,
-    // Of pods that a DaemonSet keeps only a number may be asked that stays.
+    // For the pods of a DaemonSet, only an integer `minAvailable` is supported.
     spec: z.strictObject({ minAvailable: z.int(), selector }),
   }),
   z.strictObject({
@@ -165,7 +165,7 @@ const backupPod = z.strictObject({
   ),
 });
 
-/** One document of the manifest that takes backups now and then. */
+/** One document of the manifest for scheduled backups. */
 export const backupShape = z.discriminatedUnion('kind', [
   z.strictObject({
     ...core,

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 
 /**
- * A block of loopback addresses, `127.x.y.1` and on, that no other test holds (all but surely), so
- * that each node can have an address and the standard ports to itself.
+ * A random block of loopback addresses, from `127.x.y.1` on, that is very unlikely to be shared
+ * with another test. Each node can then have its own address with the standard ports.
  */
 export class LoopbackBlock {
   readonly #prefix = `127.${randomInt(1, 255)}.${randomInt(0, 255)}`;

@@ -4,19 +4,18 @@ import { EtcdGateway } from './etcd-gateway.ts';
 import { waitUntil } from './wait-until.ts';
 
 /**
- * Watches the member lists of all endpoints all the time and remembers every cluster id and member
- * id ever seen. etcd never gives a member id twice, so a removal followed by an addition shows as a
- * new id even when both happened between two polls.
+ * Polls the member lists of all endpoints, and records every cluster ID and member ID. etcd never
+ * reuses a member ID, so a replacement is detected even if it happens between two polls.
  */
 export class MembershipRecorder {
   readonly clusterIds = new Set<string>();
   readonly memberIds = new Set<string>();
-  /** The most learners that one list had. */
+  /** The highest number of learners in any one list. */
   mostLearners = 0;
   readonly #gateways: EtcdGateway[];
   readonly #loop: Promise<void>;
   #running = true;
-  /** Rounds that were begun, and the last one that saw a list. */
+  /** The number of polling rounds started, and the last round that got a list. */
   #begun = 0;
   #seen = 0;
 
@@ -25,7 +24,7 @@ export class MembershipRecorder {
     this.#loop = this.#watch(everyMs);
   }
 
-  /** Resolves when a round that began after the call has seen a member list. */
+  /** Resolves when a round that started after this call has seen a member list. */
   async hasLooked(): Promise<void> {
     const next = this.#begun + 1;
     const what = 'a member list is recorded';

@@ -15,18 +15,18 @@ type Operation = 'list' | 'read' | 'create' | 'replace' | 'remove';
 
 interface Fault {
   readonly code: string;
-  /** Only for keys that begin so. */
+  /** Applies only to keys with this prefix. */
   readonly prefix: string;
   /** How many more times it happens. */
   times: number;
 }
 
-/** An object store in memory, which fails when it is told to. */
+/** An in-memory object store with fault injection. */
 export class MemoryStore implements ObjectStore {
   readonly place = 'memory';
   /** Every call, in order, e.g. `read a/e2d.json`. */
   readonly calls: string[] = [];
-  /** The most reads that were ever open at once. */
+  /** The highest number of concurrent reads so far. */
   mostReads = 0;
   readonly #objects = new Map<string, Buffer>();
   readonly #faults = new Map<Operation, Fault[]>();
@@ -36,7 +36,7 @@ export class MemoryStore implements ObjectStore {
     for (const [key, body] of Object.entries(objects)) this.put(key, body);
   }
 
-  /** Puts an object there as another program would. */
+  /** Writes an object directly, as another program would. */
   put(key: string, body: string | Uint8Array): void {
     this.#objects.set(key, Buffer.from(body));
   }
@@ -49,7 +49,7 @@ export class MemoryStore implements ObjectStore {
     return this.#objects.get(key)?.toString('utf8');
   }
 
-  /** Makes an operation fail, for keys that begin with `prefix`, so many times. */
+  /** Makes an operation fail `times` times for keys that start with `prefix`. */
   fail(operation: Operation, code: string, { prefix = '', times = Infinity } = {}): void {
     const faults = this.#faults.get(operation) ?? [];
     this.#faults.set(operation, [...faults, { code, prefix, times }]);
@@ -59,7 +59,7 @@ export class MemoryStore implements ObjectStore {
     this.#faults.clear();
   }
 
-  /** What a store's URL leads to, with this as its root. */
+  /** Returns an opened backup store with this object store as its root. */
   open(single: SingleObject | null = null): OpenStore {
     return { objects: this, single: async () => single };
   }

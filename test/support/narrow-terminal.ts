@@ -1,4 +1,4 @@
-/** Has tables take the terminal for one of this width; returns what ends that. */
+/** Sets the terminal width that tables see. Returns a function that restores it. */
 export function narrowTo(columns: number): () => void {
   const before = process.stdout.columns;
   process.stdout.columns = columns;

@@ -2,8 +2,8 @@ import { afterAll, beforeAll } from 'vitest';
 import { type EtcdCluster, type EtcdProcess, startEtcdCluster } from './etcd-launcher.ts';
 
 /**
- * One etcd for all tests of a file, which keep apart by their namespaces. Returns what gives its
- * process, and what gives a namespace that nobody else has.
+ * Starts one etcd for all tests of a file, which use separate namespaces. Returns accessors for the
+ * process, its URL and an unused namespace.
  */
 export function oneEtcd() {
   let cluster: EtcdCluster;

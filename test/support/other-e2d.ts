@@ -5,7 +5,7 @@ import { testedE2d } from './test-node.ts';
 
 const project = resolve(import.meta.dirname, '../..');
 
-/** The e2d under test as a later version may be: whatever it writes has a field more. */
+/** Simulates a later version of e2d, which adds a field to everything that it writes. */
 export const laterE2d: readonly string[] = [
   'env',
   `NODE_OPTIONS=--import=${join(import.meta.dirname, 'later-e2d-hook.mjs')}`,
@@ -15,12 +15,12 @@ export const laterE2d: readonly string[] = [
 /** The first release. */
 const earlierCommit = 'e8a18a6e0faab0cb9f719b058e8304f3bf50ae4b';
 
-/** Tells whether the history goes back that far. */
+/** Checks whether the git history includes the first release. */
 export function isEarlierHere(): boolean {
   return spawnSync('git', ['cat-file', '-e', earlierCommit], { cwd: project }).status === 0;
 }
 
-/** Builds that version in a folder, with the packages of now. */
+/** Builds the first release in a directory, with the current packages. */
 export function buildEarlierE2d(folder: string): readonly string[] {
   const archive = execFileSync('git', ['archive', earlierCommit], {
     cwd: project,
@@ -28,7 +28,7 @@ export function buildEarlierE2d(folder: string): readonly string[] {
   });
   execFileSync('tar', ['-x', '-C', folder], { input: archive });
   symlinkSync(join(project, 'node_modules'), join(folder, 'node_modules'));
-  // It names packages that are not used any more, and is built all the same.
+  // Skip type checking, because that version imports packages that are no longer installed.
   spawnSync(join(project, 'node_modules/.bin/tsc'), ['--project', folder, '--noCheck']);
   return [process.execPath, join(folder, 'dist/src/cli/main.js')];
 }

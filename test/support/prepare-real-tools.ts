@@ -13,9 +13,9 @@ import { testCacheHome } from './isolation.ts';
 const installTimeoutMs = 10 * 60_000;
 
 /**
- * Runs once before the tests that need real programs: finds or installs etcd and names it to all
- * of them in `E2D_ETCD_BIN_DIR` (an etcd named there already is used as it is), does the same for
- * a Chromium in `TEST_CHROMIUM`, and builds `dist/`.
+ * Global setup for tests that need real binaries. It finds or installs etcd and sets
+ * `E2D_ETCD_BIN_DIR`, unless that is already set. It does the same for Chromium and
+ * `TEST_CHROMIUM`, and builds `dist/`.
  */
 export default async function prepareRealTools(): Promise<void> {
   const { dir, version, warnings } = await provideEtcd();
@@ -45,7 +45,7 @@ async function provideEtcd(): Promise<EtcdBinaries> {
   throw new Error(`the tests need etcd 3.5 or 3.6, and there is only ${installed.version}`);
 }
 
-/** Most tests need no browser: those that do are skipped, or fail, by themselves without one. */
+/** A missing browser is not fatal here. Tests that need one skip or fail on their own. */
 function nameChromium(): void {
   try {
     const provided = provideChromium();
@@ -56,7 +56,7 @@ function nameChromium(): void {
   }
 }
 
-/** Type errors fail the check that goes before the tests. */
+/** Does not check types. The check that runs before the tests does that. */
 function build(): void {
   const program = resolve(import.meta.dirname, '../../build.js');
   const { status, stderr } = spawnSync(process.execPath, [program], { encoding: 'utf8' });

@@ -1,8 +1,8 @@
 import { readFiles } from '../architecture/project-files.ts';
 
 /**
- * The blocks of shell lines in all pages, by their places: `docs/pki.md: Renewal`, and for a
- * further one below the same heading `docs/pki.md: A new cluster, 2`.
+ * Returns the shell blocks of all pages by location, such as `docs/pki.md: Renewal`. Further blocks
+ * under one heading are numbered: `docs/pki.md: A new cluster, 2`.
  */
 export function printedBlocks(): ReadonlyMap<string, string> {
   const blocks = new Map<string, string>();
@@ -25,7 +25,7 @@ export function printedBlocks(): ReadonlyMap<string, string> {
 
 let cached: ReadonlyMap<string, string> | undefined;
 
-/** Returns the block at a place; throws where there is none. */
+/** Returns the block at a location. Throws if there is none. */
 export function printed(place: string): string {
   cached ??= printedBlocks();
   const code = cached.get(place);

@@ -10,7 +10,7 @@ type Json = Readonly<Record<string, unknown>>;
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 const everyKey = { key: 'AA==', range_end: 'AA==' };
 
-/** Clients that write all that etcd allows, by a seed, and a watch of what comes of it. */
+/** Makes seeded random writes of every kind that etcd allows, and watches the resulting changes. */
 export class RandomHistory {
   readonly #url: string;
   readonly #random: SeededRandom;
@@ -18,9 +18,9 @@ export class RandomHistory {
   readonly #closing = new AbortController();
   readonly #ttls = new Map<string, number>();
   readonly #seen = new Set<string>();
-  /** All changes since the watch began, a revision each. */
+  /** All changes since the watch started, one entry per revision. */
   readonly changes: StoredRevision[] = [];
-  /** What the live etcd said of itself. */
+  /** The hashes that the live etcd reported. */
   readonly hashes: KeyspaceHash[] = [];
 
   constructor(clientUrl: string, seed: number, shortestTtl = 1) {
@@ -52,7 +52,7 @@ export class RandomHistory {
     for (let step = 0; step < count; step += 1) await this.#step();
   }
 
-  /** Notes the hash of all keys as they are now, and returns their revision. */
+  /** Records the current hash of all keys, and returns its revision. */
   async note(): Promise<number> {
     const revision = await this.revision();
     this.hashes.push(await readHashKv(this.#url, undefined, { revision }));
@@ -125,7 +125,7 @@ export class RandomHistory {
     return { key: this.#key(), value, ...(lease === undefined ? {} : { lease }) };
   }
 
-  /** etcd refuses some of what is drawn here, such as a lease that has run out. */
+  /** etcd rejects some of the random requests, such as those with an expired lease. */
   async #step(): Promise<void> {
     const [path, body] = await this.#draw();
     await this.call(path, body).catch(() => undefined);
@@ -181,7 +181,7 @@ async function callEtcd(url: string, path: string, body: Json): Promise<Json> {
   return JSON.parse(text);
 }
 
-/** All keys of clients at a revision, by default the last, in order; but for those with a lease. */
+/** Returns all client keys without a lease, in order, at a revision (default: the latest). */
 export async function lastingPairs(url: string, revision = 0): Promise<readonly Pair[]> {
   const { kvs = [] } = await callEtcd(url, 'kv/range', { ...everyKey, revision: String(revision) });
   const text = (value?: string) => Buffer.from(value ?? '', 'base64').toString();

@@ -9,17 +9,17 @@ import { IsolatedNetwork } from './isolated-network.ts';
 import { isWhole, type Script } from './record-stories.ts';
 import type { TestNode } from './test-node.ts';
 
-/** One segment of a node's event log, compressed; `name` is its file's. */
+/** One compressed segment of a node's event log. `name` is its file name. */
 export interface KeptSegment {
   readonly node: string;
   readonly name: string;
   readonly bytes: Buffer;
 }
 
-/** What is recorded of the end: long enough for every node to look around once more. */
+/** How long recording continues at the end, so that every node runs its checks once more. */
 const calmMs = 1_500;
 
-/** Plays a story with real processes and returns what the nodes recorded, in order. */
+/** Runs a story with real processes, and returns what the nodes recorded, in order. */
 export async function playStory(script: Script): Promise<readonly KeptSegment[]> {
   const { healthCheckTimeout, isolated, withStore, play } = script;
   const folder = mkdtempSync(join(tmpdir(), 'e2d-network-'));
@@ -56,7 +56,7 @@ class Shelf {
     return [...this.#segments.values()];
   }
 
-  /** Takes a node's segments; one that was taken before is taken again as it is now. */
+  /** Collects a node's segments. A segment that was collected before is updated. */
   async keep(node: TestNode): Promise<void> {
     for (const file of (await readdir(node.eventsFolder).catch((): string[] => [])).sort()) {
       const bytes = await readFile(join(node.eventsFolder, file));

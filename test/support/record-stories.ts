@@ -6,29 +6,29 @@ import type { IsolatedNetwork } from './isolated-network.ts';
 import type { TestNode } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** Where a story is played: a cluster of three that is healthy when the story begins. */
+/** The setting of a story: a three-node cluster that is healthy at the start. */
 export interface Stage {
   readonly cluster: TestCluster;
-  /** Only where the script asks for it. */
+  /** Null unless the script sets `isolated`. */
   readonly network: IsolatedNetwork | null;
-  /** The folder of the snapshots; nothing is in it where the script asks for none. */
+  /** The backup store directory. It stays empty unless the script sets `withStore`. */
   readonly store: string;
-  /** Keeps what a node has recorded so far: for a disk that is about to be lost. */
+  /** Saves what a node has recorded so far. Call it before the node loses its disk. */
   readonly keep: (node: TestNode) => Promise<void>;
 }
 
 export interface Script {
   readonly healthCheckTimeout: string;
   readonly isolated?: true;
-  /** The cluster has a snapshot store, and what each node keeps there every second. */
+  /** Gives the cluster a backup store, with a snapshot interval of one second. */
   readonly withStore?: true;
   readonly play: (stage: Stage) => Promise<void>;
 }
 
-/** Short of every time-out of its script, and longer than gossip takes to call a node dead. */
+/** Shorter than the script's timeouts, but long enough for gossip to declare a node dead. */
 const absenceMs = 6_000;
 
-/** What is done to the cluster in each story; the shorter, the smaller its recording. */
+/** The script of each story. Keep them short, so that the recordings stay small. */
 export const scripts: Readonly<Record<StoryName, Script>> = {
   bootstrap: {
     healthCheckTimeout: '1m',
@@ -49,7 +49,7 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
     play: async ({ cluster, keep }) => {
       const leader = await cluster.leader();
       await knowsItself(leader);
-      // etcd adds nobody before its members have been connected for five seconds.
+      // etcd adds no member until all members have been connected for five seconds.
       await pause(absenceMs);
       await leader.killBoth();
       await keep(leader);
@@ -131,7 +131,7 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
     withStore: true,
     play: async ({ cluster, store, keep }) => {
       const told = await cluster.node(0).gateway.put('/told', '"before"');
-      // The file that comes last: a folder alone is an upload that has begun.
+      // Look for the file that is written last. The directory exists as soon as an upload starts.
       const revisionOf = (name: string) =>
         Number(/Z-(\d+)-\w+\/_etcd_backup\.meta$/.exec(name)?.[1]);
       const holdsIt = async () =>
@@ -149,7 +149,7 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
   },
 };
 
-/** Resolves when all is well, by etcd's own word and by every node's report. */
+/** Resolves when both etcd and every node's status report a healthy cluster. */
 export async function isWhole(
   cluster: TestCluster,
   nodes: readonly TestNode[] = cluster.nodes,
@@ -160,7 +160,7 @@ export async function isWhole(
 
 const well = /etcd\.up\.healthy quorum\.held standing\.voting membership\.watching/;
 
-/** Its log says that it leads only once it has probed its etcd. */
+/** A node logs that it is the leader only after it has probed its etcd. */
 async function knowsItself(leader: TestNode): Promise<void> {
   await waitUntil(
     async () => {
@@ -171,7 +171,7 @@ async function knowsItself(leader: TestNode): Promise<void> {
   );
 }
 
-/** Resolves when the other two have another leader. */
+/** Isolates the leader, and resolves when the other two have elected a new one. */
 async function cutOffLeader({ cluster, network }: Stage): Promise<TestNode> {
   if (network === null) throw new Error('nobody can be cut off here');
   const leader = await cluster.leader();

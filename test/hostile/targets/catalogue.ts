@@ -10,7 +10,7 @@ import type { Target } from '../fuzz.ts';
 
 const id = '2026-11-21T10:00:00Z-000000012345-a1b2c3';
 const digest = '0123456789abcdef'.repeat(4);
-/** One that e2d takes. */
+/** A valid snapshot record. */
 export const record = {
   version: 1,
   id,
@@ -50,7 +50,7 @@ const meta = renderBackupMeta({
 const begun = { lineage: 'l1', begunAt: '2026-11-21T10:00:00Z' };
 const proofName = 'e2d.proof-20261121T110000Z.json';
 
-/** Who lists, orders, shows and chooses afterwards must get along with whatever was believed. */
+/** Code that lists, sorts, renders or selects snapshots must handle every accepted record. */
 function useAll(listing: Listing): void {
   const nowMs = Date.parse('2026-11-22T00:00:00Z');
   const { entries } = listing;
@@ -64,7 +64,7 @@ function useAll(listing: Listing): void {
   if (entries.length > 0) findEntry(entries, 'latest');
 }
 
-/** `other`: the snapshot that must show whatever stands in the file. */
+/** `other` is the snapshot that must be listed regardless of the file's contents. */
 function readWith(key: string, other: string): Target['feed'] {
   return async (input) => {
     const store = new MemoryStore({
@@ -78,7 +78,7 @@ function readWith(key: string, other: string): Target['feed'] {
     const bounds = { signal: new AbortController().signal };
     const listing = await new Catalogue(store.open()).list(bounds);
     useAll(listing);
-    // One bad file costs its own snapshot, and no other.
+    // A bad file must affect only its own snapshot.
     if (!listing.entries.some((entry) => entry.id === other)) throw new Error('others are missing');
   };
 }
@@ -111,7 +111,7 @@ const files: readonly Target[] = [
   },
 ];
 
-/** Names in a listing. */
+/** Object names in a listing. */
 const names: Target = {
   name: 'catalogue names',
   corpus: [id, `${id}/e2d.json`, `../${id}`, `a/../../b`, '.', '..', `${id}/`, 'control/x/y'],

@@ -78,7 +78,7 @@ const files: Target = {
   feed: (input) => load(['--config', '/etc/e2d.yaml'], {}, Buffer.from(input).toString('utf8')),
 };
 
-/** Values that all kinds of options have to get along with. */
+/** Values that every kind of option must handle. */
 const values = [
   '10.0.0.1:7980',
   '[2001:db8::7]:1,db1.example',

@@ -14,12 +14,12 @@ import type { Target } from '../fuzz.ts';
 
 const screen = { columns: 100, colour: false };
 
-/** What goes to a terminal may hold nothing that a terminal obeys. */
+/** Terminal output must not contain control characters. */
 function harmless(text: string): void {
   if (/(?!\n)\p{Cc}/u.test(text)) throw new Error('control characters reach the terminal');
 }
 
-/** Connects, sends, and gives what came until the other side closed. */
+/** Sends the input, and returns everything received until the server closes the connection. */
 function exchange(path: string, input: Uint8Array): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = createConnection(path);
@@ -54,7 +54,7 @@ function requests(): Target {
         });
       }
       const token = (await readFile(tokenPathOf(join(folder, 's')), 'utf8')).trim();
-      // With the token it reaches what is behind the gate; without, the gate.
+      // With the token, the input reaches the handlers. Without it, it tests the token check.
       const asked = Buffer.from(input).toString('utf8').replace('{', `{"token":"${token}",`);
       const request = random.chance(0.8) ? Buffer.from(asked) : input;
       const text = await exchange(join(folder, 's'), request);
@@ -73,7 +73,7 @@ function requests(): Target {
   };
 }
 
-/** What a CLI makes of whatever answers on the socket of a state dir. */
+/** Tests how the CLI handles arbitrary answers on the control socket. */
 function answers(): Target {
   let folder = '';
   let server: Server | null = null;

@@ -26,7 +26,7 @@ const plan = { id: 'p', coordinator: 'a', members: [], snapshot };
 const record = { lineage: 'l', requiredSize: 3 };
 const parent = { lineage: 'k', snapshotId: 's', revision: 9 };
 
-/** An etcd that has this under every key that it is asked for. */
+/** Returns a fake etcd that answers every read with this value. */
 function holding(key: string, value: string): EtcdEndpoint {
   const pair = { key, value, createRevision: '1', modRevision: '2' };
   return scriptedEndpoint('http://a:2379', {
@@ -38,7 +38,7 @@ function holding(key: string, value: string): EtcdEndpoint {
   });
 }
 
-/** What is told to people, and to other nodes. */
+/** Checks that a value is safe to show to operators and send to other nodes. */
 function showable(told: unknown): void {
   for (const text of JSON.stringify(told).match(/"(?:[^"\\]|\\.)*"/g) ?? []) {
     const said = String(JSON.parse(text));
@@ -98,7 +98,7 @@ const pauses = target('pauses', [pause], async (value) => parsePause(value));
 
 let authorities: { old: string; oldKey: string; next: string; leaf: string } | null = null;
 
-/** Made when they are asked for: keys take their time. */
+/** Created lazily, because key generation is slow. */
 function certificates() {
   if (authorities !== null) return authorities;
   const old = new CertificateAuthority('old');
@@ -134,14 +134,14 @@ function rotationCorpus(): readonly string[] {
   return [JSON.stringify({ ...known, phase: 'reissue' }), JSON.stringify(report)];
 }
 
-/** What a change of authorities is carried out by: the order, and what the nodes report. */
+/** The inputs of a CA rotation: the request and the nodes' reports. */
 const rotations: Target = {
   name: 'changes of authorities',
   get corpus() {
     return known();
   },
   syntax: 'json',
-  // Each of the 64 certificates that a file may have is looked for among the others.
+  // A file can have 64 certificates, and each is compared with all others.
   maxMs: 4000,
   expected: (error) => error instanceof EtcdFault || isDocumented(error),
   async feed(input, random) {

@@ -30,7 +30,9 @@ const wireStatus = {
   isLearner: false,
 };
 
-/** gRPC has checked the types of the fields; of numbers it gives decimals, of texts anything. */
+/**
+ * gRPC has checked the field types. Numbers arrive as decimal strings, and strings are arbitrary.
+ */
 const answers: Target = {
   name: 'etcd answers',
   corpus: [JSON.stringify(wireMembers), JSON.stringify(wireStatus)],
@@ -46,7 +48,7 @@ const answers: Target = {
       try {
         read(answer as never);
       } catch (error) {
-        // As the connection, which every call goes through.
+        // Convert the error as the connection does for every call.
         const fault = toEtcdFault(error);
         if (fault.message.length > 4_000) throw new Error('a long fault');
       }

@@ -26,9 +26,7 @@ const captures = [
   ...vectors.captures,
 ].map(({ hex }) => Buffer.from(hex, 'hex'));
 const keyring = new Keyring([Buffer.alloc(32, 7)]);
-/**
- * msgpack's maps, arrays, strings and numbers of claimed sizes, and names of memberlist's fields.
- */
+/** msgpack headers with huge sizes or values, and memberlist's field names. */
 const words = [
   ...['df', 'dd', 'db', 'c6', 'cf', 'd3', 'cb', 'de', 'dc', 'da'].map((tag) =>
     Buffer.from(`${tag}ffffffff`, 'hex'),
@@ -38,7 +36,7 @@ const words = [
   ),
 ];
 
-/** Behind layers that verify, so that it reaches what lies within. */
+/** Wraps the input in valid layers, so that it reaches the inner decoder. */
 function wrapped(bytes: Uint8Array, random: SeededRandom): Uint8Array {
   let body = bytes;
   for (let left = random.pick([0, 0, 1, 2]); left > 0; left -= 1) {
@@ -87,7 +85,7 @@ const streams: Target = {
   },
 };
 
-/** A pool of two that goes on living with what it hears; each input as a packet and as a stream. */
+/** A running two-node pool that receives each input as a packet, and keeps its state. */
 class Pair {
   readonly #pool = new GossipPool(1);
   #node: PoolNode | null = null;
@@ -164,7 +162,7 @@ function keyFiles(): Target {
     name: 'gossip key files',
     corpus: [`# ours\n${long}\n${hex[1]}\n`, short, ...hex, `${long} # old\r\n${short}\r\n`],
     words: ['#', '\n', '=', '\r\n', long, Buffer.from('feff', 'hex')],
-    // Whatever is left of them in a line that is no key.
+    // Fragments of the keys, which may remain in an invalid line.
     secrets: [long.slice(0, 20), short.slice(0, 20), ...hex.map((one) => one.slice(0, 20))],
     async feed(input, random) {
       folder ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));

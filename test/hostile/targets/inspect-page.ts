@@ -12,7 +12,7 @@ const files = new Map([
 const noRequest = new Error('no request');
 const head = 'Host: NAME\r\nCookie: a=b; COOKIE\r\n';
 
-/** The server, and what its browser has. */
+/** The server, and the browser's session with it. */
 interface Visited {
   readonly server: PageServer;
   readonly port: number;
@@ -29,7 +29,7 @@ async function visit(): Promise<Visited> {
   return { server, port, cookie: /Set-Cookie: ([^;]+)/.exec(answer)?.[1] ?? '' };
 }
 
-/** Until the server hangs up, which it does behind whoever has nothing more to say. */
+/** Reads until the server closes the connection, which it does after the client's end of input. */
 function exchange(port: number, input: Uint8Array): Promise<string> {
   return new Promise((resolve) => {
     const socket = createConnection({ host: '127.0.0.1', port });
@@ -41,7 +41,7 @@ function exchange(port: number, input: Uint8Array): Promise<string> {
   });
 }
 
-/** Several answers may come behind one another. */
+/** The answer may contain several pipelined responses. */
 function check(answer: string, input: string, { server, cookie }: Visited): void {
   const statuses = [...answer.matchAll(/^HTTP\/1\.1 (\d{3}) /gm)].map(([, status]) => status);
   const odd = statuses.find((status) => !/^(100|200|303|40[0-9]|41[347]|431)$/.test(status ?? ''));

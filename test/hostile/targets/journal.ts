@@ -21,7 +21,7 @@ const lines = texts.flatMap((text) => {
 });
 const heads = texts.map((text) => text.split('\n').slice(0, 40).join('\n'));
 
-/** A whole segment in which one line was changed is one that a replay has to look into. */
+/** A segment with one changed line is still valid enough that a replay has to process it. */
 const decoding: Target = {
   name: 'event log lines',
   corpus: lines.filter((line) => line.length < 20_000),
@@ -66,7 +66,7 @@ const segments: Target = {
   feed: (input, random) => replay(random.chance(0.2) ? gzipSync(input, { level: 1 }) : input),
 };
 
-/** The syntax stays whole, and so the chart itself is given what no e2d recorded. */
+/** The JSON stays valid, so the chart itself gets events that e2d never recorded. */
 const replays: Target = {
   name: 'event log replays',
   corpus: lines.filter((line) => line.startsWith('{"seq"') && line.length < 20_000),
@@ -82,7 +82,7 @@ const replays: Target = {
   },
 };
 
-/** The next one in its order, so that it is taken in. */
+/** Sets the next sequence number, so that the line is accepted. */
 function withSeq(line: Uint8Array, seq: number): Buffer {
   return Buffer.from(
     Buffer.from(line)

@@ -8,7 +8,7 @@ import type { Target } from '../fuzz.ts';
 
 const now = new Date('2026-11-21T10:00:00Z');
 
-/** Made when they are asked for: keys take their time. */
+/** Created lazily, because key generation is slow. */
 function material() {
   const authority = new CertificateAuthority('authority', { from: new Date(0) });
   const leaf = authority.issue('leaf', ['10.0.0.1'], {
@@ -65,7 +65,7 @@ const pems: Target = {
   feed: (input) => look(Buffer.from(input).toString('latin1')),
 };
 
-/** What stands within the PEM. */
+/** The DER inside the PEM. */
 const ders: Target = {
   name: 'certificates',
   get corpus() {

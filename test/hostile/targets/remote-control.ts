@@ -15,7 +15,7 @@ const host = '127.0.0.1';
 const limits = { handshakeMs: 400, idleMs: 400, wholeMs: 600 };
 const noAnswer = new Error('no answer');
 
-/** What a TLS client says first. */
+/** Returns a TLS ClientHello. */
 function firstWords(): Promise<Buffer> {
   return new Promise((resolve) => {
     const wire = new Duplex({
@@ -29,7 +29,7 @@ function firstWords(): Promise<Buffer> {
   });
 }
 
-/** Made when it is asked for: keys take their time. */
+/** Created lazily, because key generation is slow. */
 function people() {
   const authority = new CertificateAuthority();
   const issue = (name: string, organizations: readonly string[]) => {
@@ -47,7 +47,7 @@ function people() {
 
 let made: ReturnType<typeof people> | null = null;
 
-/** A server of remote control, and all that it tells of its clients. */
+/** A remote control server, with everything that it logs about its clients. */
 class Served {
   readonly told: string[] = [];
   readonly orders: Asked[] = [];
@@ -93,12 +93,12 @@ class Served {
   }
 }
 
-/** Sends, at once or in drops, and gives what came until the server hung up. */
+/** Calls `send`, and returns everything received until the server closes the connection. */
 function exchange(socket: Socket, send: () => Promise<void>): Promise<string> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
     socket.on('data', (chunk: Buffer) => chunks.push(chunk));
-    // It may hang up on whoever says what it does not heed.
+    // The server may reset the connection after invalid input.
     socket.on('error', () => undefined);
     socket.on('close', () => resolve(Buffer.concat(chunks).toString('latin1')));
     void send();
@@ -107,7 +107,7 @@ function exchange(socket: Socket, send: () => Promise<void>): Promise<string> {
 
 async function sendTo(socket: Socket, input: Uint8Array, random: SeededRandom): Promise<void> {
   if (!random.chance(0.03)) return void socket.write(input);
-  // A client that never comes to an end.
+  // A slow client that sends one byte at a time and never finishes.
   for (let at = 0; !socket.destroyed; at += 1) {
     socket.write(input.subarray(at, at + 1));
     await pause(20);

@@ -43,14 +43,14 @@ async function* whole(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 const encrypted = await joined(encrypt(whole(trailed), { key, plainBytes: trailed.length }));
-/** A thousand bytes of it are a megabyte. */
+/** A gzip bomb: a kilobyte expands to a megabyte. */
 const bomb = gzipSync(Buffer.concat([database, Buffer.alloc(64 * 2 ** 20)]), { level: 9 });
 const stored = [
   ...[gzipSync(trailed), gzipSync(database, { level: 0 }), encrypted, gzipSync(encrypted)],
   ...[database, trailed, bomb, fixture('gzip'), fixture('encrypted'), fixture('plain')],
 ];
 
-/** The layer that an input is changed in; then those around it are put on. */
+/** Wraps the input in a random choice of valid outer layers. */
 async function layered(input: Uint8Array, random: SeededRandom): Promise<Uint8Array> {
   switch (random.integer(0, 5)) {
     case 0:
@@ -122,7 +122,7 @@ function boltFiles(): Target {
       folder ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
       const bytes = Buffer.from(input);
       if (bytes.length > 4180 && random.chance(0.8)) {
-        // The checksum of a page is no secret: whoever changes the page puts it right.
+        // Anyone who changes a page can also fix its checksum.
         for (const at of [16, 4096 + 16]) {
           if (random.chance(0.7)) {
             const field = random.pick([8, 16, 40, 48]);
@@ -163,7 +163,7 @@ function keyFiles(): Target {
     async feed(input, random) {
       folder ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
       await writeFile(join(folder, 'key'), input);
-      // Each file is good for one of them at most.
+      // Each file is valid for at most one of the two readers.
       if (random.chance(0.5)) await keyFromFile(join(folder, 'key'));
       else keyFromCaKey(input);
     },

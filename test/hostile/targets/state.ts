@@ -18,7 +18,7 @@ import type { Target } from '../fuzz.ts';
 
 type Reader = (folder: string, input: Uint8Array) => Promise<unknown>;
 
-/** A reader of a file in a folder; nothing may change outside of what is its own. */
+/** A parser of a file in a directory. It must not change anything but its own files. */
 function inFolder(target: Omit<Target, 'feed' | 'close'>, read: Reader): Target {
   let folder: string | null = null;
   return {
@@ -117,7 +117,7 @@ const scratch = inFolder(
   },
 );
 
-/** A log that begins with the checksum record, and goes on with an entry. */
+/** A WAL with the checksum record followed by one entry. */
 const wal = Buffer.from(
   '0400000000000084080410000000000002000000000000860802100000000000'.padEnd(512, '0'),
   'hex',

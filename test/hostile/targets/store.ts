@@ -32,12 +32,12 @@ const entities = [
 const signal = new AbortController().signal;
 const secret = 'a/secret+of=the-tests';
 
-/** An S3 service that answers 200 with whatever it is given. */
+/** A mock S3 service that answers every request with 200 and `body`. */
 export class Service {
   readonly #server: Server;
   store: S3Store | null = null;
   body: Uint8Array = new Uint8Array();
-  /** Requests so far. */
+  /** The number of requests so far. */
   asked = 0;
 
   constructor() {
@@ -113,7 +113,7 @@ function answers(
 }
 
 const listings = answers('S3 listings', [listing, entities], async ({ objects }) => {
-  // An answer that says that there is more is followed by itself: that must come to an end.
+  // A truncated listing gets the same answer again. The paging must still end.
   for (const { key, sizeBytes } of await objects.list('', { signal })) {
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0) throw new Error(`${sizeBytes} bytes`);
     if (typeof key !== 'string') throw new Error('a key that is no text');

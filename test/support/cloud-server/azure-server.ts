@@ -12,11 +12,14 @@ const key = Buffer.from('the key of a storage account').toString('base64');
 
 export interface AzureServer {
   readonly server: CloudServer;
-  /** What Azure gives its customers to connect with; the key is in it. */
+  /** The Azure connection string, which includes the key. */
   readonly connection: string;
 }
 
-/** Azure's service of blobs, with the container `backups`: real signatures and checksums. */
+/**
+ * Starts a mock Azure Blob Storage with the container `backups`. It verifies signatures and
+ * checksums.
+ */
 export async function startAzureServer(): Promise<AzureServer> {
   const blocks = new Map<string, Buffer>();
   const server = await startCloudServer((request, { objects }) => {
@@ -48,7 +51,7 @@ export async function startAzureServer(): Promise<AzureServer> {
 interface Writing {
   readonly request: CloudRequest;
   readonly server: CloudServer;
-  /** Those that no blob was made of yet, by the blob and their ids. */
+  /** The uploaded blocks, by blob name and block ID. */
   readonly blocks: Map<string, Buffer>;
 }
 
@@ -102,7 +105,7 @@ const signedHeaders = [
   ...['date', 'if-modified-since', 'if-match', 'if-none-match', 'if-unmodified-since', 'range'],
 ];
 
-/** "Authorize with Shared Key", as Azure describes it. */
+/** Implements Azure's "Authorize with Shared Key". */
 function isSigned({ method, url, headers }: CloudRequest): boolean {
   const values = signedHeaders.map((name) => String(headers[name] ?? '').replace(/^0$/, ''));
   const own = Object.keys(headers).filter((name) => name.startsWith('x-ms-'));

@@ -20,33 +20,33 @@ export interface CloudAnswer {
   readonly body?: string | Buffer;
 }
 
-/** What goes wrong with the next request whose method and URL match. */
+/** A fault for the next request whose method and URL match. */
 export interface CloudFault {
   readonly on: RegExp;
-  /** Answered with instead of doing anything. */
+  /** Sent instead of handling the request. */
   readonly answer?: CloudAnswer;
-  /** The work is done, and the connection reset instead of answering. */
+  /** Handles the request, but resets the connection instead of answering. */
   readonly loseAnswer?: true;
-  /** The connection is reset when so much of the answer has gone. */
+  /** Resets the connection after this many bytes of the answer. */
   readonly cutAfterBytes?: number;
-  /** A bit of the request's body is another one when it arrives. */
+  /** Flips a bit in the request body. */
   readonly flipBit?: true;
 }
 
-/** An object at rest. */
+/** A stored object. */
 export interface CloudObject {
   readonly bytes: Buffer;
   readonly version: string;
-  /** What the writer told of it, by its name. */
+  /** User metadata, by name. */
   readonly metadata: Readonly<Record<string, string>>;
 }
 
 export class CloudServer {
   readonly objects = new Map<string, CloudObject>();
-  /** The method and URL of all requests that came. */
+  /** The method and URL of every request so far. */
   readonly requests: string[] = [];
   readonly url: string;
-  /** The most objects that a page of a listing has. */
+  /** The maximum number of objects in a page of a listing. */
   pageSize = 1_000;
   #versions = 0;
   #faults: readonly CloudFault[] = [];
@@ -62,7 +62,7 @@ export class CloudServer {
     this.#faults = [...this.#faults, fault];
   }
 
-  /** False where there is such an object, which may not be written over. */
+  /** Returns false if the object exists and `onlyIfNone` is set. */
   put(key: string, object: Omit<CloudObject, 'version'>, onlyIfNone: boolean): boolean {
     if (onlyIfNone && this.objects.has(key)) return false;
     this.#versions += 1;
@@ -70,7 +70,9 @@ export class CloudServer {
     return true;
   }
 
-  /** A page of the names that begin so, from one on, and the name that begins the next page. */
+  /**
+   * Returns a page of the names with this prefix, starting at `from`, and the next page's start.
+   */
   page(prefix: string, from: string) {
     const names = [...this.objects.keys()].sort().filter((key) => key.startsWith(prefix));
     const rest = names.filter((key) => key >= from);
@@ -111,7 +113,7 @@ export class CloudServer {
   }
 }
 
-/** A server of a cloud's protocol on loopback, as far as e2d speaks it, with faults at will. */
+/** Starts a mock cloud server on loopback. It implements what e2d uses, and can inject faults. */
 export async function startCloudServer(
   handle: (request: CloudRequest, server: CloudServer) => CloudAnswer,
 ): Promise<CloudServer> {

@@ -20,7 +20,7 @@ interface Session {
   bytes: Buffer;
 }
 
-/** Google's service of objects, with the bucket `backups`, and the one that gives tokens. */
+/** Starts a mock Google Cloud Storage with the bucket `backups`, and its token service. */
 export async function startGoogleServer(): Promise<CloudServer> {
   const sessions = new Map<string, Session>();
   return startCloudServer((request, server) => {
@@ -49,7 +49,7 @@ export async function startGoogleServer(): Promise<CloudServer> {
   });
 }
 
-/** Writes the file that GOOGLE_APPLICATION_CREDENTIALS is to name, for a workload's identity. */
+/** Writes a workload identity file for GOOGLE_APPLICATION_CREDENTIALS. */
 export async function writeCredentials(folder: string, { url }: CloudServer): Promise<string> {
   const file = join(folder, 'identity');
   await writeFile(file, identity);
