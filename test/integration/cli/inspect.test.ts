@@ -154,7 +154,7 @@ describe('e2d inspect reports a clear error for', () => {
   test.each([
     ['another program', 'HTTP/1.1 400 Bad Request\r\n', 'does not speak as this e2d does'],
     ['another report', '{"result":{"node":1}}\n', 'reports in a form that this e2d does not know'],
-  ])('a response with %s', async (_, answer, sentence) => {
+  ])('an unexpected response (%s)', async (_, answer, sentence) => {
     const close = await impostor(answer);
     const { exit, out, err } = await e2d();
     expect({ exit, out }).toEqual({ exit: 1, out: '' });

@@ -44,7 +44,7 @@ test('S29: three new machines restore every acknowledged write, and the old ones
   await morning.isHealthy(morning.nodes, 120_000);
   await writer.assertAllAcknowledged(morning.node(0).gateway);
 
-  // Only the claim can tell the old member now.
+  // With the new machines down, the old member can learn of them only from the claim.
   await Promise.all(morning.nodes.map((node) => node.killBoth()));
   const old = evening.node(0);
   old.start();
@@ -52,7 +52,7 @@ test('S29: three new machines restore every acknowledged write, and the old ones
   expect(old.etcdPids).toEqual([]);
 });
 
-test('S29: one node with snapshots only: a restart voids the record, and the next stop counts', async () => {
+test('S29: one node without a change log: a restart invalidates the shutdown record, and the next stop writes a new one', async () => {
   const { shelf, remove } = fileShelf(['--snapshot-interval', '1h']);
   onTestFinished(remove);
   const evening = newMachines(1, shelf.flags);
@@ -73,7 +73,7 @@ test('S29: one node with snapshots only: a restart voids the record, and the nex
   await morning.isHealthy(morning.nodes, 120_000);
   await writer.assertAllAcknowledged(morning.node(0).gateway);
 
-  // The operator declares the new machine lost, and takes the way out that the old one names.
+  // The operator declares the new machine lost, and runs the command that the old one suggests.
   await morning.node(0).killBoth();
   const old = evening.node(0);
   old.start();

@@ -7,10 +7,10 @@ import { fileShelf, shelfAt } from '../../support/shelf.ts';
 import { expectSameKeys, haveRecorded, newLineage } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-/** Longer than a store is left alone between two readings. */
+/** This is longer than the interval between two reads of the backup store. */
 const longEnoughMs = 3_000;
 
-test('rolled back, written on, and lost: what was written last comes back, once the share is there', async () => {
+test('after a disk is reverted, written to and lost, the latest writes are restored once the share is mounted', async () => {
   const { folder, shelf, remove } = fileShelf();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
@@ -31,7 +31,7 @@ test('rolled back, written on, and lost: what was written last comes back, once 
   const abandoned = await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned, too'));
   expect(readFileSync(mark, 'utf8')).toBe(marked);
 
-  // S24: nothing is to be written, and the status tells of the store all the same.
+  // S24: status must report a missing backup store even when there is nothing to write.
   const isMissed = async () => (await node.report()).warnings.join().includes('has no mark of the');
   const explain = () => node.explain();
   renameSync(folder, `${folder}.away`);

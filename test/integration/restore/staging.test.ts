@@ -40,7 +40,7 @@ function planOf(id: string): BootstrapPlan {
   return { id, coordinator: 'a', members, snapshot: { id: 'one', sha256, revision: 1 } };
 }
 
-test('a content is gone once the database is made of it, which stays', async () => {
+test('the downloaded snapshot is removed once it is staged, and the staged data stays', async () => {
   const { staging, fetched } = await stagings();
   await staging.keep(fetched, sha256);
   expect(await staging.admit({ id: 'one', sha256 }, { signal })).toMatchObject({
@@ -51,11 +51,11 @@ test('a content is gone once the database is made of it, which stays', async () 
   await staging.stage({ plan, ...own }, { signal });
   expect(await staging.hasContent(sha256)).toBe(false);
   expect(await readdir(staging.folder)).toEqual(['p-1']);
-  // It is there already: no content is needed.
+  // The plan is already staged, so the downloaded snapshot is not needed.
   await staging.stage({ plan, ...own }, { signal });
 });
 
-test('what an earlier process took in counts for nothing, and what it restored does (S4)', async () => {
+test('a new process distrusts an earlier download, but reuses earlier staged data (S4)', async () => {
   const { open, staging, fetched } = await stagings();
   await staging.keep(fetched, sha256);
   const later = open();
@@ -69,7 +69,7 @@ test('what an earlier process took in counts for nothing, and what it restored d
   expect(await later.hasStaged(planOf('p-1'))).toBe(true);
 });
 
-/** Programs as those of etcd 3.5.9 are: their tool does not know how to raise revisions. */
+/** Returns binaries like those of etcd 3.5.9, whose tool cannot bump revisions. */
 async function olderPrograms() {
   const dir = await mkdtemp(join(tmpdir(), 'e2d-older-'));
   onTestFinished(() => rm(dir, { recursive: true, force: true }));
@@ -80,7 +80,7 @@ async function olderPrograms() {
   return { ...binaries, etcdutl };
 }
 
-test('S5: all members raise revisions, or none does, as the plan says', async () => {
+test('S5: the plan decides whether all members bump revisions or none', async () => {
   const [newer, older] = [await stagings(), await stagings(await olderPrograms())];
   for (const { staging, fetched } of [newer, older]) await staging.keep(fetched, sha256);
   const chosen = await older.staging.admit({ id: 'one', sha256 }, { signal });
@@ -97,7 +97,7 @@ test('S5: all members raise revisions, or none does, as the plan says', async ()
   }
 });
 
-test('S5: a rebuild from data of before a restore goes beyond the revisions since', async () => {
+test('S5: a rebuild from data older than a restore bumps past all revisions seen since', async () => {
   const { dataDir, staging, fetched } = await stagings();
   await staging.keep(fetched, sha256);
   const plan = { ...planOf('p-1'), snapshot: { id: 'one', sha256, revision: 1, jumps: 0 } };

@@ -19,8 +19,8 @@ function folderShelf(flags: readonly string[] = []) {
   return shelf;
 }
 
-describe('a cluster that loses every process and every disk comes back by itself', () => {
-  test.each([3, 1, 5])('of size %i, from a folder', async (size) => {
+describe('a cluster that loses every process and disk is restored automatically', () => {
+  test.each([3, 1, 5])('with size %i, from a directory', async (size) => {
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, size);
     await cluster.startHealthy();
@@ -29,7 +29,7 @@ describe('a cluster that loses every process and every disk comes back by itself
     await expectRestored(cluster, shelf, lost);
   });
 
-  test('of nodes without a name, as docs/deploy starts them', async () => {
+  test('with unnamed nodes, as docs/deploy starts them', async () => {
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, 3);
     for (const node of cluster.nodes) node.name = null;
@@ -45,7 +45,7 @@ describe('a cluster that loses every process and every disk comes back by itself
     await expectRestored(cluster, shelf, lost);
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-    // As the image of a root disk that is put back, while the data disk stays.
+    // Simulates reverting the root disk to an older image while the data disk stays current.
     for (const machine of machines) {
       rmSync(machine, { recursive: true });
       renameSync(`${machine}.old`, machine);
@@ -54,7 +54,7 @@ describe('a cluster that loses every process and every disk comes back by itself
     await cluster.isHealthy();
   });
 
-  test.each([3, 1])('of size %i, from S3, encrypted with a key file', async (size) => {
+  test.each([3, 1])('with size %i, from S3, encrypted with a key file', async (size) => {
     const { folder } = folderShelf();
     const keyFile = join(folder, 'key');
     writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
@@ -77,7 +77,7 @@ describe('a cluster that loses every process and every disk comes back by itself
   test.each([
     { from: 1, to: 3 },
     { from: 3, to: 1 },
-  ])('of $from nodes, and comes back as a cluster of $to', async ({ from, to }) => {
+  ])('from a cluster of $from into a cluster of $to', async ({ from, to }) => {
     const { shelf } = folderShelf(['--snapshot-compression', ...presumeLost]);
     const before = clusterOn(shelf, from);
     await before.startHealthy();
@@ -87,7 +87,7 @@ describe('a cluster that loses every process and every disk comes back by itself
     await expectRestored(after, shelf, lost);
   });
 
-  test('twice, and the second time from what the restored one wrote', async () => {
+  test('twice, the second time from the restored cluster’s backups', async () => {
     const { shelf } = folderShelf();
     const cluster = clusterOn(shelf, 3);
     await cluster.startHealthy();

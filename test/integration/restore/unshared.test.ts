@@ -7,13 +7,16 @@ import { clientPairs, fill } from '../../support/keyspace.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** One URL for all, and for each process a folder of its own: as local disks at one mount point. */
+/**
+ * All nodes use the same URL, but each gets its own directory, like local disks at the same mount
+ * point.
+ */
 const flags = [
   ...['--snapshot-backup-url', 'file:///proc/self/cwd/backup', '--snapshot-interval', '1s'],
   ...['--snapshot-verify-interval', 'off'],
 ];
 
-test('S4: folders of one name with different snapshots are asked about, until all have the same', async () => {
+test('S4: nodes whose backup directories share a path but differ in content wait until they match', async () => {
   const root = mkdtempSync(join(tmpdir(), 'e2d-unshared-'));
   const block = new LoopbackBlock();
   const machines = ['1', '2', '3'].map((name) => join(root, name));
@@ -28,7 +31,7 @@ test('S4: folders of one name with different snapshots are asked about, until al
     rmSync(root, { recursive: true });
   });
   const shelves = machines.map((machine) => join(machine, 'backup'));
-  /** The last snapshot that is complete, wherever it is. */
+  /** Returns the newest complete snapshot on any machine. */
   const newest = () =>
     shelves
       .flatMap((shelf) => readdirSync(shelf, { recursive: true, encoding: 'utf8' }))
@@ -41,7 +44,7 @@ test('S4: folders of one name with different snapshots are asked about, until al
       withinMs: 20_000,
       explain: () => newest(),
     });
-  /** As somebody does by hand, or every night. */
+  /** Simulates a manual or nightly copy between the machines. */
   const copyToAll = () => {
     for (const from of shelves) {
       for (const to of shelves) if (from !== to) cpSync(from, to, { recursive: true });

@@ -17,7 +17,7 @@ async function prepare(size: number) {
   return { server, shelf, cluster };
 }
 
-/** Every snapshot that shows is what its record says, and etcd's own tool opens it. */
+/** Checks that every listed snapshot matches its record, and that etcd's own tool opens it. */
 async function expectAllWhole(shelf: Shelf): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-whole-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -36,8 +36,8 @@ async function expectAllWhole(shelf: Shelf): Promise<void> {
   }
 }
 
-describe('snapshots while something goes wrong', () => {
-  test('the leader is frozen in mid-upload, another one takes over, and the first wakes up', async () => {
+describe('snapshots during failures', () => {
+  test('stay intact if the leader freezes during an upload, another takes over, and the first resumes', async () => {
     const { server, shelf, cluster } = await prepare(3);
     await cluster.startHealthy();
     const { gateway } = cluster.node(0);
@@ -76,7 +76,7 @@ describe('snapshots while something goes wrong', () => {
     expect(new Set(snapshots.map(({ lineage }) => lineage)).size).toBe(1);
   });
 
-  test('a store that fails for a while is no event of the cluster (S19)', async () => {
+  test('a temporary failure of the backup store does not affect the cluster (S19)', async () => {
     const { server, shelf, cluster } = await prepare(1);
     await cluster.startHealthy();
     const node = cluster.node(0);

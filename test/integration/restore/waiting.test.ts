@@ -21,10 +21,10 @@ import {
 } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-/** Longer than a store is left alone between two readings. */
+/** This is longer than the interval between two reads of the backup store. */
 const longEnoughMs = 3_000;
 
-describe('with empty disks and a store that does not give a snapshot', () => {
+describe('with empty disks and no snapshot that can be restored automatically', () => {
   let library: Library;
 
   beforeAll(async () => {
@@ -46,7 +46,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     return cluster;
   }
 
-  /** No etcd, no data: for as long as the store says nothing new. */
+  /** Checks that no node starts etcd or creates data while the backup store is unchanged. */
   async function staysEmpty(cluster: TestCluster): Promise<void> {
     const check = () => {
       for (const node of cluster.nodes) {
@@ -58,10 +58,10 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     await staysTrue(check, { forMs: longEnoughMs });
   }
 
-  /** The node does nothing, and says why and what would help. */
+  /** Checks that the node waits because of `rule`, and returns its reason and remedy. */
   async function waits(cluster: TestCluster, rule: string) {
     const [node] = [cluster.node(0)];
-    // On the way there it may wait by other rules: for its peers, or for the store to be read.
+    // It may first wait because of other rules, such as for its peers or to read the backup store.
     await waitUntil(async () => (await node.report()).waitingFor?.rule === rule, {
       what: `e2d waits by rule ${rule}`,
       withinMs: 30_000,
@@ -82,7 +82,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     await expectOwnSnapshot(shelf, lineage, { fingerprints });
   }
 
-  test('a folder that is not there: e2d waits by S1, and restores once it is', async () => {
+  test('a missing directory: e2d waits (S1), and restores once it exists', async () => {
     const { folder, shelf } = copyOf(library);
     renameSync(folder, `${folder}.away`);
     const cluster = started(shelf);
@@ -92,7 +92,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
   });
 
   test.each([1, 3])(
-    'restore policy manual, %i nodes: waits by S4 for the command',
+    'restore policy manual, %i nodes: e2d waits for the restore command (S4)',
     async (size) => {
       const { shelf } = copyOf(library);
       const cluster = started(shelf, size, ['--restore-policy', 'manual']);
@@ -108,7 +108,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
       );
       expect(approved, approved.stderr).toMatchObject({ code: 0 });
       await comesBack(cluster, shelf, library.older);
-      // What the operator left behind then is no second history to choose from.
+      // The history that the operator discarded must not count as a second lineage to choose from.
       await Promise.all(cluster.nodes.map((node) => node.killBoth()));
       await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
       cluster.start();
@@ -116,7 +116,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     },
   );
 
-  test('a drill beside a cluster that lives on: it is never taken for that cluster', async () => {
+  test('a drill restored alongside a live cluster is never mistaken for that cluster', async () => {
     const { folder, shelf } = copyOf(library, [library.older]);
     const cluster = started(shelf, 3, ['--restore-policy', 'manual']);
     await waits(cluster, 'S4');
@@ -131,21 +131,21 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     await comesBack(cluster, shelf, library.older);
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
-    // What the machines remember would tell them that they were the drill's.
+    // Delete the machines' own records, which would tell them that they belong to the drill.
     for (const { dataDir } of cluster.nodes)
       rmSync(join(dataDir, '../machine'), { recursive: true, force: true });
     cluster.start();
     expect((await waits(cluster, 'S6'))?.sentence).toContain('several lineages');
   });
 
-  test('a new machine, and the old one may only be switched off: asks by S2', async () => {
+  test('a new machine waits for an operator, because the old one may only be powered off (S2)', async () => {
     const { folder } = copyOf(library);
     const waiting = await waits(started(shelfAt(folder, folder, [])), 'S2');
     expect(waiting?.sentence).toContain('may still have its data');
     expect(waiting?.command).toContain('e2d restore latest');
   });
 
-  test('snapshots of two lineages: asks by S6 which it is', async () => {
+  test('snapshots of two lineages: e2d asks which one to restore (S6)', async () => {
     const { folder, shelf } = copyOf(library);
     const stranger = await makeLibrary();
     onTestFinished(stranger.remove);
@@ -157,7 +157,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
   });
 
   test.each(Object.keys(damages) as Damage[])(
-    'only a snapshot that is %s: no empty cluster, ever',
+    'the only snapshot is %s: e2d never starts an empty cluster',
     async (damage) => {
       const { folder, shelf } = copyOf(library, [library.newer]);
       damages[damage](join(folder, library.newer.snapshot.id));
@@ -201,7 +201,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
   );
 
   test.each(['flipped', 'without its record'] as const)(
-    'the newest is %s: the one before it comes back, and the log says why',
+    'the newest is %s: the previous one is restored, and the log says why',
     async (damage) => {
       const { folder, shelf } = copyOf(library);
       const { id } = library.newer.snapshot;
@@ -212,14 +212,14 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     },
   );
 
-  test('the newest is damaged, 3 nodes: they agree on the one before it', async () => {
+  test('the newest is damaged: three nodes agree on the previous one', async () => {
     const { folder, shelf } = copyOf(library);
     damages.flipped(join(folder, library.newer.snapshot.id));
     const cluster = started(shelf, 3);
     await comesBack(cluster, shelf, library.older);
   });
 
-  test('only snapshots of another key: no empty cluster, until the key is there', async () => {
+  test('all snapshots use another key: e2d waits, and restores once it has that key', async () => {
     const keyFile = (name: string, folder: string) => {
       writeFileSync(join(folder, name), randomBytes(32).toString('hex'), { mode: 0o600 });
       return ['--snapshot-encryption', '--snapshot-encryption-key-file', join(folder, name)];
@@ -231,7 +231,7 @@ describe('with empty disks and a store that does not give a snapshot', () => {
     const shelf = shelfAt(copy.folder, copy.folder, [...presumeLost, ...keyFile('wrong', folder)]);
     const cluster = started(shelf);
     await waits(cluster, 'S1');
-    // R17: the remedy is the key, not the store.
+    // R17: the remedy must name the key, not the backup store.
     await cluster.node(0).hasLogged(/pass that key with --snapshot-decryption-key-file/, 10_000);
     await cluster.node(0).stop();
     cpSync(join(folder, 'right'), join(folder, 'wrong'));

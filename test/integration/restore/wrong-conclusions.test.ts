@@ -5,7 +5,7 @@ import { fileShelf } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { expectSameKeys, fillAndShelve, newLineage, patiently } from '../../support/total-loss.ts';
 
-test('S6: a drill that wrote into the store is not taken for the idle cluster that is lost', async () => {
+test('S6: a drill that wrote to the backup store is not mistaken for the lost idle cluster', async () => {
   const { shelf, remove } = fileShelf();
   onTestFinished(remove);
   const clusterWith = (...flags: string[]) => {
@@ -48,7 +48,7 @@ test('S6: a drill that wrote into the store is not taken for the idle cluster th
   await expectSameKeys(living, { pairs });
 });
 
-test('S1: who lost all data and forgot the store is asked, and begins no empty cluster', async () => {
+test('S1: a node that lost its data and has no backup URL waits instead of starting an empty cluster', async () => {
   const { shelf, remove } = fileShelf();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 1 });

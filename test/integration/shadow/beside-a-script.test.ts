@@ -14,12 +14,12 @@ import { Shadow } from '../../support/shadow.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** The longest that two managers may take to do the same, and count as alike. */
+/** Two managers count as agreeing if they take the same action within this time. */
 const alikeMs = 5_000;
 /** A busy machine can exceed the client's default timeouts. */
 const patiently = { timeoutMs: 30_000 };
 
-/** The files below a folder, each with the hash of its content. */
+/** Lists the files below a directory, each with the hash of its content. */
 function filesIn(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((name) => statSync(join(folder, name)).isFile())
@@ -31,7 +31,7 @@ function hashOf(path: string): string {
   return createHash('sha256').update(readFileSync(path)).digest('hex');
 }
 
-/** Another manager of etcd, by hand, and the only client of the cluster. */
+/** Plays another etcd manager, which is also the only client of the cluster. */
 class Script {
   readonly #cluster: EtcdCluster;
   #attempts = 0;
@@ -45,7 +45,7 @@ class Script {
     return act(etcd).finally(() => etcd.close());
   }
 
-  /** Writes until something holds: whoever is missing shows by what it does not get. */
+  /** Writes until the condition holds. A missing member is noticed by the writes that it misses. */
   async writesUntil(holds: () => boolean, what: string): Promise<void> {
     await waitUntil(
       async () => {
@@ -63,7 +63,7 @@ class Script {
     return this.ask((etcd) => etcd.countKeys(range));
   }
 
-  /** Replaces a member that has lost its disk, as many scripts do: with a vote at once. */
+  /** Replaces a member that lost its disk as many scripts do, by adding it directly as a voter. */
   async replace(member: EtcdProcess): Promise<void> {
     await this.ask(async (etcd) => {
       const { members } = await etcd.memberList();
@@ -75,7 +75,7 @@ class Script {
   }
 }
 
-test('a shadow changes nothing, and tells where e2d would have acted otherwise', async () => {
+test('an observing e2d changes nothing, and reports where it would have acted differently', async () => {
   const cluster = await startEtcdCluster(3);
   onTestFinished(() => cluster.stop());
   const script = new Script(cluster);
@@ -94,7 +94,7 @@ test('a shadow changes nothing, and tells where e2d would have acted otherwise',
     return () => performance.now() - sinceMs > alikeMs + 1_000;
   };
 
-  // Killed, and started again late.
+  // The member is killed, and the script restarts it late.
   await victim.kill();
   const left = filesIn(victim.dataDir);
   await script.writesUntil(() => /would have started etcd on m1/.test(beside.log), 'it is missed');
@@ -104,7 +104,7 @@ test('a shadow changes nothing, and tells where e2d would have acted otherwise',
   await healthy(victim);
   await beside.isInState(/standing\.voting/);
 
-  // Its disk is lost, and the script replaces it late.
+  // The member loses its disk, and the script replaces it late.
   await victim.kill();
   await victim.wipe();
   await script.writesUntil(() => /would have replaced member m1/.test(beside.log), 'it is empty');

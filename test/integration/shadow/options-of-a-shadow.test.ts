@@ -35,7 +35,7 @@ test.each([
   ['cluster', 'set', '--size', '3'],
   ['cluster', 'pause', '--for', '1h', '--why', 'work'],
   ['etcd', 'user-add', 'vera', '/vera/'],
-])('e2d %s changes nothing with the options of a shadow', async (...command) => {
+])('e2d %s changes nothing with a config in observe mode', async (...command) => {
   const before = await etcd.status();
   const { exit, out, err } = await callE2d(...command, '--config', file);
   expect(out, 'it says so first').toBe('');
@@ -45,7 +45,7 @@ test.each([
   expect({ leaderId, revision }).toEqual({ leaderId: before.leaderId, revision: before.revision });
 });
 
-test('e2d can still be asked with them, and takes no etcd over', async () => {
+test('with a config in observe mode, a dry run works but adoption is refused', async () => {
   expect(await callE2d('switchover', '--dry-run', '--config', file)).toMatchObject({ exit: 0 });
   const refused = await callE2d('adopt', '--dry-run', '--config', file);
   expect(refused.err).toContain(`${file} is of an e2d that only observes`);

@@ -10,12 +10,12 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { emptyEtcdCluster } from '../../support/etcd-launcher.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('an etcd whose certificate names no address is told as such, and let be', async () => {
+test('an etcd whose certificate lacks its address is reported, and not treated as hung', async () => {
   const cluster = await emptyEtcdCluster();
   onTestFinished(() => cluster.stop());
   const member = await cluster.addBlank('https');
   const { clientUrl, peerUrl, dataDir, logFile } = member;
-  // As etcd-manager issues them: for the name of the member, and for loopback.
+  // Like those of etcd-manager, this certificate covers the member's DNS name but not its address.
   const authority = new CertificateAuthority();
   const { certificate, key } = authority.issue('etcd', [], { dnsNames: ['etcd-a.internal'] });
   const files = { ca: authority.certificate, crt: certificate, key };

@@ -29,7 +29,7 @@ async function disagreements(...shadows: readonly Shadow[]): Promise<string> {
   return `${stdout}${stderr}`;
 }
 
-test('a machine that is gone would have made way for a spare, and comes back', async () => {
+test('reports that it would have replaced a dead member with a spare, and that the member returned', async () => {
   const cluster = await clusterOf(3);
   await cluster.addBlank();
   const shadows = cluster.members.map(shadowOf);
@@ -46,7 +46,7 @@ test('a machine that is gone would have made way for a spare, and comes back', a
   const etcd = createEtcdEndpoint(cluster.member(0).clientUrl);
   onTestFinished(() => etcd.close());
   const isMissed = async () => {
-    // Whoever is gone shows by the writes that it does not get.
+    // A dead member is noticed by the writes that it misses.
     await etcd.put('/script', 'a');
     return [first, third].some(({ log }) => /would have removed member m1/.test(log));
   };
@@ -71,7 +71,7 @@ test('a machine that is gone would have made way for a spare, and comes back', a
   expect(await told()).toMatch(/e2d would have removed member m1: member m1 has been missing for/);
 });
 
-test('an empty cluster in the place of a lost one is told, and looked after', async () => {
+test('reports an empty cluster that replaced a lost one, and then observes it', async () => {
   const cluster = await clusterOf(1);
   const only = cluster.member(0);
   const shadow = shadowOf(only);

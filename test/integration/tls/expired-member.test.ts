@@ -8,14 +8,14 @@ import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue } from '../../support/wait-until.ts';
 
-test('S11: a member whose certificate ran out while it was off stays one, and comes back', async () => {
+test('S11: a member whose certificate expired while it was down stays a member and recovers', async () => {
   const cluster = new TestCluster({ size: 3, tls: {} });
   onTestFinished(() => cluster.destroy());
   const { tls } = cluster;
   if (tls === null) throw new Error('this cluster has certificates');
   const keyFile = join(cluster.folder, 'gossip.key');
   writeFileSync(keyFile, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
-  // Without the key of its authority nobody renews anything.
+  // With the wrong CA key, no node can renew a certificate.
   const otherKey = tls.file('other.key', new CertificateAuthority('other').key);
   const flags = ['--gossip-key-file', keyFile, '--ca-key', otherKey];
   for (const node of cluster.nodes) node.start(...flags);
@@ -40,7 +40,7 @@ test('S11: a member whose certificate ran out while it was off stays one, and co
   // A slow answer must not fail the check, so these clients have a long timeout.
   const others = cluster.nodes.slice(0, 2).map(({ endpoint }) => new EtcdGateway(endpoint, 60_000));
   for (const gateway of others) onTestFinished(() => gateway.close());
-  // Twice the time after which a dead machine's member goes here.
+  // This is twice the time after which a dead member is removed in this test.
   await staysTrue(
     async () => {
       const lists = await Promise.all(others.map((gateway) => gateway.members()));

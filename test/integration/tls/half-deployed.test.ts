@@ -16,8 +16,7 @@ const [before, now] = [new CertificateAuthority('before'), new CertificateAuthor
 const roles = ['server', 'peer', 'client'] as const;
 
 /**
- * Another member, which shows a certificate of this authority to its peers, and wants one from them
- * that its etcd trusts.
+ * Starts a fake peer. It presents a certificate from `authority`, and requires one from `trusted`.
  */
 async function member(
   authority: CertificateAuthority,
@@ -34,7 +33,7 @@ async function member(
   return { id: `${port}`, peerUrls: [`https://127.0.0.1:${port}`] };
 }
 
-/** A node whose etcd runs with the files of before, and whose e2d has no quorum by now. */
+/** A node whose etcd still runs with the old files, and whose e2d no longer has quorum. */
 async function node() {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-half-'));
   onTestFinished(() => rm(folder, { recursive: true }));
@@ -91,7 +90,7 @@ async function node() {
   return { deploy, wouldBeAlone, examine };
 }
 
-test('S14: etcd keeps its old authority until the new files are whole, and a quorum has them', async () => {
+test('S14: etcd keeps its old CA until the new files are complete and a quorum has them', async () => {
   const { deploy, wouldBeAlone } = await node();
   const [old, renewed] = [await member(before), await member(now)];
   const silent = { id: 'silent', peerUrls: ['https://127.0.0.1:1'] };
@@ -103,7 +102,7 @@ test('S14: etcd keeps its old authority until the new files are whole, and a quo
   expect(await wouldBeAlone([renewed, silent])).toBe(false);
 });
 
-test('S14: a member that refuses the new certificate does not count, though it is trusted itself', async () => {
+test('S14: a member that refuses the new certificate does not count, even if its own is trusted', async () => {
   const { deploy, wouldBeAlone, examine } = await node();
   const [old, other] = [await member(before), await member(before)];
   await deploy(now, ['both', ...roles]);
@@ -113,7 +112,7 @@ test('S14: a member that refuses the new certificate does not count, though it i
 });
 
 test.each(['TLSv1.2', 'TLSv1.3'] as const)(
-  'S14: by %s, a member with the new files counts before its etcd has taken them up',
+  'S14: with %s, a member with the new files counts before its etcd has loaded them',
   async (version) => {
     const { deploy, wouldBeAlone, examine } = await node();
     await deploy(now, ['ca', ...roles]);

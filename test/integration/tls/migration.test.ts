@@ -11,12 +11,12 @@ import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** An election, and the time that a write may wait for a member that has just stopped. */
+/** The time for an election, plus the time that a write may wait for a member that just stopped. */
 const electionMs = 4_000;
 
 const flags = ['--health-check-timeout', '60s', '--health-check-interval', '1s'];
 
-test('a cluster of 3 goes from plain HTTP to TLS while clients write', async () => {
+test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async () => {
   const cluster = new TestCluster({ size: 3, flags });
   onTestFinished(() => cluster.destroy());
   const tls = new ClusterTls(cluster.folder);
@@ -36,7 +36,8 @@ test('a cluster of 3 goes from plain HTTP to TLS while clients write', async () 
   };
   const secure = () => cluster.nodes.map(({ endpoint }) => new EtcdGateway(endpoint));
 
-  // Out of its turn: the others would not find this node any more.
+  // Skipping the prepare step is refused, because the other members could no longer reach this
+  // node.
   await restartAt(first, '--tls-migration', 'switch');
   expect(await first.hasExited(20_000)).toMatchObject({ code: 1 });
   expect(first.log).toMatch(/The other members look for this node over plain HTTP only/);
@@ -51,7 +52,7 @@ test('a cluster of 3 goes from plain HTTP to TLS while clients write', async () 
   }
   await hasWarning(first, /TLS migration: n\d, n\d, n\d prepared\. Next: restart .*=switch/);
 
-  // Whose certificates are of another authority nobody could talk to any more.
+  // A node with certificates from another CA is refused, because no member could talk to it.
   const stranger = new ClusterTls(join(cluster.folder, 'n1'));
   await first.stop();
   first.start(...stranger.flagsFor(first.host), '--tls-migration', 'switch');
@@ -106,7 +107,7 @@ test('a cluster of 3 goes from plain HTTP to TLS while clients write', async () 
   expect([...recorder.memberIds].sort()).toEqual(before.members.map(({ id }) => id).sort());
 });
 
-/** This test asks etcd in JSON, over TLS too. */
+/** This test uses etcd's JSON gateway, also over TLS. */
 function gatewayFlags({ client: { certificate, key } }: ClusterTls): readonly string[] {
   const own = `--client-cert-file=${certificate} --client-key-file=${key}`;
   return ['--etcd-extra-args', `--enable-grpc-gateway=true ${own}`];
@@ -116,7 +117,10 @@ function peerSchemes(member: Member | undefined): string {
   return (member?.peerUrls ?? []).map((url) => new URL(url).protocol.slice(0, -1)).join();
 }
 
-/** By what each node's own member says in plain, to which the etcd of an earlier step answers. */
+/**
+ * Waits until each node's own member matches. It asks over plain HTTP, which etcd still serves in
+ * the earlier steps.
+ */
 async function isListed(
   cluster: TestCluster,
   isSo: (member: Member) => boolean,

@@ -28,13 +28,13 @@ function requireTls({ tls: found }: TestCluster): ClusterTls {
   return found;
 }
 
-/** Later flags win over those that are good. */
+/** Runs e2d with `changed` appended, which overrides the valid flags. */
 function start(...changed: readonly string[]) {
   const here = ['--data-dir', node.dataDir, '--host', node.host, '--log-format', 'pretty'];
   return runE2d('run', ...here, ...flags, ...changed);
 }
 
-/** Later flags win, and this key signs nothing here. */
+/** Overrides the CA key with one that signed nothing here. */
 function withoutItsKey(): readonly string[] {
   return ['--ca-key', tls.file('another.key', new CertificateAuthority('another').key)];
 }
@@ -45,7 +45,7 @@ function pair(role: 'server' | 'peer' | 'client', issue: Issue, authority = tls.
   return tls.pairFlags(role, tls.pairFiles('bad', authority.issue('bad', [node.host], issue)));
 }
 
-describe('a set that cannot work is refused, and nothing starts', () => {
+describe('an unusable set of certificates is refused before anything starts', () => {
   test.each<readonly [string, () => readonly string[], RegExp]>([
     [
       'a key of another certificate',
@@ -111,7 +111,7 @@ describe('a set that cannot work is refused, and nothing starts', () => {
     expect(existsSync(join(node.dataDir, 'member'))).toBe(false);
   });
 
-  test('all that is wrong is told at once', async () => {
+  test('all problems are reported at once', async () => {
     const { code, stderr } = await start(
       ...pair('server', { to: daysAway(-1 / 24), usages: ['client'] }),
       ...['--peer-key', tls.caKeyFile],
@@ -123,14 +123,14 @@ describe('a set that cannot work is refused, and nothing starts', () => {
     expect(stderr).toMatch(/ca\.key does not belong to the certificate/);
   });
 
-  test('half of a set has its own sentences', async () => {
+  test('an incomplete set has its own message', async () => {
     const { code, stderr } = await runE2d('run', ...flags.slice(0, -8));
     expect(code).toBe(2);
     expect(stderr).toMatch(/--peer-cert and --peer-key: etcd could show nothing to the other memb/);
   });
 });
 
-describe('what only time forbids is refused with 1: a supervisor tries again', () => {
+describe('a certificate outside its validity period', () => {
   test.each<readonly [string, Issue, RegExp]>([
     ['expired', { to: daysAway(-1 / 24) }, /bad\.crt expired on \d{4}-\d\d-\d\dT[\d:]+Z\./],
     [
@@ -138,14 +138,14 @@ describe('what only time forbids is refused with 1: a supervisor tries again', (
       { from: daysAway(1 / 24) },
       /bad\.crt is not valid before \S+Z; the clock of this machine says \S+Z\./,
     ],
-  ])('%s', async (_, issue, sentence) => {
+  ])('exits with 1 if %s, so that a supervisor retries', async (_, issue, sentence) => {
     const { code, stderr } = await start(...pair('server', issue), ...withoutItsKey());
     expect(stderr).toMatch(sentence);
     expect(code).toBe(1);
     expect(node.etcdPids).toEqual([]);
   });
 
-  test('but an etcd that runs is adopted all the same, and goes on', async () => {
+  test('does not prevent adopting a running etcd', async () => {
     await cluster.startHealthy();
     await node.isSettled();
     const { etcdPid } = node;
@@ -162,7 +162,7 @@ describe('what only time forbids is refused with 1: a supervisor tries again', (
     expect(node.etcdPids).toEqual([]);
   });
 
-  test('and with the key of the authority what ran out is renewed', async () => {
+  test('is renewed if the CA key is available', async () => {
     const from = node.log.length;
     node.start(...pair('server', { to: daysAway(-1 / 24) }));
     await node.hasLogged(/The certificates \(server\) had run out/, 20_000, from);

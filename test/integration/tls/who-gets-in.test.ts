@@ -24,7 +24,7 @@ async function oneNode(options: Partial<TestClusterOptions>) {
   return { node: cluster.node(0), tls };
 }
 
-/** Whether a listener answers HTTP to whoever shows this, or nothing. */
+/** Returns whether a port answers HTTP to a client with this certificate, or with none if null. */
 function getsIn(node: TestNode, port: number, shown: Shown | null): Promise<boolean> {
   return new Promise((settle) => {
     const socket = connect({
@@ -52,8 +52,8 @@ function clientOf({ client }: ClusterTls): Shown {
   };
 }
 
-describe('with an authority of the members alone', () => {
-  test('each authority opens its own port, and nothing opens the other', async () => {
+describe('with a separate peer CA', () => {
+  test('each CA gives access only to its own port', async () => {
     const { node, tls } = await oneNode({ tls: { separatePeers: true } });
     const client = clientOf(tls);
     const member = tls.peerAuthority.issue('another member', ['127.0.0.1']);
@@ -68,7 +68,7 @@ describe('with an authority of the members alone', () => {
 });
 
 describe('with --client-cert-auth=false', () => {
-  test('clients need no certificate, members still do, and everybody is warned', async () => {
+  test('clients need no certificate, members still do, and e2d warns about it', async () => {
     const { node } = await oneNode({ flags: ['--client-cert-auth=false'] });
     expect(await getsIn(node, clientPort, null)).toBe(true);
     expect(await getsIn(node, peerPort, null)).toBe(false);
@@ -78,14 +78,14 @@ describe('with --client-cert-auth=false', () => {
   });
 });
 
-/** As e2d asks a cluster that it is to join. */
+/** Queries the node as e2d does before it joins a cluster, and returns the error. */
 async function faultOfAsking(node: TestNode, tls?: EndpointTls) {
   const endpoint = createEtcdEndpoint(`https://${node.host}:${clientPort}`, tls && { tls });
   onTestFinished(() => endpoint.close());
   return faultOf(await endpoint.memberList().catch((problem: unknown) => problem));
 }
 
-test('the commands that talk to etcd do it over TLS', async () => {
+test('commands that talk to etcd use TLS', async () => {
   const { node, tls } = await oneNode({});
   const foreign = new CertificateAuthority('foreign');
   const [ca, foreignCa] = [readFileSync(tls.caFile), Buffer.from(foreign.certificate)];

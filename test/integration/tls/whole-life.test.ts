@@ -9,7 +9,7 @@ const cases = [
 ];
 
 test.each(cases)(
-  'a cluster of $size lives its whole life over TLS: $tls',
+  'a cluster of $size goes through its whole lifecycle over TLS: $tls',
   async ({ size, tls }) => {
     const { shelf, remove } = fileShelf();
     onTestFinished(remove);

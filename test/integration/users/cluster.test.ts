@@ -12,8 +12,8 @@ async function codeOf(answer: Promise<unknown>): Promise<string> {
   );
 }
 
-/** One life of one cluster: each test goes on where the one before it ended. */
-describe('a cluster that comes to demand users', () => {
+/** The tests run in order on one cluster. */
+describe('a cluster that enables authentication', () => {
   let guarded: GuardedCluster;
   let members: readonly string[];
   const node = (index: number) => guarded.cluster.node(index);
@@ -28,12 +28,12 @@ describe('a cluster that comes to demand users', () => {
   });
   afterAll(() => guarded.destroy());
 
-  test('gets there although each attempt but the last is killed', async () => {
+  test('completes it although every attempt but the last is killed', async () => {
     const steps: string[] = [];
     const killedAt = killPoints([2, 4, 5]);
     for (const [run, step] of killedAt.entries()) {
       const told = await guarded.enableKilledAt(step, node(run));
-      // The step that it died before is told again, by whoever takes it.
+      // The last step was announced but not taken, so the next attempt announces it again.
       steps.push(...told.slice(0, -1));
       expect(await auth('status')).toMatchObject({ enabled: false });
     }
@@ -51,7 +51,7 @@ describe('a cluster that comes to demand users', () => {
     });
   });
 
-  test('gives an ordinary user its prefix and nothing else', async () => {
+  test('gives an ordinary user access only to its prefix', async () => {
     const added = await callE2d('etcd', 'user-add', 'shop', '/shop/', ...guarded.ownFlags(node(0)));
     expect(added).toEqual({ exit: 0, out: '', err: '' });
     for (const at of guarded.cluster.nodes) {
@@ -66,7 +66,7 @@ describe('a cluster that comes to demand users', () => {
     expect(await codeOf(nobody.get('/shop/a'))).toBe('permission');
   });
 
-  test('keeps a member whose e2d is no user, until the key of the authority lets it in', async () => {
+  test('keeps a member whose e2d has no etcd user, and admits it with --e2d-user', async () => {
     const { tls } = guarded;
     const pair = tls.authority.issue('stranger', [], { usages: ['client'] });
     const asStranger = tls.pairFlags('client', tls.pairFiles('stranger', pair));
@@ -81,7 +81,7 @@ describe('a cluster that comes to demand users', () => {
     expect(await guarded.isWhole()).toEqual(members);
   });
 
-  test('replaces the member that has lost its disk', async () => {
+  test('replaces a member that has lost its disk', async () => {
     await node(1).killBoth();
     await node(1).loseDisk();
     node(1).start();
@@ -96,7 +96,7 @@ describe('a cluster that comes to demand users', () => {
     members = after;
   });
 
-  test('has its snapshots taken, and proven by a restore', async () => {
+  test('can have its snapshots taken and restore-tested', async () => {
     const flags = [...guarded.ownFlags(node(0)), ...guarded.storeFlags];
     const { record } = await askE2d('snapshot', 'save', ...flags);
     const { id } = record as { readonly id: string };
@@ -110,7 +110,7 @@ describe('a cluster that comes to demand users', () => {
     ]);
   });
 
-  test('loses everything, and comes back demanding them', async () => {
+  test('still has authentication after a restore from total loss', async () => {
     const revision = Number(await (await guarded.as('shop', node(0))).put('/shop/a', 'last'));
     const { cluster } = guarded;
     const { lineage } = await guarded.shelf.hasSnapshot(revision, { cluster });

@@ -36,7 +36,7 @@ function request(etcd: GuardedEtcd, over: Partial<EnableAuth> = {}): EnableAuth 
   };
 }
 
-/** As the e2d of each member does by itself; or as somebody else would, with another key. */
+/** Registers the user as each member's e2d does. With another key, it simulates an impostor. */
 async function register(
   { serverKey: own }: GuardedEtcd,
   endpoint: EtcdEndpoint,
@@ -55,9 +55,9 @@ async function codeOf(answer: Promise<unknown>): Promise<string> {
   );
 }
 
-describe('etcd with users', () => {
+describe('etcd with authentication', () => {
   let etcd: GuardedEtcd;
-  /** How often it took another run because one had died. */
+  /** The number of runs that were needed, given that each is killed after one step. */
   let runs = 0;
 
   beforeAll(async () => {
@@ -67,7 +67,7 @@ describe('etcd with users', () => {
   });
   afterAll(() => etcd.stop());
 
-  test('comes about by runs that each die after one step, and never locks e2d out', async () => {
+  test('is set up by runs that each die after one step, and never locks e2d out', async () => {
     const steps: string[] = [];
     for (let isDone = false; !isDone && runs < 30; runs += 1) {
       let taken = 0;
@@ -93,7 +93,7 @@ describe('etcd with users', () => {
     expect(await etcd.admin('root').rolesOf('root')).toEqual(['root']);
   });
 
-  test('is left alone by another run, but for users that are new', async () => {
+  test('is left unchanged by another run, except for new users', async () => {
     const steps: string[] = [];
     const onStep = (sentence: string) => steps.push(sentence);
     const again = await enableAuth(request(etcd, { onStep }));
@@ -107,7 +107,7 @@ describe('etcd with users', () => {
     expect(await codeOf(etcd.as('other').put('/_e2d/x', ''))).toBe('ok');
   });
 
-  test('makes nobody root who names himself where the e2d of a member would', async () => {
+  test('does not grant root to an impostor that registers as a member’s e2d', async () => {
     const { key } = etcd.tls('mallory');
     await register(etcd, etcd.as('etcd peer'), 'mallory', key);
     expect((await enableAuth(request(etcd))).e2dUsers).toEqual(['etcd peer']);
@@ -115,7 +115,7 @@ describe('etcd with users', () => {
     await register(etcd, etcd.as('etcd peer'), 'etcd peer');
   });
 
-  test('tells who is no user that it is well, and nothing else', async () => {
+  test('answers health checks from an unknown user, and refuses everything else', async () => {
     const nobody = etcd.as('nobody');
     expect(await codeOf(nobody.linearizableRead())).toBe('ok');
     expect(await codeOf(nobody.serializableRead())).toBe('ok');
@@ -130,7 +130,7 @@ describe('etcd with users', () => {
     expect(await etcd.admin('nobody').isEnabled()).toBe(true);
   });
 
-  test('lets e2d do all that it does', async () => {
+  test('allows all operations that e2d needs', async () => {
     const e2d = etcd.as('etcd peer');
     const { revision, memberId } = await e2d.status();
     expect((await e2d.hashKv(revision)).revision).toBe(revision);
@@ -149,7 +149,7 @@ describe('etcd with users', () => {
     expect(await e2d.get('/_e2d/lock')).toBeNull();
   });
 
-  test('gives an added user its prefix alone', async () => {
+  test('gives an added user access only to its prefix', async () => {
     const admin = etcd.admin('etcd peer');
     await addUser(admin, { user: 'shop', prefix: '/shop/' }, bounds);
     const shop = etcd.as('shop');
@@ -162,7 +162,7 @@ describe('etcd with users', () => {
     });
   });
 
-  test('has a user added wholly that was added by half', async () => {
+  test('completes a partly added user, but refuses an existing role with wider access', async () => {
     const admin = etcd.admin('etcd peer');
     await admin.addRole('half');
     await admin.permit('half', { kind: 'readwrite', ...prefixRange('/half/') });
@@ -178,14 +178,14 @@ describe('etcd with users', () => {
     expect(await admin.rolesOf('wide')).toBeNull();
   });
 
-  test('answers anybody again when it is told to', async () => {
+  test('answers any client again once authentication is disabled', async () => {
     await etcd.admin('etcd peer').disable();
     expect(await etcd.admin('nobody').isEnabled()).toBe(false);
     expect(await codeOf(etcd.as('nobody').get('/foreign'))).toBe('ok');
   });
 });
 
-describe('users are not demanded, and none is made, where', () => {
+describe('authentication is not enabled, and no user is created, if', () => {
   async function expectRefused(etcd: GuardedEtcd, over: Partial<EnableAuth>, sentence: RegExp) {
     await expect(enableAuth(request(etcd, over))).rejects.toMatchObject({
       code: 'E2D_AUTH_UNSAFE',
@@ -195,7 +195,7 @@ describe('users are not demanded, and none is made, where', () => {
     expect(await etcd.admin('x').isEnabled()).toBe(false);
   }
 
-  test('an e2d has not told who it is, has no name, or is called root', async () => {
+  test('an e2d has not registered, has no CN, or has the CN root', async () => {
     const etcd = await guarded();
     await expectRefused(etcd, {}, /e2d of member m0 has not told which certificate/);
     await register(etcd, etcd.as('x'), 'mallory', etcd.tls('mallory').key);
@@ -212,13 +212,13 @@ describe('users are not demanded, and none is made, where', () => {
     await expectRefused(etcd, {}, /m0 asks for no certificate/);
   });
 
-  test('a member answers JSON, which would lend the rights of e2d', async () => {
+  test('a member serves the JSON gateway, which would expose e2d’s permissions', async () => {
     const etcd = await guarded({ gateway: true });
     await register(etcd, etcd.as('x'), 'etcd peer');
     await expectRefused(etcd, {}, /m0 answers JSON/);
   });
 
-  test('a member is away, or quorum is', async () => {
+  test('a member is down or quorum is lost', async () => {
     const etcd = await guarded({ size: 3 });
     const [second, third] = [etcd.cluster.member(1), etcd.cluster.member(2)];
     await register(etcd, etcd.as('x'), 'etcd peer');
@@ -236,7 +236,8 @@ describe('users are not demanded, and none is made, where', () => {
     third.restart();
     const awake = async () => (await enableAuth(request(etcd))).e2dUsers;
     await waitUntil(awake, { what: 'users are demanded', withinMs: 20_000 });
-    // A follower tells its leader of a promotion, not who asks for it, and tries in vain.
+    // A follower forwards a promotion to the leader without the caller's identity, so it keeps
+    // retrying until the deadline.
     const asked = etcd.cluster.clientUrls.map(async (url) => {
       const e2d = etcd.as('etcd peer', url);
       const { memberId, leaderId } = await e2d.status();
@@ -249,7 +250,7 @@ describe('users are not demanded, and none is made, where', () => {
       ['leader', 'not-found'],
     ]);
     await Promise.all([second.kill(), third.kill()]);
-    // A refusal must never pass for the health that it is taken for while there is a quorum.
+    // With quorum, a permission error counts as healthy. Without quorum, the check must fail.
     expect(withoutQuorum).toContain(await codeOf(etcd.as('nobody').linearizableRead()));
   });
 });

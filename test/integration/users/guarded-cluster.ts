@@ -11,10 +11,10 @@ import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const main = resolve(import.meta.dirname, '../../../dist/src/cli/main.js');
-/** Long enough that nobody is removed who is only restarted. */
+/** The timeout is long enough that a restarting member is not removed. */
 const flags = ['--health-check-timeout', '30s', '--max-removals-per-hour', '100'];
 
-/** Three nodes with certificates and a snapshot store, asked by users of etcd. */
+/** Three nodes with certificates and a backup store, and clients that connect as etcd users. */
 export class GuardedCluster {
   readonly #shelf = fileShelf();
   readonly shelf = this.#shelf.shelf;
@@ -42,7 +42,7 @@ export class GuardedCluster {
     return this.cluster.tls;
   }
 
-  /** As whom `e2d etcd issue` makes its caller. */
+  /** Connects as `user`, with a certificate from `e2d etcd issue`. */
   async as(user: string, node: TestNode): Promise<EtcdEndpoint> {
     const shown = this.#shown.get(user) ?? (await this.#issued(user));
     this.#shown.set(user, shown);
@@ -52,12 +52,12 @@ export class GuardedCluster {
     return endpoint;
   }
 
-  /** What leads a command to the etcd of a node. */
+  /** The flags with which a command reaches the etcd of a node. */
   ownFlags({ host }: TestNode): readonly string[] {
     return ['--host', host, '-n', '3', ...this.tls.flagsFor(host)];
   }
 
-  /** Resolves to the ids of the members when all three are voters, and their e2d knows it. */
+  /** Waits until all three members are voters and their e2d has settled. Returns the member IDs. */
   async isWhole(): Promise<readonly string[]> {
     const { nodes } = this.cluster;
     const ids = await waitUntil(
@@ -74,7 +74,7 @@ export class GuardedCluster {
     return ids;
   }
 
-  /** Resolves when the e2d of every member has told the cluster its user. */
+  /** Waits until the e2d of every member has registered its user. */
   async isRegistered(): Promise<void> {
     const [first] = this.cluster.nodes;
     if (first === undefined) throw new Error('the cluster has no node');
@@ -89,7 +89,7 @@ export class GuardedCluster {
     );
   }
 
-  /** `e2d etcd auth enable`, killed as it is about to take a step, counted from 1. */
+  /** Runs `e2d etcd auth enable`, and kills it just before `step`, counted from 1. */
   async enableKilledAt(step: number, node: TestNode): Promise<readonly string[]> {
     const code = `
       const write = process.stderr.write;

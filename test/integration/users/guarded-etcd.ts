@@ -14,19 +14,19 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 export interface GuardedOptions {
   readonly size?: number;
-  /** False: clients need no certificate. */
+  /** If false, clients need no certificate. */
   readonly clientCertAuth?: boolean;
   readonly gateway?: boolean;
 }
 
-/** Plain etcd, without e2d, that knows its clients by their certificates. */
+/** Plain etcd without e2d, which identifies its clients by their certificates. */
 export class GuardedEtcd {
   readonly cluster: EtcdCluster;
   readonly folder: string;
   readonly #authority = new CertificateAuthority();
   readonly #issued = new Map<string, KeyPair>();
   readonly #opened: { close(): void }[] = [];
-  /** Of the servers, which no client has. */
+  /** The private key of the servers. No client has it. */
   serverKey = '';
 
   private constructor(cluster: EtcdCluster, folder: string) {
@@ -66,7 +66,7 @@ export class GuardedEtcd {
     return this.cluster.member(0).clientUrl;
   }
 
-  /** What somebody with this CN shows; null: no certificate at all. */
+  /** Returns the TLS files of a client with this CN. For null, there is no client certificate. */
   tls(user: string | null) {
     const ca = Buffer.from(this.#authority.certificate);
     if (user === null) return { ca };

@@ -5,7 +5,7 @@ import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { GuardedCluster } from './guarded-cluster.ts';
 
-test('S23: a cluster with users and TLS goes a version down, and up again', async () => {
+test('S23: a cluster with authentication and TLS is downgraded and upgraded again', async () => {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   onTestFinished(() => void vi.unstubAllEnvs());
   const guarded = new GuardedCluster(['--etcd-version', '3.6.14', '--etcd-cache-dir', cacheDir]);

@@ -49,7 +49,7 @@ function request(over: Partial<RestoreRequest> = {}): RestoreRequest {
   };
 }
 
-/** The altered files that no tool may accept, and whether they keep etcd's hash at the end. */
+/** Ways to damage a snapshot file. No tool may accept the results. */
 const altered = [
   ['cut in half', cutInHalf],
   ['with flipped pages', flipPages],
@@ -58,7 +58,7 @@ const altered = [
 ] as const;
 
 describe('the status of a snapshot', () => {
-  test('tells its revision and size', async () => {
+  test('reports its revision and size', async () => {
     const status = await tool.status(snapshot.file, { signal });
     const { size } = await stat(snapshot.file);
     expect(status.revision).toBe(snapshot.hashKv.revision);
@@ -74,14 +74,14 @@ describe('the status of a snapshot', () => {
     });
   });
 
-  test('does not call a file damaged that is not there', async () => {
+  test('does not report a missing file as corrupt', async () => {
     const missing = tool.status(join(snapshot.dir, 'nowhere'), { signal });
     await expect(missing).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
   });
 });
 
 describe('a restore', () => {
-  test('makes a data dir of the member and cluster that it was asked for', async () => {
+  test('creates a data directory for the requested member and cluster', async () => {
     const urls = [1, 2, 3].map((host) => `http://127.0.0.${host}:2380`);
     const initialCluster = `a=${urls[0]},b=${urls[1]},c=${urls[2]}`;
     const found: unknown[] = [];
@@ -106,7 +106,7 @@ describe('a restore', () => {
     expect(other.clusterId).not.toBe(a.clusterId);
   });
 
-  test('names the very ids that etcd then has', async () => {
+  test('reports the same IDs that etcd then uses', async () => {
     const folder = await makeScratchFolder(snapshot.dir);
     const wanted = request({ dataDir: join(folder, 'data') });
     await tool.restore(wanted);
@@ -116,7 +116,7 @@ describe('a restore', () => {
     await etcd.stop();
   });
 
-  test.each(altered)('refuses a file %s and leaves nothing', async (name, alter) => {
+  test.each(altered)('refuses a file %s and leaves nothing behind', async (name, alter) => {
     const wanted = request({ file: await snapshot.copy(`restore ${name}`, alter) });
     await expect(tool.restore(wanted)).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
     expect(existsSync(wanted.dataDir)).toBe(false);
@@ -125,7 +125,7 @@ describe('a restore', () => {
   test.each([
     ['cut in half', cutInHalf],
     ['with flipped pages', flipPages],
-  ])('without the hash refuses a file %s', async (name, alter) => {
+  ])('refuses a file %s even without the trailing hash', async (name, alter) => {
     const file = await snapshot.copy(`bare ${name}`, async (path, bytes) => {
       await cutTrailer(path, bytes);
       await alter(path, bytes);
@@ -135,7 +135,7 @@ describe('a restore', () => {
     expect(existsSync(wanted.dataDir)).toBe(false);
   });
 
-  test('takes a database without the hash when told to, and only then', async () => {
+  test('accepts a database without the trailing hash only on request', async () => {
     const file = await snapshot.copy('bare', cutTrailer);
     const strict = request({ file });
     await expect(tool.restore(strict)).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
@@ -144,7 +144,7 @@ describe('a restore', () => {
     await readRestored(lenient.dataDir);
   });
 
-  test('leaves a folder alone that exists', async () => {
+  test('refuses an existing directory and leaves it unchanged', async () => {
     const wanted = request();
     await mkdir(wanted.dataDir);
     await writeFile(join(wanted.dataDir, 'precious'), 'data');
@@ -155,7 +155,7 @@ describe('a restore', () => {
     expect(await readdir(wanted.dataDir)).toEqual(['precious']);
   });
 
-  test('that is aborted leaves neither a folder nor a process', async () => {
+  test('leaves neither a directory nor a process if it is aborted', async () => {
     const abort = new AbortController();
     const wanted = request({ signal: abort.signal });
     const restoring = tool.restore(wanted);
@@ -171,7 +171,7 @@ describe('a restore', () => {
     }
   });
 
-  test('does not call a snapshot damaged for want of a tool', async () => {
+  test('does not report a snapshot as corrupt if the tool is missing', async () => {
     const etcdutl = join(snapshot.dir, 'no-etcdutl');
     const broken = snapshotTool({ ...binaries, etcdutl });
     const wanted = request();
@@ -180,19 +180,19 @@ describe('a restore', () => {
   });
 });
 
-describe('a jump of the revision', () => {
+describe('a revision bump', () => {
   const can = execFileSync(binaries.etcdutl ?? binaries.etcdctl, ['snapshot', 'restore', '-h'], {
     encoding: 'utf8',
     env: { ETCDCTL_API: '3' },
   }).includes('--bump-revision');
 
-  test('can be had of 3.6, and of 3.5 where its tool has the option', async () => {
+  test('is available on 3.6, and on 3.5 if its tool has the option', async () => {
     expect(await tool.canBump({ signal })).toBe(can);
     if (compareVersions(binaries.version, '3.6.0') >= 0) expect(can).toBe(true);
     if (compareVersions(binaries.version, '3.5.0') < 0) expect(can).toBe(false);
   });
 
-  test.skipIf(!can)('ends every watch of an old revision', async () => {
+  test.skipIf(!can)('cancels a watch from an old revision', async () => {
     const folder = await makeScratchFolder(snapshot.dir);
     const wanted = request({ dataDir: join(folder, 'data'), bumpRevision: 1_000_000 });
     await tool.restore(wanted);

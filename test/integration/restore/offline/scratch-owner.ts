@@ -1,4 +1,4 @@
-/** Starts a scratch etcd in the folder that it is told, says its number and stays until killed. */
+/** Starts a scratch etcd in the given directory, prints its process ID, and runs until killed. */
 import { join } from 'node:path';
 import { startScratchEtcd } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
 import { makeScratchFolder } from '../../../../src/backup/restore/offline/scratch-folder.ts';

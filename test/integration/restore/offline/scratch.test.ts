@@ -29,7 +29,7 @@ interface Owned {
   readonly parentDir: string;
 }
 
-/** A process of its own that owns a serving scratch etcd. */
+/** Starts a separate process that owns a running scratch etcd. */
 async function startOwner(action: 'stay' | 'exit'): Promise<Owned> {
   const parentDir = await mkdtemp(join(snapshot.dir, 'scratch-of-'));
   const args = ['--import', 'tsx', script, snapshot.file, parentDir, action];
@@ -52,7 +52,7 @@ async function gone(pid: number): Promise<void> {
 }
 
 describe('a scratch etcd', () => {
-  test('listens at no address', async () => {
+  test('opens no TCP socket', async () => {
     const { etcdPid } = await startOwner('stay');
     const descriptors = await readdir(`/proc/${etcdPid}/fd`);
     const links = await Promise.all(
@@ -68,13 +68,13 @@ describe('a scratch etcd', () => {
     expect(ofNetwork).toEqual([]);
   });
 
-  test('ends when its owner exits', async () => {
+  test('stops when its owner exits', async () => {
     const { ended, etcdPid } = await startOwner('exit');
     await ended;
     await gone(etcdPid);
   });
 
-  test('ends when its owner is killed', async () => {
+  test('stops when its owner is killed', async () => {
     const { owner, ended, etcdPid } = await startOwner('stay');
     owner.kill('SIGKILL');
     await ended;
@@ -82,14 +82,14 @@ describe('a scratch etcd', () => {
   });
 });
 
-describe('left-over scratch folders', () => {
-  test('are removed once their owner is dead, the etcd in them with them', async () => {
+describe('leftover scratch directories', () => {
+  test('are removed together with their etcd once their owner is dead', async () => {
     const { owner, ended, etcdPid, parentDir } = await startOwner('stay');
     await mkdir(join(parentDir, 'scratch-of-somebody'));
     expect(await removeStaleScratch(parentDir)).toEqual([]);
     expect(isRunning(etcdPid)).toBe(true);
 
-    // Standing still and without its guard, it outlives its owner.
+    // With etcd paused and its guard process killed, etcd outlives its owner.
     signal(etcdPid, 'SIGSTOP');
     for (const pid of childrenOf(owner)) if (pid !== etcdPid) signal(pid, 'SIGKILL');
     owner.kill('SIGKILL');
@@ -100,7 +100,7 @@ describe('left-over scratch folders', () => {
     expect(await readdir(parentDir)).toEqual(['scratch-of-somebody']);
   });
 
-  test('are none where there is no folder yet', async () => {
+  test('are not found if the parent directory does not exist', async () => {
     expect(await removeStaleScratch(join(snapshot.dir, 'nowhere'))).toEqual([]);
   });
 });

@@ -9,7 +9,7 @@ import { parseEtcdVersion } from '../../../../src/etcd/binaries/etcd-version.ts'
 import { processesIn, signal } from '../../../../src/playground/processes.ts';
 import { startEtcdCluster } from '../../../support/etcd-launcher.ts';
 
-/** The etcd that all tests run. */
+/** The etcd binaries that the tests use. */
 export const binaries: EtcdBinaries = (() => {
   const dir = process.env['E2D_ETCD_BIN_DIR'];
   if (dir === undefined) throw new Error('E2D_ETCD_BIN_DIR must name a directory with etcd in it');
@@ -32,13 +32,13 @@ export const binaries: EtcdBinaries = (() => {
 
 export const keyCount = 40;
 
-/** A snapshot of a cluster of one, and what the cluster said of itself then. */
+/** A snapshot of a single-member cluster, and the hash that the cluster reported at the time. */
 export class Snapshot {
   readonly dir = mkdtempSync(join(tmpdir(), 'e2d-offline-'));
   readonly file = join(this.dir, 'snapshot.db');
   hashKv: HashKv = { revision: 0, compactRevision: 0, hash: 0 };
 
-  /** An altered copy. */
+  /** Returns the path of a modified copy. */
   async copy(name: string, alter: (path: string, bytes: number) => Promise<void>): Promise<string> {
     const path = join(this.dir, name);
     await copyFile(this.file, path);
@@ -46,7 +46,7 @@ export class Snapshot {
     return path;
   }
 
-  /** Removes the scratch folders that a test has made beside it. */
+  /** Removes the scratch directories that a test created next to the snapshot. */
   tidy(): void {
     const left = readdirSync(this.dir).filter((name) => name.startsWith('scratch-'));
     for (const name of left) rmSync(join(this.dir, name), { recursive: true });
@@ -58,10 +58,7 @@ export class Snapshot {
   }
 }
 
-/**
- * `users`: the cluster answers only who gives a name and a password. `leased`: keys that end with a
- * lease.
- */
+/** `users` enables password authentication. `leased` lists the keys to attach to a lease. */
 export async function takeSnapshot({
   users = false,
   leased = [] as readonly string[],
@@ -111,11 +108,11 @@ function etcdctl(clientUrl: string, args: readonly string[]): string {
   return ran.stdout;
 }
 
-/** etcd puts the SHA-256 of the database behind it. */
+/** etcd appends the SHA-256 of the database to a snapshot. */
 const trailerBytes = 32;
 const pageBytes = 4096;
 
-/** Many pages, for some of them are free; the two headers stay. */
+/** Overwrites many pages, because some of them are unused. The two meta pages stay intact. */
 export async function flipPages(path: string, bytes: number): Promise<void> {
   const garbage = Buffer.alloc(Math.floor(bytes / 2 / pageBytes) * pageBytes, 0xa5);
   const file = await open(path, 'r+');

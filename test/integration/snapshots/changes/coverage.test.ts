@@ -59,7 +59,7 @@ test('a node that takes over dates what it missed from the last idle record', as
   expect((await etcd.stored()).at(-1)?.seen.fromMs).toBe(atMs);
 });
 
-test('a watch that lags gets no idle record, and its revisions get a time span', async () => {
+test('a lagging watch gets no idle record, and its revisions get a time span', async () => {
   await etcd.newSnapshot('lagging');
   let gate = Promise.resolve();
   let reads = 0;

@@ -23,7 +23,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** The keys that are there after these revisions, each with what etcd tells of it. */
+/** Returns the keys that exist after these revisions, each with its etcd metadata. */
 function stateAfter(revisions: readonly StoredRevision[]) {
   const state = new Map<string, object>();
   for (const { revision, events } of revisions) {
@@ -58,7 +58,7 @@ async function expectWhole(): Promise<readonly StoredRevision[]> {
   return stored;
 }
 
-test('changes come into the store whole, also when who stores them is gone in mid-segment', async () => {
+test('the change log is complete even if its writer stops in the middle of a segment', async () => {
   const first = await etcd.node();
   for (let at = 0; at < 20; at += 1) await etcd.put(`/a/${at % 7}`);
   const lease = etcd.client.lease(600);
@@ -75,7 +75,7 @@ test('changes come into the store whole, also when who stores them is gone in mi
   expect(late?.seen.fromMs).toBeLessThan(late?.seen.toMs ?? 0);
 });
 
-test('two that store at the same time store the same', async () => {
+test('two concurrent writers produce one consistent change log', async () => {
   const nodes = [await etcd.node({ delayMs: 30 }), await etcd.node({ delayMs: 70 })];
   for (let at = 0; at < 50; at += 1) await etcd.put(`/c/${at % 7}`);
   await expectWhole();
@@ -83,7 +83,7 @@ test('two that store at the same time store the same', async () => {
   expect(nodes.flatMap(({ problems }) => problems)).toEqual([]);
 });
 
-/** The store of these tests, with some of its calls replaced. */
+/** Returns the tests' backup store with some methods replaced. */
 function storeWith(calls: Partial<ObjectStore>): ObjectStore {
   return {
     place: 'troubled',
@@ -104,7 +104,7 @@ test.each([
   ['away', refusal('E2D_STORE_FAILED')],
   ['full', refusal('E2D_STORE_FULL')],
   ['slow', (mended: Promise<unknown>) => mended],
-])('a store that is %s gets all that was written meanwhile, in few pieces', async (_, trouble) => {
+])('a backup store that is %s later receives all writes, in a few segments', async (_, trouble) => {
   const mending = new AbortController();
   const mended = once(mending.signal, 'abort');
   let isAsked = false;
@@ -128,7 +128,7 @@ test.each([
   node.stop();
 });
 
-test('who is shown the store as it was stores some changes again, and no others', async () => {
+test('a writer that sees a stale listing stores some changes again without conflict', async () => {
   const first = await etcd.node();
   for (const name of ['/j/1', '/j/2', '/j/3']) {
     await etcd.put(name);
@@ -144,7 +144,7 @@ test('who is shown the store as it was stores some changes again, and no others'
   expect(late.problems).toEqual([]);
 });
 
-test('large values, and 100,000 keys that are deleted at once', async () => {
+test('stores large values, and the deletion of 100,000 keys at once', async () => {
   const node = await etcd.node();
   const value = 'x'.repeat(1_400_000);
   for (const name of ['/e/1', '/e/2', '/e/3', '/e/4']) await etcd.put(name, value);
@@ -163,12 +163,12 @@ test('large values, and 100,000 keys that are deleted at once', async () => {
   node.stop();
 });
 
-test('etcd may go and come back', async () => {
+test('the change log continues after etcd is killed and restarted', async () => {
   const node = await etcd.node();
   await etcd.put('/g', 'before');
   await etcd.stored();
   await etcd.cluster.member(0).kill();
-  // Other members may write on meanwhile.
+  // Other members could accept writes meanwhile, so the node must report that it is stuck.
   await waitFor('it is stuck', () => !!node.told.at(-1)?.isStuck);
   etcd.cluster.member(0).restart();
   await healthy(etcd.cluster.member(0));
@@ -194,7 +194,7 @@ test('a compaction that overtakes the watch ends the change log, and is recorded
   expect(await etcd.records('gap')).toMatchObject([{ revision: last, upTo }]);
 });
 
-test('another history is not stored behind the first', async () => {
+test('a diverged history is not appended to the change log', async () => {
   const { revision } = await etcd.endpoint.status();
   const { usersMark: _, ...known } = etcd.record;
   etcd.record = { ...known, id: 'third', revision };

@@ -22,7 +22,7 @@ import { patientEndpoint } from './patient-endpoint.ts';
 const { signal } = new AbortController();
 export const key = new SnapshotKey(Buffer.alloc(32, 5));
 
-/** One etcd, whose changes since a revision go into a store on disk. */
+/** One etcd whose changes after a given revision go to a backup store on disk. */
 export class FollowedEtcd {
   readonly #folder: string;
   readonly #nodes: FollowingNode[] = [];
@@ -30,7 +30,7 @@ export class FollowedEtcd {
   readonly endpoint: EtcdEndpoint;
   readonly client: Etcd3;
   readonly objects: ObjectStore;
-  /** What is known of the full snapshot; its data is not needed here. */
+  /** The record of the full snapshot. The tests do not need its data. */
   record: SnapshotRecord;
 
   private constructor(folder: string, cluster: EtcdCluster, store: string) {
@@ -53,7 +53,7 @@ export class FollowedEtcd {
     return new FollowedEtcd(folder, await startEtcdCluster(1), store);
   }
 
-  /** Begins to follow and to store, as another node would. */
+  /** Starts watching and storing changes, as another node would. */
   async node({
     objects = this.objects,
     delayMs = 50,
@@ -69,7 +69,7 @@ export class FollowedEtcd {
     await this.endpoint.put(name, value);
   }
 
-  /** The revisions that the store has, once the last one of etcd is among them. */
+  /** Waits until etcd's latest revision is stored, and returns all stored revisions. */
   async stored(): Promise<readonly StoredRevision[]> {
     const { revision } = await this.endpoint.status();
     const list = () => listChain(this.objects, this.record, { keys: [key], signal });
@@ -144,7 +144,7 @@ export class FollowingNode {
     });
   }
 
-  /** As the chart does: one at a time, and again after a failure. */
+  /** Uploads as the chart does: one upload at a time, with a retry after a failure. */
   #store(): void {
     if (this.#storing !== null || !this.told.at(-1)?.waits || this.#ending.signal.aborted) return;
     this.#storing = this.keeper.store(this.#ending.signal).then(
@@ -159,7 +159,7 @@ export class FollowingNode {
     );
   }
 
-  /** What was written by then, and is not in the store, is lost with the node. */
+  /** Stops the node. Changes that it has not uploaded yet are lost with it. */
   stop(): void {
     this.#following.unsubscribe();
     this.#ending.abort();

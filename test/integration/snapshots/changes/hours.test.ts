@@ -41,7 +41,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-/** Takes a snapshot into a store of its own, and has the changes after it stored. */
+/** Saves a snapshot to a new backup store, and starts a change log after it. */
 async function followed() {
   const node = cluster.node(0);
   const url = `http://${node.endpoint}`;
@@ -67,7 +67,7 @@ async function followed() {
     endpoint.close();
   });
   const history = new RandomHistory(url, 3);
-  /** Writes, and returns all that is stored then. */
+  /** Writes to etcd, and returns everything that is stored afterwards. */
   const write = async () => {
     await history.steps(10);
     await keeper.store(signal);
@@ -95,7 +95,7 @@ async function followed() {
   };
 }
 
-test('the hash that etcd gives once an hour proves the changes before it', async () => {
+test('the hourly hash from etcd verifies the changes before it', async () => {
   const { record, write, writeUntil, prove } = await followed();
   await writeUntil('a hash is stored', ({ stored }) => stored.some(({ liveHash }) => liveHash));
   const { liveHash } = (await write()).stored.findLast((one) => one.liveHash) ?? {};
@@ -120,14 +120,14 @@ test('a change log without segments is continued only if etcd has the hash of it
   expect(await find()).toBeNull();
 });
 
-test('S24: no changes are stored behind a snapshot that is gone', async () => {
+test('S24: the change log ends if its snapshot is missing', async () => {
   const { folder, record, writeUntil, ended } = await followed();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
   await rm(join(folder, record.id), whileInUse);
   expect(await ended()).toBe('its snapshot is missing from the backup store');
 });
 
-test('S24: nor behind a segment that is gone', async () => {
+test('S24: the change log ends if a segment is missing', async () => {
   const { folder, record, writeUntil, ended } = await followed();
   await writeUntil('two segments are stored', ({ segments }) => segments > 1);
   const [first = ''] = await segmentsIn(folder, record);
@@ -135,7 +135,7 @@ test('S24: nor behind a segment that is gone', async () => {
   expect(await ended()).toBe(`the segment after revision ${record.revision} is missing`);
 });
 
-test('S24: nor behind a segment that failed its proof', async () => {
+test('S24: the change log ends if a segment failed its restore test', async () => {
   const { folder, record, writeUntil, prove, ended } = await followed();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
   const [first = ''] = await segmentsIn(folder, record);
@@ -145,7 +145,7 @@ test('S24: nor behind a segment that failed its proof', async () => {
   expect(await ended()).toBe('it failed its restore test');
 });
 
-test('the last changes are those of etcd, whatever has been seen of them', async () => {
+test('the final upload reads the latest changes from etcd, even if the watch missed them', async () => {
   const { keeper, following, endpoint, writeUntil } = await followed();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
   following.unsubscribe();
@@ -154,7 +154,7 @@ test('the last changes are those of etcd, whatever has been seen of them', async
   expect((await keeper.storeLast(signal))?.revision).toBeGreaterThanOrEqual(revision);
 });
 
-test('changes that are lost from the state dir end their chain', async () => {
+test('the change log ends if a segment is lost from the state directory', async () => {
   const { stateDir, keeper, endpoint, writeUntil, endedNow } = await followed();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
   const spool = join(stateDir, 'changes');
@@ -171,7 +171,7 @@ test('changes that are lost from the state dir end their chain', async () => {
   expect(why).toBe('a segment was lost before it could be stored');
 });
 
-test('a hash that cannot be compared proves no snapshot, and clears none that failed', async () => {
+test('a hash that cannot be compared neither verifies a snapshot nor clears an earlier failure', async () => {
   const { folder, record, following, prove } = await followed();
   following.unsubscribe();
   const hashKv = { ...record.hashKv, hash: 1 };
@@ -182,7 +182,7 @@ test('a hash that cannot be compared proves no snapshot, and clears none that fa
     );
   const proveAs = async (etcdVersion: string) => {
     await recordAs(etcdVersion);
-    // Proofs are named by the second.
+    // Restore test results are named by the second, so wait for the next one.
     await pause(1_000 - (Date.now() % 1_000));
     expect(await prove()).toMatchObject({ exit: 1 });
     return listed(folder);

@@ -11,7 +11,7 @@ import { patientEndpoint } from './patient-endpoint.ts';
 
 const { signal } = new AbortController();
 
-/** All revisions that the changes in a store tell of, behind whichever snapshot. */
+/** Returns all revisions in the change logs of all snapshots in a backup store. */
 async function revisionsIn({ folder, shelf }: FileShelf): Promise<Map<number, StoredRevision>> {
   const { objects } = openFileStore(folder);
   const found = new Map<number, StoredRevision>();
@@ -22,7 +22,7 @@ async function revisionsIn({ folder, shelf }: FileShelf): Promise<Map<number, St
   return found;
 }
 
-test('S6: every write is stored within seconds, though the leader is killed meanwhile', async () => {
+test('S6: every write is backed up although the leader is killed', async () => {
   const kept = fileShelf(['--backup-delay', '1s']);
   onTestFinished(kept.remove);
   const cluster = new TestCluster({ size: 3, flags: kept.shelf.flags });
@@ -84,7 +84,7 @@ function hasEvery(kept: FileShelf, [from, to]: readonly [number, number], cluste
   });
 }
 
-/** No timer brings a second snapshot within a test. */
+/** Starts a cluster whose snapshot interval is too long for a second periodic snapshot. */
 async function started(size: number) {
   const kept = fileShelf();
   onTestFinished(kept.remove);
@@ -96,7 +96,7 @@ async function started(size: number) {
   return { kept, cluster, first: await kept.shelf.hasSnapshot(0, { cluster }) };
 }
 
-test('R6: a new role brings a snapshot at once, and no write is left out', async () => {
+test('R6: a new role triggers a snapshot immediately, and no write is missed', async () => {
   const { kept, cluster, first } = await started(1);
   const node = cluster.node(0);
   const writer = cluster.writer();

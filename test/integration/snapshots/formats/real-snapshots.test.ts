@@ -36,7 +36,7 @@ function decoded(base64: string): string {
   return Buffer.from(base64, 'base64').toString('utf8');
 }
 
-/** The pairs that a new etcd serves when it starts from an unpacked snapshot. */
+/** Starts a new etcd from an unpacked snapshot, and returns its keys and values. */
 async function restoredPairs(database: string, hasTrailer: boolean): Promise<string[][]> {
   const cluster = await emptyEtcdCluster();
   onTestFinished(() => cluster.stop());
@@ -73,7 +73,7 @@ describe('a snapshot of the first e2d', () => {
 });
 
 describe('a snapshot of a real etcd', () => {
-  test('restores from every form it is packed in', async () => {
+  test('is restored from every storage format', async () => {
     const cluster = await startEtcdCluster(1);
     onTestFinished(() => cluster.stop());
     const { clientUrl } = cluster.member(0);

@@ -29,7 +29,10 @@ async function google() {
   return { server, store, end };
 }
 
-/** Each with the requests that send an object, and that end a large one. */
+/**
+ * `one` matches the request that uploads an object, and `last` the one that completes a large
+ * upload.
+ */
 export const clouds = [
   { name: 'a container of Azure', start: startAzure, last: /^PUT .*comp=blocklist/, one: /^PUT / },
   { name: 'a bucket of Google', start: google, last: /^PUT \/session/, one: /^PUT \/session/ },

@@ -29,14 +29,14 @@ describe.each(clouds)('$name', ({ start, last, one }) => {
   }
   const keysOf = ({ objects }: CloudServer) => [...objects.keys()];
 
-  test('lies below the prefix of the URL', async () => {
+  test('stores objects below the prefix of the URL', async () => {
     const { server, objects } = await started();
     await objects.create('a/two words & <signs>', text('x'), anyTime());
     expect(keysOf(server)).toEqual(['prod/etcd/a/two words & <signs>']);
     expect(await readText(objects, 'a/two words & <signs>')).toBe('x');
   });
 
-  test('says that what it has was compared with what was sent', async () => {
+  test('verifies uploads by checksum, and rejects a corrupted one', async () => {
     const { server, objects } = await started();
     expect(await objects.create('large', mebibytes(12), anyTime())).toBe(true);
     server.fail({ on: one, flipBit: true });
@@ -46,7 +46,7 @@ describe.each(clouds)('$name', ({ start, last, one }) => {
     expect(keysOf(server)).toEqual(['prod/etcd/large']);
   });
 
-  test('knows its own object when the answer to it was lost', async () => {
+  test('recognizes its own object after a lost response', async () => {
     const { server, objects } = await started();
     server.fail({ on: one, loseAnswer: true });
     await objects.create('small', text('abc'), anyTime());
@@ -63,7 +63,7 @@ describe.each(clouds)('$name', ({ start, last, one }) => {
     expect(await isMebibytes(await objects.read('large', anyTime()), 12)).toBe(true);
   });
 
-  test('steps over what a listing leaves out', async () => {
+  test('skips the pages of an excluded prefix in a listing', async () => {
     const { server, objects } = await started();
     for (const key of ['a', 'b/1', 'b/2', 'b/3', 'b/4', 'b/5', 'b/6', 'c']) {
       await objects.create(key, text(key), anyTime());
@@ -75,7 +75,7 @@ describe.each(clouds)('$name', ({ start, last, one }) => {
     expect(server.requests.length - before).toBe(2);
   });
 
-  test('is not taken to be empty when something else answers', async () => {
+  test('does not mistake an HTML response for an empty listing', async () => {
     const { server, objects } = await started();
     const body = '<html>Log in, please</html>';
     const headers = { 'content-type': 'text/html' };
@@ -83,7 +83,7 @@ describe.each(clouds)('$name', ({ start, last, one }) => {
     await expect(objects.list('', anyTime())).rejects.toMatchObject({ code: 'E2D_STORE_FAILED' });
   });
 
-  test('tries again what may pass, and says what does not', async () => {
+  test('retries a transient error, and reports a permanent one', async () => {
     const { server, objects } = await started();
     server.fail({ on: /^GET /, answer: { status: 503 } });
     expect(await objects.list('', anyTime())).toEqual([]);
@@ -96,7 +96,7 @@ describe.each(clouds)('$name', ({ start, last, one }) => {
 });
 
 test.each(['BlobImmutableDueToLegalHold', 'BlobImmutableDueToPolicy'])(
-  'a blob that Azure keeps with %s is locked, which is no failure',
+  'a blob that Azure protects with %s is reported as locked',
   async (code) => {
     const { server, store, end } = await startAzure();
     onTestFinished(end);
@@ -119,7 +119,7 @@ test("Azure's refusal of a repeated write is not blamed on another writer", asyn
   expect(await readText(store.objects, 'it')).toBe('abc');
 });
 
-test('without credentials for Google it is said how to give them', async () => {
+test('missing Google credentials are reported with a remedy', async () => {
   vi.stubEnv('GOOGLE_APPLICATION_CREDENTIALS', '/nowhere/credentials.json');
   const { objects } = await openStore('gs://backups', settings);
   await expect(objects.list('', anyTime())).rejects.toMatchObject({
@@ -131,11 +131,14 @@ test('without credentials for Google it is said how to give them', async () => {
 test.each([
   ['', /nothing says in which storage account it is/],
   ['AccountKey=secret', /AZURE_STORAGE_CONNECTION_STRING is no connection string\.$/],
-])('a container without an account is none: "%s"', async (connection, message) => {
-  vi.stubEnv('AZURE_STORAGE_CONNECTION_STRING', connection);
-  const opened = openStore('azblob://backups', settings);
-  await expect(opened).rejects.toMatchObject({
-    code: 'E2D_BAD_CONFIG',
-    message: expect.stringMatching(message),
-  });
-});
+])(
+  'an Azure container without a valid account is a config error: "%s"',
+  async (connection, message) => {
+    vi.stubEnv('AZURE_STORAGE_CONNECTION_STRING', connection);
+    const opened = openStore('azblob://backups', settings);
+    await expect(opened).rejects.toMatchObject({
+      code: 'E2D_BAD_CONFIG',
+      message: expect.stringMatching(message),
+    });
+  },
+);

@@ -62,8 +62,8 @@ beforeEach(async () => {
 
 afterEach(() => rm(parent, { recursive: true, force: true }));
 
-describe('a folder that is not there', () => {
-  test('is never an empty store, and nothing makes it unasked', async () => {
+describe('a missing directory', () => {
+  test('is never treated as an empty backup store, and is not created implicitly', async () => {
     const { objects, single } = openFileStore(folder);
     const missing = { code: 'E2D_STORE_MISSING', remedy: expect.stringContaining('mkdir') };
     await expect(objects.list('', anyTime())).rejects.toMatchObject(missing);
@@ -74,14 +74,14 @@ describe('a folder that is not there', () => {
     expect(await readdir(parent)).toEqual([]);
   });
 
-  test('is found when it comes later', async () => {
+  test('is found once it exists', async () => {
     const { objects } = openFileStore(folder);
     await expect(objects.list('', anyTime())).rejects.toThrow();
     await mkdir(folder);
     expect(await objects.list('', anyTime())).toEqual([]);
   });
 
-  test('is made when asked for, in a parent that exists', async () => {
+  test('is created on request if its parent exists', async () => {
     await makeFileRoot(folder);
     await makeFileRoot(folder);
     expect((await stat(folder)).mode & 0o777).toBe(0o700);
@@ -90,13 +90,13 @@ describe('a folder that is not there', () => {
     });
   });
 
-  test('makes a listing fail when it goes meanwhile, as a disk that is unmounted', async () => {
+  test('fails a listing if it disappears midway, like an unmounted disk', async () => {
     await mkdir(folder);
     const { objects } = openFileStore(folder);
     for (const key of ['a/x', 'b/x']) await objects.create(key, textOf('x'), anyTime());
     const { signal } = new AbortController();
     let looks = 0;
-    // Asked before the listing, and again at each object that it finds.
+    // The store calls this before the listing, and again for each object that it finds.
     signal.throwIfAborted = () => {
       if (++looks !== 2) return;
       renameSync(folder, join(parent, 'away'));
@@ -110,10 +110,10 @@ describe('a folder that is not there', () => {
   });
 });
 
-describe('the files of a store', () => {
+describe('the files of a backup store', () => {
   beforeEach(() => mkdir(folder));
 
-  test('are for their owner only', async () => {
+  test('are accessible only to their owner', async () => {
     const { objects } = openFileStore(folder);
     await objects.create('a/b/c', textOf('x'), anyTime());
     expect((await stat(join(folder, 'a'))).mode & 0o777).toBe(0o700);
@@ -121,32 +121,35 @@ describe('the files of a store', () => {
     expect((await stat(join(folder, 'a/b/c'))).mode & 0o777).toBe(0o600);
   });
 
-  describe.skipIf(process.getuid?.() !== 0)('written by root into the store of a user', () => {
-    const nobody = 65_534;
+  describe.skipIf(process.getuid?.() !== 0)(
+    'written by root into another user’s backup store',
+    () => {
+      const nobody = 65_534;
 
-    test('are that user’s', async () => {
-      await chown(folder, nobody, nobody);
-      await openFileStore(folder).objects.create('a/b/c', textOf('x'), anyTime());
-      for (const made of ['a', 'a/b', 'a/b/c']) {
-        expect(await stat(join(folder, made))).toMatchObject({ uid: nobody, gid: nobody });
-      }
-    });
+      test('belong to that user', async () => {
+        await chown(folder, nobody, nobody);
+        await openFileStore(folder).objects.create('a/b/c', textOf('x'), anyTime());
+        for (const made of ['a', 'a/b', 'a/b/c']) {
+          expect(await stat(join(folder, made))).toMatchObject({ uid: nobody, gid: nobody });
+        }
+      });
 
-    test('S1: and kept from him are one unknown part, and leave the others usable', async () => {
-      const { objects } = openFileStore(folder);
-      for (const key of ['a/x', 'b/x']) await objects.create(key, textOf('x'), anyTime());
-      for (const his of [parent, folder, join(folder, 'b')]) await chown(his, nobody, nobody);
-      process.seteuid?.(nobody);
-      try {
-        expect(await objects.list('', anyTime())).toEqual([
-          { key: 'a/', sizeBytes: 0, problem: expect.stringContaining('EACCES') },
-          { key: 'b/x', sizeBytes: 1 },
-        ]);
-      } finally {
-        process.seteuid?.(0);
-      }
-    });
-  });
+      test('S1: are listed as one unknown entry if that user cannot read them, and the rest stays usable', async () => {
+        const { objects } = openFileStore(folder);
+        for (const key of ['a/x', 'b/x']) await objects.create(key, textOf('x'), anyTime());
+        for (const his of [parent, folder, join(folder, 'b')]) await chown(his, nobody, nobody);
+        process.seteuid?.(nobody);
+        try {
+          expect(await objects.list('', anyTime())).toEqual([
+            { key: 'a/', sizeBytes: 0, problem: expect.stringContaining('EACCES') },
+            { key: 'b/x', sizeBytes: 1 },
+          ]);
+        } finally {
+          process.seteuid?.(0);
+        }
+      });
+    },
+  );
 
   test.each([
     '',
@@ -160,7 +163,7 @@ describe('the files of a store', () => {
     './a',
     'a/.hidden',
     'a\0b',
-  ])('have no key %j', async (key) => {
+  ])('cannot have the key %j', async (key) => {
     const { objects } = openFileStore(folder);
     const refused = { code: 'E2D_STORE_FAILED' };
     await expect(objects.create(key, textOf('x'), anyTime())).rejects.toMatchObject(refused);
@@ -186,7 +189,7 @@ describe('the files of a store', () => {
     expect(await readdir(outside)).toEqual(['secret']);
   });
 
-  test('leave no empty folder behind', async () => {
+  test('leave no empty directory behind', async () => {
     const { objects } = openFileStore(folder);
     await objects.create('a/b/c', textOf('x'), anyTime());
     await objects.create('a/d', textOf('x'), anyTime());
@@ -196,7 +199,7 @@ describe('the files of a store', () => {
     expect(await readdir(folder)).toEqual([]);
   });
 
-  test('of a writer that died go after a day', async () => {
+  test('left by a dead writer are removed after a day', async () => {
     for (const name of ['dead', 'alive']) {
       await mkdir(join(folder, name));
       await writeFile(join(folder, name, '.e2d-tmp-0011'), 'half');
@@ -216,15 +219,15 @@ describe('the files of a store', () => {
     expect((await readdir(folder)).sort()).toEqual(['new', 'newer', 'object']);
   });
 
-  test('are not taken from a lost+found that nobody may read', async () => {
+  test('exclude lost+found', async () => {
     await mkdir(join(folder, 'lost+found'));
     await writeFile(join(folder, 'lost+found', '#1'), 'x');
     expect(await openFileStore(folder).objects.list('', anyTime())).toEqual([]);
   });
 });
 
-describe('the one file of the first e2d', () => {
-  test('is read, and the store is beside it', async () => {
+describe('the single snapshot file of the first e2d', () => {
+  test('is readable, and new objects go into a directory next to it', async () => {
     const path = join(parent, 'etcd snapshot.gz');
     await writeFile(path, 'a snapshot');
     const url = `file://${path.replace(' ', '%20')}`;
@@ -247,22 +250,22 @@ describe('the one file of the first e2d', () => {
     expect(await readText(objects, 'a/b')).toBe('new');
   });
 
-  test('is not there in a folder', async () => {
+  test('is not found if the path is a directory', async () => {
     await mkdir(folder);
     expect(await openFileStore(folder).single(anyTime())).toBeNull();
   });
 });
 
-describe('a disk that fails', () => {
+describe('a failing disk', () => {
   const isRoot = process.getuid?.() === 0;
 
-  test('says that it is a device and no folder', async () => {
+  test('is reported if the path is a device instead of a directory', async () => {
     await expect(openFileStore('/dev/full').objects.list('', anyTime())).rejects.toMatchObject({
       code: 'E2D_STORE_FAILED',
     });
   });
 
-  test('says that access is denied', async () => {
+  test('is reported if access is denied', async () => {
     await mkdir(folder, { mode: 0o500 });
     // Root may write anywhere.
     if (isRoot) process.seteuid?.(65_534);
@@ -275,30 +278,33 @@ describe('a disk that fails', () => {
     await chmod(folder, 0o700);
   });
 
-  test.skipIf(!isRoot)('is full, read-only, and then there again', async () => {
-    await mkdir(folder);
-    const mount = (...options: string[]) =>
-      execFileSync('mount', [...options, folder], { stdio: 'pipe' });
-    mount('-t', 'tmpfs', '-o', 'size=4m', 'e2d-test');
-    try {
-      const { objects } = openFileStore(folder);
-      await objects.create('a/small', textOf('small'), anyTime());
-      await expect(objects.create('b/large', blocks(8e6), anyTime())).rejects.toMatchObject({
-        code: 'E2D_STORE_FULL',
-        message: expect.stringContaining('"b/large"'),
-      });
-      expect(await readdir(folder)).toEqual(['a']);
-      await objects.create('b/large', blocks(1e6), anyTime());
-      mount('-o', 'remount,ro');
-      const denied = { code: 'E2D_STORE_DENIED' };
-      await expect(objects.create('c', textOf('x'), anyTime())).rejects.toMatchObject(denied);
-      await expect(objects.remove('a/small', anyTime())).rejects.toMatchObject(denied);
-      expect(await readText(objects, 'a/small')).toBe('small');
-      expect(await objects.list('', anyTime())).toHaveLength(2);
-    } finally {
-      execFileSync('umount', ['-l', folder]);
-    }
-  });
+  test.skipIf(!isRoot)(
+    'is reported when full or read-only, and existing objects stay readable',
+    async () => {
+      await mkdir(folder);
+      const mount = (...options: string[]) =>
+        execFileSync('mount', [...options, folder], { stdio: 'pipe' });
+      mount('-t', 'tmpfs', '-o', 'size=4m', 'e2d-test');
+      try {
+        const { objects } = openFileStore(folder);
+        await objects.create('a/small', textOf('small'), anyTime());
+        await expect(objects.create('b/large', blocks(8e6), anyTime())).rejects.toMatchObject({
+          code: 'E2D_STORE_FULL',
+          message: expect.stringContaining('"b/large"'),
+        });
+        expect(await readdir(folder)).toEqual(['a']);
+        await objects.create('b/large', blocks(1e6), anyTime());
+        mount('-o', 'remount,ro');
+        const denied = { code: 'E2D_STORE_DENIED' };
+        await expect(objects.create('c', textOf('x'), anyTime())).rejects.toMatchObject(denied);
+        await expect(objects.remove('a/small', anyTime())).rejects.toMatchObject(denied);
+        expect(await readText(objects, 'a/small')).toBe('small');
+        expect(await objects.list('', anyTime())).toHaveLength(2);
+      } finally {
+        execFileSync('umount', ['-l', folder]);
+      }
+    },
+  );
 });
 
 test('a link that NFS made and then reported as existing counts as written', async () => {

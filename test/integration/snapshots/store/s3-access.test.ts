@@ -10,7 +10,9 @@ import { CertificateAuthority } from '../../../support/certificates.ts';
 import { startS3Server } from '../../../support/s3-server/s3-server.ts';
 import { bodyOf, bounds, KEY, mebibytes, openStore, start, startServer } from './s3-fixture.ts';
 
-/** A proxy that knows where every name leads, and asks for a password. */
+/**
+ * Starts a proxy that forwards every host name to `to`, and records the credentials it receives.
+ */
 async function startProxy(to: string) {
   const asked: string[] = [];
   const proxy = createServer().on('connect', (request, socket) => {
@@ -29,7 +31,7 @@ async function startProxy(to: string) {
   return { url: `http://ann:hunter2@127.0.0.1:${port}`, asked };
 }
 
-test('a bucket in the host name, behind a proxy and of a private authority', async () => {
+test('a virtual-hosted bucket works through a proxy and with a private CA', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-s3-access-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const authority = new CertificateAuthority();
@@ -62,8 +64,8 @@ test('a bucket in the host name, behind a proxy and of a private authority', asy
   await expect(missing).rejects.toMatchObject({ code: 'E2D_TLS_FILE' });
 });
 
-describe('what is stored', () => {
-  test('was compared by the service, which says so', async () => {
+describe('an upload', () => {
+  test('is verified by the service’s checksum', async () => {
     const { server, objects } = await start();
     expect(await objects.create('small', bodyOf('x'), bounds())).toBe(true);
     expect(await objects.create('large', mebibytes(12), bounds())).toBe(true);
@@ -71,7 +73,7 @@ describe('what is stored', () => {
     expect(await objects.create('larger', mebibytes(12), bounds())).toBe(true);
   });
 
-  test('is compared by AWS from the first object on', async () => {
+  test('is verified by AWS, starting with the first object', async () => {
     const server = await startServer();
     vi.stubEnv('AWS_ENDPOINT_URL_S3', server.url);
     onTestFinished(() => void vi.unstubAllEnvs());
@@ -80,7 +82,7 @@ describe('what is stored', () => {
     expect(await objects.create('small', bodyOf('x'), bounds())).toBe(true);
   });
 
-  test('is to be read back from a service that knows no checksums', async () => {
+  test('is reported as unverified if the service has no checksums', async () => {
     const { server, objects } = await start();
     server.faults.checksums = false;
     expect(await objects.create('small', bodyOf('x'), bounds())).toBe(false);
@@ -89,7 +91,7 @@ describe('what is stored', () => {
   });
 });
 
-test('an object that the service has locked is told apart from one that is denied', async () => {
+test('a locked object is distinguished from denied access', async () => {
   const { server, objects } = await start();
   for (const key of ['id/_etcd_backup.meta', 'id/e2d.json', 'other']) {
     await objects.create(key, bodyOf('x'), bounds());

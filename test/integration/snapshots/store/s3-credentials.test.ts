@@ -13,7 +13,7 @@ const inAnHour = () => new Date(Date.now() + 3_600_000).toISOString();
 const sessionKey = { accessKeyId: 'ASIASESSION', secretAccessKey: 'session-secret' };
 const instanceKey = { accessKeyId: 'ASIAINSTANCE', secretAccessKey: 'instance-secret' };
 
-/** What EC2 answers on an instance that has a role, and STS next to it. */
+/** Mocks STS and the EC2 metadata service of an instance that has a role. */
 async function startInstance(assume: 'allowed' | 'denied') {
   const host = new LoopbackBlock().next();
   const seen: string[] = [];
@@ -55,7 +55,7 @@ async function startInstance(assume: 'allowed' | 'denied') {
     ] as const;
   };
   const server = createServer(async (incoming, res) => {
-    // The SDK begins paths with two slashes, which the real one takes for one.
+    // The SDK starts paths with two slashes, which the real service treats as one.
     const known = metadata[incoming.url?.replace('//', '/') ?? ''];
     const [status, text] =
       incoming.url === '/' ? await answerSts(incoming) : [known ? 200 : 404, known];
@@ -83,7 +83,7 @@ async function startBucketOf(key: typeof sessionKey, sessionToken: string) {
   return server;
 }
 
-test('a wrong secret is denied, and not told', async () => {
+test('a wrong secret is denied and never printed', async () => {
   const { objects } = await start({ accessKey: { id: KEY.id, secret: 'wrong-secret' } });
   const writing = objects.create('it', bodyOf('x'), bounds());
   await expect(writing).rejects.toMatchObject({
@@ -101,12 +101,12 @@ test('an unknown key is denied', async () => {
   });
 });
 
-test('a bucket that is not there is missing', async () => {
+test('a bucket that does not exist is reported as missing', async () => {
   const { objects } = await start({}, { bucket: 'other' });
   await expect(objects.list('', bounds())).rejects.toMatchObject({ code: 'E2D_STORE_MISSING' });
 });
 
-test('the default chain takes the environment', async () => {
+test('the default credential chain reads the environment', async () => {
   const server = await startServer();
   vi.stubEnv('AWS_ACCESS_KEY_ID', KEY.id);
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', KEY.secret);
@@ -115,7 +115,10 @@ test('the default chain takes the environment', async () => {
   expect(await objects.list('', bounds())).toEqual([]);
 });
 
-/** The file of AWS's own chain, and the hand on the clock by which credentials are renewed. */
+/**
+ * Controls the AWS shared credentials file, and the clock that decides when credentials are
+ * reloaded.
+ */
 function credentialsFile() {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-credentials-'));
   const file = join(folder, 'credentials');
@@ -138,7 +141,7 @@ function credentialsFile() {
   };
 }
 
-test('a key that comes into its file late, or is replaced there, is taken', async () => {
+test('a key that is added to or replaced in the credentials file is picked up', async () => {
   const file = credentialsFile();
   vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
   const accepted = [{ accessKeyId: 'AKIAFIRST', secretAccessKey: 'first' }];
@@ -156,7 +159,7 @@ test('a key that comes into its file late, or is replaced there, is taken', asyn
   expect(await objects.list('', bounds())).toEqual([]);
 });
 
-test('a role that is allowed nothing does not take the place of a key', async () => {
+test('an instance role without permissions does not replace a working key', async () => {
   const file = credentialsFile();
   await startInstance('allowed');
   const key = { accessKeyId: 'AKIAFIRST', secretAccessKey: 'first' };
@@ -173,7 +176,7 @@ test('a role that is allowed nothing does not take the place of a key', async ()
   await objects.create('it', bodyOf('x'), bounds());
 });
 
-test('no credentials at all are denied with what to give', async () => {
+test('missing credentials are reported with a remedy', async () => {
   const server = await startServer();
   vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -184,7 +187,7 @@ test('no credentials at all are denied with what to give', async () => {
   });
 });
 
-test('a session name has the role of the instance assumed', async () => {
+test('with a session name, the instance role is assumed', async () => {
   const asked = await startInstance('allowed');
   const server = await startBucketOf(sessionKey, 'session-token');
   const { objects } = await openStore(server, { accessKey: null, roleSessionName: 'node-1' });
@@ -200,7 +203,7 @@ test('a session name has the role of the instance assumed', async () => {
   expect(asked).toHaveLength(1);
 });
 
-test('a role that may not assume itself is used as it is', async () => {
+test('a role that may not assume itself is used directly', async () => {
   const asked = await startInstance('denied');
   const server = await startBucketOf(instanceKey, 'instance-token');
   const { objects } = await openStore(server, { accessKey: null, roleSessionName: 'node-1' });
@@ -209,7 +212,7 @@ test('a role that may not assume itself is used as it is', async () => {
   expect(asked.length).toBeGreaterThan(0);
 });
 
-test('a session name without an instance is denied with what to do', async () => {
+test('a session name outside EC2 is denied with a remedy', async () => {
   const server = await startServer();
   vi.stubEnv('AWS_EC2_METADATA_SERVICE_ENDPOINT', 'http://127.0.0.1:1');
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -225,7 +228,7 @@ test.each([
   ['of the environment', null, 'us-west-2', 'fra1', 'us-west-2'],
   ['of the URL', null, undefined, 'fra1', 'fra1'],
   ['the customary one at another service', null, undefined, null, 'us-east-1'],
-])('the region to sign for is %s', async (_, region, environment, regionHint, expected) => {
+])('the signing region is %s', async (_, region, environment, regionHint, expected) => {
   const { regionOf } = await import('../../../../src/backup/store/s3-region.ts');
   const { location, noSettings } = await import('./s3-fixture.ts');
   vi.stubEnv('AWS_REGION', environment);
@@ -235,7 +238,7 @@ test.each([
   expect(await regionOf({ ...location, regionHint }, settings)).toBe(expected);
 });
 
-test('the region of AWS is that of the instance, or must be set', async () => {
+test('on AWS, the region comes from the instance or must be set', async () => {
   const { regionOf } = await import('../../../../src/backup/store/s3-region.ts');
   const { location, noSettings } = await import('./s3-fixture.ts');
   await startInstance('allowed');

@@ -25,33 +25,36 @@ const refusals: readonly (readonly [string, Fault, string])[] = [
   ['a full disk', { status: 507, code: 'XMinioStorageFull' }, 'E2D_STORE_FULL'],
 ];
 
-describe('a store that answers with', () => {
-  test.each(refusals)('%s is told by code, bucket and act', async (_, fault, code) => {
-    const { server, objects } = await start();
-    await server.write('backups', 'prod/etcd/it', 'x');
-    server.faults.add(fault);
-    const acts = [
-      ['list "i"', objects.list('i', bounds())],
-      ['read "it"', objects.read('it', bounds())],
-      ['write "new"', objects.create('new', bodyOf('x'), bounds())],
-      ['write "large"', objects.create('large', mebibytes(9), bounds())],
-      ['remove "it"', objects.remove('it', bounds())],
-    ] as const;
-    const ends = await Promise.allSettled(acts.map(([, act]) => act));
-    for (const [at, end] of ends.entries()) {
-      expect(end).toMatchObject({ status: 'rejected', reason: { code } });
-      const { message } = (end as PromiseRejectedResult).reason as Error;
-      expect(message).toContain(`s3://backups/prod/etcd cannot ${acts[at]?.[0]}: `);
-      expect(message).not.toContain(KEY.secret);
-    }
-  });
+describe('S3 error responses', () => {
+  test.each(refusals)(
+    '%s is reported with the code, bucket and operation',
+    async (_, fault, code) => {
+      const { server, objects } = await start();
+      await server.write('backups', 'prod/etcd/it', 'x');
+      server.faults.add(fault);
+      const acts = [
+        ['list "i"', objects.list('i', bounds())],
+        ['read "it"', objects.read('it', bounds())],
+        ['write "new"', objects.create('new', bodyOf('x'), bounds())],
+        ['write "large"', objects.create('large', mebibytes(9), bounds())],
+        ['remove "it"', objects.remove('it', bounds())],
+      ] as const;
+      const ends = await Promise.allSettled(acts.map(([, act]) => act));
+      for (const [at, end] of ends.entries()) {
+        expect(end).toMatchObject({ status: 'rejected', reason: { code } });
+        const { message } = (end as PromiseRejectedResult).reason as Error;
+        expect(message).toContain(`s3://backups/prod/etcd cannot ${acts[at]?.[0]}: `);
+        expect(message).not.toContain(KEY.secret);
+      }
+    },
+  );
 
   test.each([
     ['a reset in mid-upload', { method: 'PUT', cutUploadAfterBytes: 100_000, times: 2 }],
     ['500 twice', { status: 500, times: 2 }],
     ['503 SlowDown twice', { status: 503, times: 2 }],
     ['429 twice', { status: 429, times: 2 }],
-  ])('%s is asked again', async (_, fault) => {
+  ])('%s is retried', async (_, fault) => {
     const { server, objects } = await start();
     server.faults.add(fault);
     await objects.create('it', mebibytes(10), bounds());
@@ -59,14 +62,14 @@ describe('a store that answers with', () => {
     expect(server.uploads()).toEqual([]);
   });
 
-  test('an upload has as long to begin as its caller gives it', async () => {
+  test('an upload may take as long to start as its caller allows', async () => {
     const { server, objects } = await start();
     server.faults.add({ operation: 'CreateMultipartUpload', delayMs: 11_000, times: 1 });
     await objects.create('it', mebibytes(9), bounds());
     expect(server.objects().map(({ key }) => key)).toEqual(['prod/etcd/it']);
   });
 
-  test('403 to one part has its upload taken back', async () => {
+  test('a 403 for one part aborts the multipart upload', async () => {
     const { server, objects } = await start();
     server.faults.add({ operation: 'UploadPart', skip: 1, status: 403 });
     async function* endless() {
@@ -79,7 +82,7 @@ describe('a store that answers with', () => {
     expect(server.objects()).toEqual([]);
   });
 
-  test('an old listing shows what there was', async () => {
+  test('a stale listing shows only the older objects', async () => {
     const { server, objects } = await start();
     await objects.create('old', bodyOf('x'), bounds());
     server.faults.staleListing = true;
@@ -90,8 +93,8 @@ describe('a store that answers with', () => {
   });
 });
 
-describe('a store that is down', () => {
-  test('is unreachable for every act, and serves again afterwards', async () => {
+describe('a backup store that is down', () => {
+  test('is unreachable for every operation, and works again afterwards', async () => {
     const { server, store, objects } = await start();
     await objects.create('it', bodyOf('x'), bounds());
     await server.goDown();
@@ -109,7 +112,7 @@ describe('a store that is down', () => {
     expect(await objects.list('', bounds())).toEqual([{ key: 'it', sizeBytes: 1 }]);
   });
 
-  test('in mid-upload for a moment is waited for', async () => {
+  test('briefly during an upload causes a retry', async () => {
     const { server, objects } = await start();
     async function* body() {
       yield* mebibytes(10);
@@ -122,7 +125,7 @@ describe('a store that is down', () => {
     expect(await objects.list('', bounds())).toEqual([{ key: 'it', sizeBytes: 11 * MIB }]);
   });
 
-  test('in mid-upload for good leaves nothing to be seen', async () => {
+  test('permanently during an upload leaves no visible object', async () => {
     const { server, objects } = await start();
     async function* body() {
       yield* mebibytes(10);
@@ -136,7 +139,7 @@ describe('a store that is down', () => {
     expect(await objects.list('', bounds())).toEqual([]);
   });
 
-  test('is given up at once when the caller aborts', async () => {
+  test('is not retried after the caller aborts', async () => {
     const { server, objects } = await start();
     await server.goDown();
     const control = new AbortController();
@@ -154,7 +157,7 @@ describe('a download', () => {
     ['is reset and refused', { cutDownloadAfterBytes: 2_000_000, times: 1 }],
     ['is reset', { cutDownloadAfterBytes: 1_500_000, times: 3 }],
     ['ends too early', { endDownloadAfterBytes: 1_500_000, times: 3 }],
-  ])('that %s goes on where it broke', async (name, fault) => {
+  ])('that %s resumes where it stopped', async (name, fault) => {
     const { server, objects } = await start();
     await objects.create('it', mebibytes(size), bounds());
     server.faults.add(fault);
@@ -179,7 +182,7 @@ describe('a download', () => {
     expect(tries.length).toBeLessThan(20);
   });
 
-  test('does not go on with another object of the same key', async () => {
+  test('does not resume from another object with the same key', async () => {
     const { server, objects } = await start();
     await objects.create('it', mebibytes(size), bounds());
     server.faults.add({ cutDownloadAfterBytes: 2_000_000, times: 1 });
@@ -191,10 +194,10 @@ describe('a download', () => {
     });
   });
 
-  test('says so when the store goes down for good in the middle', async () => {
+  test('fails if the backup store goes down permanently midway', async () => {
     const { server, objects } = await start();
     await objects.create('it', mebibytes(30), bounds());
-    // Slow enough not to be over before the store goes down.
+    // Throttle the download so that it is still running when the server goes down.
     server.faults.add({ bytesPerSecond: 4 * 1024 * 1024 });
     const stream = await objects.read('it', bounds());
     const reading = contentOf(stream).then(({ length }) => length);
@@ -204,7 +207,7 @@ describe('a download', () => {
     await expect(reading).rejects.toMatchObject({ code: 'E2D_STORE_UNREACHABLE' });
   });
 
-  test('of a damaged store gives what the store says: others check the bytes', async () => {
+  test('returns corrupt bytes unchanged, because its callers verify them', async () => {
     const { server, objects } = await start();
     await objects.create('it', bodyOf('some bytes'), bounds());
     server.faults.add({ flipByteAt: 5, times: 1 });
@@ -213,7 +216,7 @@ describe('a download', () => {
     expect(String(await contentOf(await objects.read('it', bounds())))).toBe('some');
   });
 
-  test('of a slow store comes through whole', async () => {
+  test('from a slow backup store completes', async () => {
     const { server, objects } = await start();
     server.faults.add({ bytesPerSecond: 2 * MIB });
     await objects.create('it', mebibytes(1), bounds());
@@ -231,7 +234,7 @@ describe('a download', () => {
   });
 });
 
-/** What a captive portal, a proxy or a wrong port answers to everything. */
+/** These are responses that a captive portal, a proxy or a wrong port gives to every request. */
 test.each([
   ['a page', 'text/html', '<!doctype html><html><body><p>Please log in</p></body></html>'],
   ['well-formed markup', 'text/html', '<html><body><p>Please log in</p></body></html>'],

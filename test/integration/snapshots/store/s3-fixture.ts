@@ -62,7 +62,9 @@ export async function* bodyOf(...pieces: readonly (string | Uint8Array)[]) {
   for (const piece of pieces) yield Buffer.from(piece);
 }
 
-/** `pieces` times the same MiB, each with its number in front: parts that swap places show. */
+/**
+ * Yields `pieces` chunks of 1 MiB. Each starts with its number, so that swapped parts are detected.
+ */
 export async function* mebibytes(pieces: number): AsyncGenerator<Buffer> {
   for (let number = 0; number < pieces; number++) {
     const piece = Buffer.alloc(MIB, number % 251);
@@ -77,7 +79,7 @@ export async function contentOf(stream: AsyncIterable<Buffer>): Promise<Buffer> 
   return Buffer.concat(pieces);
 }
 
-/** Whether it is exactly what `mebibytes` gives. */
+/** Returns whether the stream is exactly what `mebibytes` yields. */
 export async function isMebibytes(
   stream: AsyncIterable<Uint8Array>,
   pieces: number,

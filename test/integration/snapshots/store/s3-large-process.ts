@@ -1,4 +1,4 @@
-/** Run by a test in a process of its own, so that its memory is the store's and nobody else's. */
+/** A test runs this in a separate process, so that it measures only the store's memory. */
 import { openS3Store } from '../../../../src/backup/store/s3-store.ts';
 import { bounds, KEY, location, mebibytes, noSettings } from './s3-fixture.ts';
 
@@ -28,7 +28,7 @@ async function up(key: string, pieces: number): Promise<number> {
   return pieces;
 }
 
-/** As etcd's snapshots and gzip come. */
+/** Splits the body into small chunks, as etcd's snapshots and gzip deliver it. */
 async function* inSmallPieces(body: AsyncIterable<Buffer>) {
   for await (const piece of body) {
     for (let at = 0; at < piece.length; at += 65_536) yield piece.subarray(at, at + 65_536);

@@ -6,7 +6,7 @@ import { MIB, startServer } from './s3-fixture.ts';
 
 const script = fileURLToPath(new URL('./s3-large-process.ts', import.meta.url));
 
-test('300 MiB go up and down in little memory', async () => {
+test('uploads and downloads 300 MiB with little memory', async () => {
   const server = await startServer();
   const { stdout } = await promisify(execFile)(process.execPath, [
     '--import',

@@ -3,7 +3,7 @@ import { S3 } from '@aws-sdk/client-s3';
 import { expect, onTestFinished, test } from 'vitest';
 import { KEY, MIB, mebibytes, startServer } from './s3-fixture.ts';
 
-/** The SDK as it comes: what it can do is what the server of the tests must understand. */
+/** Starts the mock with an unmodified SDK client. The mock must understand what the SDK sends. */
 async function startSdk() {
   const server = await startServer();
   const credentials = { accessKeyId: KEY.id, secretAccessKey: KEY.secret };
@@ -12,7 +12,7 @@ async function startSdk() {
   return { server, s3, it: { Bucket: 'backups', Key: 'a/it' } };
 }
 
-test('a stream with its checksum in the trailer is unframed and checked', async () => {
+test('a chunked upload with a trailing checksum is decoded and accepted', async () => {
   const { server, s3, it } = await startSdk();
   const Body = Readable.from(mebibytes(2), { objectMode: false });
   await s3.putObject({ ...it, Body, ContentLength: 2 * MIB });
@@ -24,7 +24,7 @@ test.each([
   ['Content-MD5', { ContentMD5: 'AAAAAAAAAAAAAAAAAAAAAA==' }],
   ['CRC32', { ChecksumCRC32: 'AAAAAA==' }],
   ['SHA256', { ChecksumSHA256: `${'A'.repeat(43)}=` }],
-])('a body that is not as its %s says is refused', async (_, checksum) => {
+])('a body that does not match its %s is refused', async (_, checksum) => {
   const { server, s3, it } = await startSdk();
   await expect(s3.putObject({ ...it, Body: 'some bytes', ...checksum })).rejects.toMatchObject({
     name: 'BadDigest',
@@ -39,7 +39,7 @@ test('a request that is not signed is denied', async () => {
   expect(await answer.text()).toContain('<Code>AccessDenied</Code>');
 });
 
-test('folders are listed as prefixes, and ranges are what was asked for', async () => {
+test('directories are listed as prefixes, and range requests work', async () => {
   const { server, s3, it } = await startSdk();
   for (const key of ['a/it', 'a/b/1', 'a/b/2']) await server.write('backups', key, '0123456789');
   const page = await s3.listObjectsV2({ Bucket: 'backups', Prefix: 'a/', Delimiter: '/' });

@@ -44,7 +44,7 @@ describe('a write whose response was lost', () => {
     });
   });
 
-  test("does not take another writer's equal bytes for its own", async () => {
+  test('does not mistake another writer’s identical bytes for its own', async () => {
     const { objects } = await startAfterFirstWrite();
     await expect(objects.create('first', bodyOf('x'), bounds())).rejects.toMatchObject({
       code: 'E2D_STORE_EXISTS',
@@ -108,7 +108,7 @@ describe('conditional writes', () => {
     expect(server.objects()).toEqual([]);
   });
 
-  test('are found again and again where deleting is denied', async () => {
+  test('are detected repeatedly even if deleting is denied', async () => {
     const { server, objects } = await start();
     server.faults.add({ operation: 'DeleteObject', status: 403 });
     expect(await hasConditionalWrites(objects, bounds())).toBe(true);

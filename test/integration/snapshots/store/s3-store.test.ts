@@ -36,7 +36,7 @@ describe('objects in a bucket', () => {
     expect((await objects.list('', bounds())).map(({ key }) => key)).not.toContain('a/data');
   });
 
-  test('are encrypted by the service with the key that is named', async () => {
+  test('are encrypted by the service with the configured KMS key', async () => {
     const { server, objects } = await start({ kmsKeyId: 'alias/backups' });
     await objects.create('small', bodyOf('x'), bounds());
     await objects.create('large', mebibytes(6), bounds());
@@ -49,7 +49,7 @@ describe('objects in a bucket', () => {
     }
   });
 
-  test('of many parts are what was written, and not seen before they are whole', async () => {
+  test('that have many parts round-trip, and are invisible until complete', async () => {
     const { server, objects } = await start();
     let seen: readonly unknown[] = ['not looked yet'];
     async function* body() {
@@ -68,7 +68,7 @@ describe('objects in a bucket', () => {
     expect(parts).toHaveLength(5);
   });
 
-  test.each([4, 5, 6, 10])('of %i MiB come back as they were', async (size) => {
+  test.each([4, 5, 6, 10])('of %i MiB round-trip unchanged', async (size) => {
     const { server, objects } = await start();
     await objects.create('sized', mebibytes(size), bounds());
     expect(await isMebibytes(await objects.read('sized', bounds()), size)).toBe(true);
@@ -94,7 +94,7 @@ describe('objects in a bucket', () => {
     await expect(objects.list('', bounds())).rejects.toMatchObject({ code: 'E2D_STORE_FAILED' });
   });
 
-  test('lie at the root of a bucket when the URL has no path', async () => {
+  test('are stored at the root of the bucket if the URL has no path', async () => {
     const { server, objects } = await start({}, { prefix: '' });
     await objects.create('x/y', bodyOf('z'), bounds());
     expect(server.objects()).toEqual([{ bucket: 'backups', key: 'x/y', sizeBytes: 1 }]);
@@ -113,7 +113,7 @@ describe('the single object of the first e2d', () => {
     expect(String(await contentOf(await single!.read(bounds())))).toBe('snapshot');
   });
 
-  test('is not taken to be absent when it is not known', async () => {
+  test('is not assumed to be absent if the check fails', async () => {
     const { server, store } = await start();
     server.faults.add({ operation: 'HeadObject', status: 403 });
     await expect(store.single(bounds())).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
@@ -123,13 +123,13 @@ describe('the single object of the first e2d', () => {
   });
 });
 
-describe('what exists', () => {
+describe('an existing object', () => {
   test.each([
     ['one request', true, 1],
     ['many parts', true, 10],
     ['one request, at a service without conditions', false, 1],
     ['many parts, at a service without conditions', false, 10],
-  ])('is not written over: %s', async (_, conditionalWrites, size) => {
+  ])('is not overwritten: %s', async (_, conditionalWrites, size) => {
     const { server, objects } = await start();
     server.faults.conditionalWrites = conditionalWrites;
     await objects.create('first', bodyOf('other'), bounds());
@@ -146,7 +146,7 @@ describe('what exists', () => {
   });
 
   test.each([1, 10])(
-    'was written by exactly one of two at the same time (%i MiB)',
+    'is written by exactly one of several concurrent writers (%i MiB)',
     async (size) => {
       const server = await startServer();
       const stores = await Promise.all([openStore(server), openStore(server), openStore(server)]);
@@ -159,7 +159,7 @@ describe('what exists', () => {
     },
   );
 
-  test.each([1, 10])('is known as its own when the answer was lost (%i MiB)', async (size) => {
+  test.each([1, 10])('is recognized by its writer after a lost response (%i MiB)', async (size) => {
     const { server, objects } = await start();
     const operation = size === 1 ? 'PutObject' : 'CompleteMultipartUpload';
     server.faults.add({ operation, times: 1, loseAnswer: true });
@@ -175,7 +175,7 @@ describe('an upload that is aborted', () => {
     'UploadPart',
     'CreateMultipartUpload',
     'CompleteMultipartUpload',
-  ] as const)('during %s ends at once and leaves nothing', async (operation) => {
+  ] as const)('during %s ends immediately and leaves nothing behind', async (operation) => {
     const { server, objects } = await start();
     const slow = { operation, delayMs: 60_000 };
     server.faults.add(operation === 'CreateMultipartUpload' ? { ...slow, delayMs: 500 } : slow);
@@ -193,7 +193,7 @@ describe('an upload that is aborted', () => {
     expect(server.objects()).toEqual([]);
   });
 
-  test('ends although its body waits', async () => {
+  test('ends although its body is stalled', async () => {
     const { server, objects } = await start();
     const control = new AbortController();
     let waits = false;
@@ -210,7 +210,7 @@ describe('an upload that is aborted', () => {
     expect(server.objects()).toEqual([]);
   });
 
-  test('because its own body failed says what the body said', async () => {
+  test('by an error in its body reports that error', async () => {
     const { server, objects } = await start();
     async function* body() {
       yield* mebibytes(12);
@@ -220,7 +220,7 @@ describe('an upload that is aborted', () => {
     expect(server.uploads()).toEqual([]);
   });
 
-  test('by a crash is taken back when it is a day old', async () => {
+  test('by a crash is cleaned up after a day', async () => {
     const { server, store } = await start();
     const id = makeSnapshotId({ takenAtMs: 0, revision: 7, suffix: 'abc123' });
     const control = new AbortController();
@@ -241,8 +241,8 @@ describe('an upload that is aborted', () => {
   });
 });
 
-describe('a store at DigitalOcean', () => {
-  test('takes the keys of Spaces, path style, and the region of the URL', async () => {
+describe('DigitalOcean Spaces', () => {
+  test('uses the Spaces keys, path style, and the region from the URL', async () => {
     const spaces = { isSpaces: true, endpoint: 'https://fra1.digitaloceanspaces.com' };
     const { objects } = await start(
       { spacesKey: KEY, accessKey: { id: 'AWS', secret: 'not for Spaces' }, region: null },

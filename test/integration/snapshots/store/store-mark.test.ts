@@ -16,7 +16,7 @@ async function temporary(): Promise<string> {
   return folder;
 }
 
-/** A node, and the store that it has used at `share`. */
+/** Sets up a node that has already used the backup store at `share`. */
 async function acquainted() {
   const folder = await temporary();
   const share = join(folder, 'share');
@@ -58,7 +58,7 @@ test('a bare mount point is not the store that was used there, and takes nothing
   expect((await open().list(bounds())).mark).not.toBeNull();
 });
 
-test('neither is another store, until it is said that the old one is gone', async () => {
+test('a different backup store at the same path is refused until the node’s record is removed', async () => {
   const { share, node, open } = await acquainted();
   await rm(share, { recursive: true });
   await mkdir(share);
@@ -69,7 +69,7 @@ test('neither is another store, until it is said that the old one is gone', asyn
   expect((await readMark(node))?.store).not.toBeNull();
 });
 
-test('nor is one that lacks the newest snapshot that was there, unless it made way', async () => {
+test('a backup store that lacks the newest known snapshot is reported as a problem', async () => {
   const { share, node, open } = await acquainted();
   const url = `file://${share}`;
   await rememberNewest(
@@ -84,7 +84,7 @@ test('nor is one that lacks the newest snapshot that was there, unless it made w
   ]);
 });
 
-test('the store is known by the newest snapshot, too: its mark is what a rule for old files takes first', async () => {
+test('a backup store is recognized by its newest snapshot if a lifecycle rule deleted its marker', async () => {
   const { share, node, open, catalogue } = await acquainted();
   const { objects } = catalogue.store;
   const newest = { id: '2026-01-01T00:00:00Z-000000000007-abcdef', lineage: 'l1' };
@@ -102,14 +102,14 @@ test('the store is known by the newest snapshot, too: its mark is what a rule fo
   await expect(open().list(bounds())).rejects.toMatchObject({ code: 'E2D_STORE_STRANGE' });
 });
 
-test('two that mark a store at once agree on one mark', async () => {
+test('of several concurrent writers, only one creates the marker', async () => {
   const folder = await temporary();
   const { objects } = openFileStore(folder);
   const ids = await Promise.all([1, 2, 3].map(() => markStore(objects, bounds())));
   expect(ids.filter((id) => id !== null)).toHaveLength(1);
 });
 
-test('S1: in another store a node goes on to miss the newest snapshot of the one before', async () => {
+test('S1: after a move to another backup store, the newest snapshot of the old one is reported as missing', async () => {
   const { share, node } = await acquainted();
   const newest = { id: '2026-01-01T00:00:00Z-000000000007-abcdef', lineage: 'l1' };
   await rememberNewest({ url: `file://${share}`, node }, newest);

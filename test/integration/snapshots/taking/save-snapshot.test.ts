@@ -101,7 +101,7 @@ async function savedByEtcdctl(name: string): Promise<string> {
   return file;
 }
 
-/** Everything in a store, shown or not. */
+/** Lists all keys in a backup store, including those that the catalogue hides. */
 async function objectsOf(store: OpenStore) {
   return (await store.objects.list('', { signal })).map(({ key }) => key);
 }
@@ -113,7 +113,7 @@ describe('a snapshot of a real etcd', () => {
     ['as it is', { compression: 'none', key: null }],
     ['encrypted', { compression: 'none', key }],
     ['compressed', { compression: 'gzip', key: null }],
-  ] as const)('is what etcdctl saves, %s', async (how, form) => {
+  ] as const)('equals what etcdctl saves: %s', async (how, form) => {
     const store = await emptyStore();
     const record = await saveSnapshot(optionsFor(store, { ...form, withHashKv: true }));
     const to = join(folder, `${how}.db`);
@@ -130,7 +130,7 @@ describe('a snapshot of a real etcd', () => {
     expect(hashes).toContain(`, ${record.hashKv?.hash}`);
   });
 
-  test('shows in the catalogue, with its record', async () => {
+  test('appears in the catalogue with its record', async () => {
     const store = await emptyStore();
     const record = await saveSnapshot(optionsFor(store));
     const { entries, problems, unfinished } = await new Catalogue(store).list({ signal });
@@ -138,7 +138,7 @@ describe('a snapshot of a real etcd', () => {
     expect({ problems, unfinished }).toEqual({ problems: [], unfinished: [] });
   });
 
-  test.each(clouds)('is kept by $name, too', async ({ start }) => {
+  test.each(clouds)('can be stored in $name', async ({ start }) => {
     const { store, end } = await start();
     onTestFinished(() => end().then(() => void vi.unstubAllEnvs()));
     const record = await saveSnapshot(optionsFor(store));
@@ -150,7 +150,7 @@ describe('a snapshot of a real etcd', () => {
     expect(unpacked).toMatchObject({ contentSha256: record.content.sha256, hasTrailer: true });
   });
 
-  test('is taken by two at once, each under a name of its own', async () => {
+  test('gets a unique ID when two are taken concurrently', async () => {
     const store = await emptyStore();
     const [one, other] = await Promise.all([
       saveSnapshot(optionsFor(store)),
@@ -161,7 +161,7 @@ describe('a snapshot of a real etcd', () => {
     expect(entries.map(({ id }) => id).sort()).toEqual([one.id, other.id].sort());
   });
 
-  test('S19: is given up when etcd waits for its end to give space back', async () => {
+  test('S19: is aborted if it blocks a defragmentation', async () => {
     const store = await emptyStore();
     let defragmented: Promise<void> | undefined;
     const stuck: OpenStore = {
@@ -183,7 +183,7 @@ describe('a snapshot of a real etcd', () => {
     await endpoint.linearizableRead({ timeoutMs: 60_000 });
   });
 
-  test('needs no memory for what a slow store has not taken yet', async () => {
+  test('does not buffer data for a slow backup store', async () => {
     const store = await emptyStore();
     let atStart = 0;
     let atMost = 0;
@@ -211,8 +211,8 @@ function heldMb(): number {
   return process.memoryUsage().external / 2 ** 20;
 }
 
-describe('a snapshot that is not finished', () => {
-  test('leaves nothing when it is cancelled in the middle', async () => {
+describe('an unfinished snapshot', () => {
+  test('leaves nothing behind when it is cancelled midway', async () => {
     const store = await emptyStore();
     const stopping = new AbortController();
     const saving = saveSnapshot(
@@ -227,7 +227,7 @@ describe('a snapshot that is not finished', () => {
     expect(await objectsOf(store)).toEqual([]);
   });
 
-  test('leaves nothing when etcd is killed in the middle', async () => {
+  test('leaves nothing behind when etcd is killed midway', async () => {
     const store = await emptyStore();
     const doomed = await startEtcdCluster(1);
     const member = doomed.member(0);
@@ -251,7 +251,7 @@ describe('a snapshot that is not finished', () => {
 });
 
 describe('a snapshot in a file', () => {
-  test('is what etcdctl saves, and takes the place of the one before', async () => {
+  test('equals what etcdctl saves, and replaces the previous file', async () => {
     const path = join(folder, 'local.db');
     await writeFile(path, 'the one before');
     const saved = await saveToFile({
@@ -274,7 +274,7 @@ describe('a snapshot in a file', () => {
   });
 
   test.each(['streaming', 'checking'] as const)(
-    'is not there when it ends while %s',
+    'leaves the previous file unchanged if it is aborted while %s',
     async (at) => {
       const place = await mkdtemp(join(folder, 'file-'));
       const path = join(place, 'local.db');
