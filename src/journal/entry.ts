@@ -12,7 +12,7 @@ export const formatName = 'e2d-events';
 /** The version that e2d writes. Version 1 is translated when it is read (`format-1.ts`). */
 export const formatVersion = 2;
 
-/** Increases with each release that adds to `replay/intended-changes.ts`. */
+/** Increases with each release that adds to `intended-changes.ts` or `allowances.ts`. */
 export const decisionRevision = 1;
 
 const stateValue: z.ZodType<StateValue> = z.lazy(() =>

@@ -1,11 +1,33 @@
 import type { Entry } from '../entry.ts';
+import type { Allowances, ChangedTimer } from './allowances.ts';
 import type { EffectDifference } from './divergence.ts';
-import { sameJson } from './same-json.ts';
+import { isObject, sameJson } from './same-json.ts';
 
 type Effect = Entry['effects'][number];
+type Timer = Extract<Effect, { kind: 'schedule' }>;
 
-/** Timers that only pace retries and periodic work. Their length is not a decision. */
-const pacingTimer = /(Retry|Backoff|Cooldown|Pause|Doubt)$/;
+/** These timers only pace retries, so they are not compared. Every other timer is a decision. */
+const retryTimers = new Set([
+  'capRetry',
+  'certificateRetry',
+  'changeRetry',
+  'changesRetry',
+  'claimRetry',
+  'controlRetry',
+  'membershipCooldown',
+  'obstructionPause',
+  'obstructionRetry',
+  'planRetry',
+  'promotionRetry',
+  'publishingRetry',
+  'refusalRetry',
+  'relistRetry',
+  'restartBackoff',
+  'restoreRetry',
+  'settleRetry',
+  'snapshotRetry',
+  'spaceRetry',
+]);
 
 /** Fields that always hold human-readable text. */
 const messageFields = new Set(['sentence', 'message']);
@@ -13,7 +35,7 @@ const messageFields = new Set(['sentence', 'message']);
 /** Fields that hold a message in some inputs, and a one-word code in others. */
 const messageOrCodeFields = new Set(['cause', 'problem', 'reason', 'refusal', 'remedy', 'why']);
 
-/** Fields whose keys are data, so that an extra key is a different decision. */
+/** Fields whose keys are data, so that a key such as `message` is not text for people. */
 const mapFields = new Set(['flags', 'machines']);
 
 /**
@@ -25,6 +47,7 @@ export function compareEffects(
   recorded: readonly Effect[],
   replayed: readonly Effect[],
   running: ReadonlySet<string>,
+  allowed: Allowances,
 ): EffectDifference | null {
   if (recorded.length === 0 && replayed.length === 0) return null;
   const before = requestsOf(recorded, running);
@@ -32,14 +55,14 @@ export function compareEffects(
   const differences = [...new Set([...before.keys(), ...now.keys()])].flatMap((id) => {
     const expected = before.get(id) ?? null;
     const actual = now.get(id) ?? null;
-    const field = differingPart(expected, actual);
+    const field = differingPart(expected, actual, allowed);
     if (field === null) return [];
     const index = expected === null ? recorded.length : recorded.indexOf(expected);
     return [{ index, expected, actual, field: field || null }];
   });
   // A start says more about the decision than the cancellations that come with it.
   const start = differences.find((one) => [one.expected?.kind, one.actual?.kind].includes('start'));
-  return start ?? differences[0] ?? shortenedTimer(recorded, replayed);
+  return start ?? differences[0] ?? differingTimer(recorded, replayed, allowed.timers);
 }
 
 /** Returns the net request for each id. An effect that is started and stopped has none. */
@@ -54,41 +77,77 @@ function requestsOf(effects: readonly Effect[], running: ReadonlySet<string>): M
 }
 
 /** Returns the path of the field that differs, '' if the whole effect does, or null. */
-function differingPart(expected: Effect | null, actual: Effect | null): string | null {
+function differingPart(
+  expected: Effect | null,
+  actual: Effect | null,
+  { fields }: Allowances,
+): string | null {
   if (expected?.kind !== actual?.kind) return '';
   if (expected?.kind !== 'start' || actual?.kind !== 'start') return null;
   if (expected.src !== actual.src) return 'src';
-  return differingField('input', expected.input ?? {}, actual.input ?? {});
+  const newFields = fields
+    .filter(({ src, when }) => src === actual.src && (when?.(actual.input) ?? true))
+    .map(({ path }) => path);
+  return differingField('input', expected.input ?? {}, actual.input ?? {}, newFields);
 }
 
-/** Messages do not count, and neither do fields that only the replayed input has. */
-function differingField(name: string, recorded: unknown, replayed: unknown): string | null {
+/** Compares the fields of both sides, because many decisions are optional fields. */
+function differingField(
+  path: string,
+  recorded: unknown,
+  replayed: unknown,
+  newFields: readonly string[],
+): string | null {
+  const name = path.slice(path.lastIndexOf('.') + 1);
   if (messageFields.has(name)) return null;
   if (messageOrCodeFields.has(name) && isProse(recorded) && isProse(replayed)) return null;
+  if (recorded === undefined && newFields.includes(path)) return null;
   if (!isObject(recorded) || !isObject(replayed) || mapFields.has(name)) {
-    return sameJson(recorded ?? null, replayed ?? null) ? null : name;
+    return sameJson(recorded ?? null, replayed ?? null) ? null : path;
   }
-  if (lengthOf(recorded) !== lengthOf(replayed)) return name;
-  for (const [key, value] of Object.entries(recorded)) {
-    const field = value === undefined ? null : differingField(key, value, replayed[key]);
-    if (field !== null) return `${name}.${field}`;
+  if (lengthOf(recorded) !== lengthOf(replayed)) return path;
+  for (const key of Object.keys({ ...recorded, ...replayed })) {
+    const field = differingField(`${path}.${key}`, recorded[key], replayed[key], newFields);
+    if (field !== null) return field;
   }
   return null;
 }
 
-/** The log says when each timer fired, so a shorter safety timeout would not show otherwise. */
-function shortenedTimer(
+/** Timers fire when the log says so. A changed timer therefore shows only where it is set. */
+function differingTimer(
   recorded: readonly Effect[],
   replayed: readonly Effect[],
+  changed: readonly ChangedTimer[],
 ): EffectDifference | null {
-  for (const [index, expected] of recorded.entries()) {
-    if (expected.kind !== 'schedule' || pacingTimer.test(expected.id)) continue;
-    const actual = replayed.findLast(({ kind, id }) => kind === 'schedule' && id === expected.id);
-    if (actual?.kind === 'schedule' && actual.delayMs < expected.delayMs) {
-      return { index, expected, actual, field: 'delayMs' };
-    }
+  const before = timersOf(recorded);
+  const now = timersOf(replayed);
+  for (const change of changed) {
+    const timer = now.get(change.id);
+    if (timer === undefined) continue;
+    if ('insteadOf' in change) {
+      now.delete(change.id);
+      before.delete(change.id);
+      if (!now.has(change.insteadOf)) before.delete(change.insteadOf);
+    } else if (timer.delayMs === change.delayMs && before.delete(change.id)) now.delete(change.id);
+  }
+  for (const id of new Set([...before.keys(), ...now.keys()])) {
+    const expected = before.get(id) ?? null;
+    const actual = now.get(id) ?? null;
+    if (expected?.delayMs === actual?.delayMs) continue;
+    const index = expected === null ? recorded.length : recorded.indexOf(expected);
+    return { index, expected, actual, field: expected && actual && 'delayMs' };
   }
   return null;
+}
+
+/** Returns the timers that a step sets and does not cancel again, except those for retries. */
+function timersOf(effects: readonly Effect[]): Map<string, Timer> {
+  const timers = new Map<string, Timer>();
+  for (const effect of effects) {
+    if (effect.kind === 'schedule' && !retryTimers.has(effect.id)) timers.set(effect.id, effect);
+    if (effect.kind === 'cancel') timers.delete(effect.id);
+  }
+  return timers;
 }
 
 function isProse(value: unknown): boolean {
@@ -97,8 +156,4 @@ function isProse(value: unknown): boolean {
 
 function lengthOf(value: object): number | null {
   return Array.isArray(value) ? value.length : null;
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null;
 }

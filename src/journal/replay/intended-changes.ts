@@ -2,6 +2,7 @@ import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { timerEvent } from '../../../machines/runtime/timers.ts';
 import type { Entry } from '../entry.ts';
+import type { NewField } from './allowances.ts';
 import type { Folded } from './run-fold.ts';
 
 type Outcome = Pick<Step, 'snapshot' | 'effects'>;
@@ -12,6 +13,8 @@ export interface IntendedChange {
   /** The first `decisionRevision` with the new behaviour. Later logs get no allowance for it. */
   readonly revision: number;
   readonly reason: string;
+  /** Input fields that are accepted only in a step that this change explains. */
+  readonly newFields?: readonly NewField[];
   /**
    * Returns the step as the earlier release took it, or null if this change does not apply. The
    * result is compared with the log like any other step, and the replay continues from it.
@@ -44,6 +47,7 @@ export const intendedChanges: readonly IntendedChange[] = [
     revision: 1,
     reason:
       'After a failed restore test or a broken change log, the next snapshot does not wait for the schedule (S6).',
+    newFields: [{ src: 'takeSnapshot', path: 'input.replaces' }],
     undo: ({ entry, before }) =>
       before !== null && entry.event.type === 'timer.snapshotPause'
         ? nextStep(before, timerEvent('replacementPause'))

@@ -3,6 +3,7 @@ import { firstEvent, firstStep, nextStep, type Step } from '../../../machines/ru
 import { statePath } from '../../../machines/state-path.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { Entry, Header } from '../entry.ts';
+import { allowancesFor, type NewField } from './allowances.ts';
 import { compareEffects } from './compare-effects.ts';
 import type { Divergence, EffectDifference } from './divergence.ts';
 import { type IntendedChange, intendedChanges } from './intended-changes.ts';
@@ -22,6 +23,7 @@ export interface AppliedChange extends Pick<IntendedChange, 'id' | 'reason'> {
 export class RunReplay {
   readonly #applied: AppliedChange[] = [];
   #header: Header | null = null;
+  #allowed = allowancesFor(0);
   #snapshot: NodeSnapshot | null = null;
   /** The effects that are unfinished according to the log. */
   #running = new Set<string>();
@@ -68,9 +70,13 @@ export class RunReplay {
     return folded;
   }
 
-  /** The checkpoint is needed only if the replay did not lead up to this segment. */
+  /**
+   * The checkpoint is needed only if the replay did not lead up to this segment. It is not compared
+   * with the replay, because contexts differ between releases. The hash chain shows an edit to it.
+   */
   #beginSegment(header: Header): void {
     this.#header = header;
+    this.#allowed = allowancesFor(header.decisionRevision ?? 0);
     const { checkpoint } = header;
     const continues = this.#snapshot !== null && this.#seq === checkpoint?.seq;
     this.#seq = checkpoint?.seq ?? this.#seq;
@@ -125,17 +131,21 @@ export class RunReplay {
     return firstStep(settings);
   }
 
-  #difference({ entry, effects, snapshot }: Folded): EffectDifference | null {
+  #difference(
+    { entry, effects, snapshot }: Folded,
+    newFields: readonly NewField[] = [],
+  ): EffectDifference | null {
     // When the node has ended, the driver cancels everything, whether the step lists it or not.
     const running = snapshot.status === 'active' ? this.#running : new Set<string>();
-    return compareEffects(entry.effects, effects, running);
+    const fields = [...this.#allowed.fields, ...newFields];
+    return compareEffects(entry.effects, effects, running, { ...this.#allowed, fields });
   }
 
   /** Returns the step without the intended change that explains its difference, if one does. */
   #undoIntendedChange({ decisionRevision = 0 }: Header, step: Folded): Folded | null {
-    for (const { id, revision, reason, undo } of intendedChanges) {
+    for (const { id, revision, reason, newFields, undo } of intendedChanges) {
       const undone = revision > decisionRevision ? undo(step) : null;
-      if (undone === null || this.#difference({ ...step, ...undone }) !== null) continue;
+      if (undone === null || this.#difference({ ...step, ...undone }, newFields) !== null) continue;
       this.#applied.push({ id, reason, seq: step.entry.seq });
       return { ...step, ...undone };
     }

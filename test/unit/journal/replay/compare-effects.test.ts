@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Entry } from '../../../../src/journal/entry.ts';
+import { decisionRevision, type Entry } from '../../../../src/journal/entry.ts';
+import { allowancesFor } from '../../../../src/journal/replay/allowances.ts';
 import { compareEffects } from '../../../../src/journal/replay/compare-effects.ts';
 
 type Effect = Entry['effects'][number];
@@ -15,6 +16,9 @@ const timer = (id: string, delayMs: number): Effect => ({
 });
 const because = (rule: string, sentence: string) => start({ reason: { rule, sentence } });
 const running = new Set(['running']);
+const current = allowancesFor(decisionRevision);
+const older = allowancesFor(0);
+const launch = (fields: object) => start({ launch: fields }, 'launchEtcd');
 
 test.each<Case>([
   ['another order', [start(null), start(null, 'b')], [start(null, 'b'), start(null)]],
@@ -24,14 +28,13 @@ test.each<Case>([
     [start({ x: { cause: 'no room' } })],
     [start({ x: { cause: 'disk full' } })],
   ],
-  ['a new input field', [start({ x: 1 })], [start({ x: 1, y: 2 })]],
-  ['a first input field', [start(null)], [start({ y: 2 })]],
+  ['a new message', [start({ x: 1 })], [start({ x: 1, message: 'new' })]],
   ['an effect that stops in the step that starts it', [start(null), stop('a')], []],
   ['the stop of a finished effect', [stop('finished')], []],
   ['a shorter back-off', [timer('restartBackoff', 2)], [timer('restartBackoff', 1)]],
-  ['a longer timeout', [timer('presumeLost', 1)], [timer('presumeLost', 2)]],
+  ['a timer that is cancelled at once', [timer('trial', 1), { kind: 'cancel', id: 'trial' }], []],
 ])('%s is the same decision', (_, recorded, replayed) => {
-  expect(compareEffects(recorded, replayed, running)).toBeNull();
+  expect(compareEffects(recorded, replayed, running, current)).toBeNull();
 });
 
 test.each<readonly [...Case, string | null]>([
@@ -47,6 +50,36 @@ test.each<readonly [...Case, string | null]>([
   ['one more flag', [start({ flags: {} })], [start({ flags: { a: '1' } })], 'input.flags'],
   ['a dropped field', [start({ x: 1 })], [start({})], 'input.x'],
   ['a shorter timeout', [timer('presumeLost', 2)], [timer('presumeLost', 1)], 'delayMs'],
+  ['a longer timeout', [timer('presumeLost', 1)], [timer('presumeLost', 2)], 'delayMs'],
+  ...['cutOffPause', 'removalDoubt', 'snapshotPause'].map(
+    (id) => [`another ${id}`, [timer(id, 2)], [timer(id, 1)], 'delayMs'] as const,
+  ),
+  ['a missing timer', [timer('snapshotPause', 1)], [], null],
+  ['a new timer', [], [timer('hangTimeout', 1)], null],
+  ['another stand-in pause', [timer('standInPause', 2)], [timer('standInPause', 1)], 'delayMs'],
+  ['a first input field', [start(null)], [start({ y: 2 })], 'input.y'],
+  ['an optional field', [launch({})], [launch({ isRestored: true })], 'input.launch.isRestored'],
+  [
+    'a version change without a version',
+    [launch({})],
+    [launch({ isVersionChange: true })],
+    'input.launch.isVersionChange',
+  ],
+  ['a new field of another effect', [start({})], [start({ startsLog: true })], 'input.startsLog'],
 ])('%s is a different decision', (_, recorded, replayed, field) => {
-  expect(compareEffects(recorded, replayed, running)).toMatchObject({ field });
+  expect(compareEffects(recorded, replayed, running, current)).toMatchObject({ field });
+  expect(compareEffects(recorded, replayed, running, older)).toMatchObject({ field });
+});
+
+const settings = { version: '3.6.15' };
+
+test.each<Case>([
+  ['a listed field', [start({}, 'takeSnapshot')], [start({ startsLog: true }, 'takeSnapshot')]],
+  ['a version change', [launch({ settings })], [launch({ settings, isVersionChange: true })]],
+  ['a listed delay', [timer('standInPause', 20_000)], [timer('standInPause', 1_000)]],
+  ['a listed timer', [], [timer('replacementPause', 0)]],
+  ['a replaced timer', [timer('snapshotPause', 250)], [timer('replacementPause', 0)]],
+])('%s is accepted only in a log from before the change', (_, recorded, replayed) => {
+  expect(compareEffects(recorded, replayed, running, older)).toBeNull();
+  expect(compareEffects(recorded, replayed, running, current)).not.toBeNull();
 });

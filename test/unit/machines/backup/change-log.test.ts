@@ -207,7 +207,14 @@ describe('continuous backup', () => {
     expect(run.elapse('replacementPause').input('takeSnapshot').replaces).toBe('s1');
     run.done('takeSnapshot', { ...taken, id: 's2' });
     run.elapse('proofPause').done('readProofs', { latest, ageMs: 0, newestId: 's2' });
-    expectIntendedChange('immediate-retest', run, without('proveSnapshot'));
+    expectIntendedChange('immediate-retest', run, (entries) => {
+      // The older release waited for the next check instead.
+      const pause = entries.flatMap(({ effects }) => effects).find(({ id }) => id === 'proofPause');
+      return entries.map((entry) => ({
+        ...entry,
+        effects: entry.effects.map((one) => (one.id === 'proveSnapshot' && pause ? pause : one)),
+      }));
+    });
     run.done('proveSnapshot', { ...latest, snapshotId: 's2' });
     expect(replacementPauseMs({ ...run.snapshot.context, observedAtMs: 0 })).toBe(60_000);
   });

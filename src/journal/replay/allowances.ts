@@ -1,0 +1,53 @@
+/** An input field that an earlier release did not have. Its logs cannot say what it should be. */
+export interface NewField {
+  /** The source of the effect. */
+  readonly src: string;
+  readonly path: string;
+  /** Limits the allowance to some of the replayed inputs. */
+  readonly when?: (input: unknown) => boolean;
+}
+
+/** A timer that an earlier release set differently. */
+export type ChangedTimer =
+  /** The timer now has this delay in some cases. */
+  | { readonly id: string; readonly delayMs: number }
+  /** The timer is new. It may also be set where the earlier release set `insteadOf`. */
+  | { readonly id: string; readonly insteadOf: string };
+
+/** The differences from a log that replay accepts without reporting them. */
+export interface Allowances {
+  readonly fields: readonly NewField[];
+  readonly timers: readonly ChangedTimer[];
+}
+
+/** Each entry applies to logs from before its `decisionRevision`. Keep them as narrow as possible. */
+const changes: readonly (Allowances & { readonly revision: number })[] = [
+  {
+    revision: 1,
+    fields: [
+      { src: 'takeSnapshot', path: 'input.startsLog' },
+      { src: 'surveyHost', path: 'input.isRejected' },
+      { src: 'takeTurn', path: 'input.settings' },
+      { src: 'fetchEtcd', path: 'input.flags' },
+      {
+        src: 'launchEtcd',
+        path: 'input.launch.isVersionChange',
+        when: (input) => Object(input).launch?.settings?.version !== undefined,
+      },
+    ],
+    timers: [
+      // With continuous backup, another node takes over from the leader after one second (S6).
+      { id: 'standInPause', delayMs: 1_000 },
+      // This timer belongs to the intended change `replacement-snapshot`.
+      { id: 'replacementPause', insteadOf: 'snapshotPause' },
+    ],
+  },
+];
+
+export function allowancesFor(decisionRevision: number): Allowances {
+  const later = changes.filter(({ revision }) => revision > decisionRevision);
+  return {
+    fields: later.flatMap(({ fields }) => fields),
+    timers: later.flatMap(({ timers }) => timers),
+  };
+}
