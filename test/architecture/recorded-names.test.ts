@@ -18,11 +18,16 @@ function spawnedIn({ transitions, always = [], entry, exit }: AnyStateNode): rea
 }
 
 const nodes = Object.values(charts).flatMap(({ root }) => nodesOf(root));
+const raisedTimers: readonly string[] = Object.values(charts)
+  .flatMap(({ implementations }) => Object.values(implementations.actions))
+  .map((action) => Object(action))
+  .filter(({ type, delay }) => type === 'xstate.raise' && delay !== undefined)
+  .map(({ id }) => id);
 const inUse = {
   effects: nodes
     .flatMap((node) => [...node.invoke.map(({ id }) => id), ...spawnedIn(node)])
     .filter((id) => !isChartName(id)),
-  delays: nodes.flatMap(({ config }) => Object.keys(config.after ?? {})),
+  delays: [...nodes.flatMap(({ config }) => Object.keys(config.after ?? {})), ...raisedTimers],
 };
 const frozen: typeof inUse = JSON.parse(readProjectFile('test/architecture/recorded-names.json'));
 

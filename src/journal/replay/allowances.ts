@@ -38,6 +38,8 @@ const changes: readonly (Allowances & { readonly revision: number })[] = [
     timers: [
       // With continuous backup, another node takes over from the leader after one second (S6).
       { id: 'standInPause', delayMs: 1_000 },
+      // A defragmentation that failed for a temporary reason is retried after five minutes.
+      { id: 'defragmentationPause', delayMs: 300_000 },
       // This timer belongs to the intended change `replacement-snapshot`.
       { id: 'replacementPause', insteadOf: 'snapshotPause' },
     ],
