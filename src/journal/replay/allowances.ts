@@ -20,7 +20,7 @@ export interface Allowances {
   readonly timers: readonly ChangedTimer[];
 }
 
-/** Each entry applies to logs from before its `decisionRevision`. Keep them as narrow as possible. */
+/** Each entry applies to logs from before its `decisionRevision`. Keep them narrow. */
 const changes: readonly (Allowances & { readonly revision: number })[] = [
   {
     revision: 1,
