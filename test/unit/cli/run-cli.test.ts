@@ -44,12 +44,12 @@ describe('help', () => {
     for (const line of ['pki renew', 'gossip-key list', 'etcd auth']) expect(out).toContain(line);
   });
 
-  test.each([['--help=1'], ['--help=yes']])('is all that %s gives', async (flag) => {
+  test.each([['--help=1'], ['--help=yes']])('is shown for %s', async (flag) => {
     const { exit, out } = await e2d('run', flag);
     expect({ exit, out }).toEqual({ exit: 0, out: expect.stringContaining('Usage: e2d run') });
   });
 
-  test('-v alone gives the version', async () => {
+  test('-v alone prints the version', async () => {
     expect((await e2d('-v')).out).toMatch(/^e2d \d/);
   });
 
@@ -85,7 +85,7 @@ describe('help', () => {
   });
 });
 
-describe('bad usage ends with 2, says why and says what to do', () => {
+describe('bad usage exits with 2, and prints the reason and a remedy', () => {
   test.each([
     [['rnu'], 'e2d: e2d has no command "rnu". Did you mean run?', '"e2d help" lists'],
     [['help', 'rnu'], 'e2d: e2d has no command "rnu". Did you mean run?', '"e2d help" lists'],
@@ -153,21 +153,21 @@ describe('bad usage ends with 2, says why and says what to do', () => {
     expect(second).toContain(remedy);
   });
 
-  test('everything wrong with a call is told at once', async () => {
+  test('all problems of a command line are reported at once', async () => {
     const { exit, err } = await e2d('run', 'now', '--bad', '-n2', '--name');
     expect(exit).toBe(2);
     expect(err).toMatch(/^e2d: 4 things are wrong:\n {2}- --bad .*\n {2}- --name needs/);
     expect(err).toMatch(/"now" was given\.\n {2}- -n "2" must be 1, 3, 5 or 7\.\n"e2d run --help"/);
   });
 
-  test('--verbose adds the code and the place', async () => {
+  test('--verbose adds the error code and the stack', async () => {
     const { err } = await e2d('-v', 'rnu');
     expect(err).toMatch(/code: E2D_UNKNOWN_COMMAND\n +at /);
     expect((await e2d('rnu')).err).not.toMatch(/code:|^ +at /m);
   });
 });
 
-test('every command that concerns a node finds it by the same flags', () => {
+test('every node command selects the node with the same flags', () => {
   const nodeFlags = Object.keys(whichNode);
   const others = commands.filter(({ flags }) => !nodeFlags.every((name) => name in flags));
   expect(others.map(({ words }) => words.join(' ')).toSorted()).toEqual([
@@ -183,7 +183,7 @@ test('every command that concerns a node finds it by the same flags', () => {
   ]);
 });
 
-test('every command that asks a node, or orders the cluster about, takes another one too', () => {
+test('the commands that query a node or change the cluster accept --endpoint', () => {
   const remote = commands.filter(({ flags }) => 'endpoint' in flags);
   expect(remote.map(({ words }) => words.join(' ')).toSorted()).toEqual([
     ...['cluster edit', 'cluster history', 'cluster pause', 'cluster resume', 'cluster set'],

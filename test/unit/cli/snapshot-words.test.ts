@@ -46,13 +46,13 @@ describe('progress', () => {
     return told;
   }
 
-  test('is a line at each quarter of what is large, and none of what is small', () => {
+  test('prints a line at each quarter of a large transfer, and none for a small one', () => {
     const lines = [0, 25, 50, 75, 100].map((percent) => `Saving: ${percent} % of 100.0 MiB\n`);
     expect(shown(false, 100 * mebibyte, 1000)).toEqual(lines);
     expect(shown(false, mebibyte, 1000)).toEqual([]);
   });
 
-  test('is one line on a terminal, drawn anew at each percent and gone at the end', () => {
+  test('redraws one terminal line at each percent, and clears it at the end', () => {
     const drawn = shown(true, 100 * mebibyte, 1000);
     expect(drawn).toHaveLength(102);
     expect(drawn[50]).toBe(
@@ -62,7 +62,7 @@ describe('progress', () => {
   });
 });
 
-test('files of a folder are named by their time, and the oldest of them go', async () => {
+test('backup files are named by time, and the oldest are removed', async () => {
   expect(backupName(new Date('2026-01-02T03:04:05.678Z'))).toBe('etcd-20260102-030405.backup');
   const a = 'etcd-20250101-000000.backup';
   const b = 'etcd-20260101-000000.backup';
@@ -74,7 +74,7 @@ test('files of a folder are named by their time, and the oldest of them go', asy
   expect(readdirSync(folder).sort()).toEqual([c, 'other']);
 });
 
-describe('snapshots for people', () => {
+describe('the snapshot views', () => {
   const record = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, encryptionKeyId: 'abc' });
   const proof = {
     version: 1 as const,
@@ -90,7 +90,7 @@ describe('snapshots for people', () => {
   const own: SnapshotEntry = { kind: 'e2d', id, takenAt, storedBytes: 2048, record, proof };
   const single: SnapshotEntry = { kind: 'single', id: 'etcd.snapshot', takenAt, storedBytes: 10 };
 
-  test('are a table, with what is known of each', () => {
+  test('list the snapshots in a table', () => {
     const unfinished = [{ id: 'half', begun: { key: 'half/e2d.begun.json', sizeBytes: 1 } }];
     const text = renderSnapshots(
       { entries: [own, single], unknown: [], unfinished },
@@ -113,7 +113,7 @@ describe('snapshots for people', () => {
     expect(rest).toEqual(['', 'One upload is not finished: half.', '']);
   });
 
-  test('are none where there is none', () => {
+  test('distinguish an empty store from unreadable snapshots', () => {
     const none = { entries: [], unknown: [], unfinished: [] };
     const where = { place: 'file:///x', nowMs: NOW_MS };
     expect(renderSnapshots(none, where)).toBe('There is no snapshot in file:///x.\n');
@@ -124,7 +124,7 @@ describe('snapshots for people', () => {
     );
   });
 
-  test('are shown with all that is known of one', () => {
+  test('show all details of one snapshot', () => {
     const view = { place: 's3://b', nowMs: NOW_MS, chances: { sentence: 'No. It is so.' } };
     const text = renderSnapshot(own, view);
     expect(text).toMatch(/^stored +4 bytes, gzip, encrypted with key abc$/m);

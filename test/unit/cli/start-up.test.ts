@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-/** What a module loads before it runs: its static imports, and theirs. */
+/** The transitive static imports of a module. */
 function loadedBy(path: string, found = new Set<string>()): Set<string> {
   if (found.has(path)) return found;
   found.add(path);
@@ -26,7 +26,7 @@ test.each(['main.ts', 'commands/version.ts', 'status/status.ts', 'help.ts'])(
   },
 );
 
-test('a configuration file needs one package more, and no schemas', () => {
+test('reading a config file loads yaml but not zod', () => {
   const loaded = [...loadedBy(`${cli}../config/config-file.ts`)];
   expect(loaded).toContain('yaml');
   expect(loaded).not.toContain('zod');

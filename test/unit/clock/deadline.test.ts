@@ -20,7 +20,7 @@ describe('a deadline', () => {
     ['combined with another signal', (parent) => anySignal([parent, deadline(200)])],
     ['combined twice', (parent) => deadline(3_600_000, anySignal([parent, deadline(200)]))],
   ])('fires after garbage collection: %s', { timeout: 60_000 }, async ([, create]) => {
-    // Only the listener refers to the signal, as in a request that never gets an answer.
+    // Only the listener refers to the signal, as in a request that never gets a response.
     const reason = new Promise((resolve) => {
       create(new AbortController().signal).addEventListener('abort', function (this: AbortSignal) {
         resolve(this.reason);
@@ -63,7 +63,7 @@ describe('a deadline', () => {
     expect([hasExpired(parent), hasExpired(child)]).toEqual([true, false]);
   });
 
-  test('does not fire early when it is longer than a timer can be', () => {
+  test('does not fire early when it exceeds the maximum timer delay', () => {
     vi.useFakeTimers();
     const signal = deadline(2 ** 32);
     vi.advanceTimersByTime(3_600_000);

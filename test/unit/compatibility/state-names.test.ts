@@ -24,7 +24,7 @@ test('every state name of a release is still explained', () => {
   }
 });
 
-test('every state that a node can rest in has a public name, which leads back to it', () => {
+test('every leaf state has a public name that resolves back to it', () => {
   const leaves = ownCharts()
     .flatMap(({ root }) => withDescendants(root))
     .filter(({ key, states }) => states.length === 0 && key !== 'inactive');

@@ -12,8 +12,8 @@ const files = Object.fromEntries(
   [...Object.values(tls), 'people.crt'].map((name) => [`/srv/${name}`, 'pem']),
 );
 
-describe('remote control', () => {
-  test('is off unless an address is given, TLS or not', async () => {
+describe('the remote admin API', () => {
+  test('is off unless an address is given, with or without TLS', async () => {
     expect((await load()).remoteControl).toBeNull();
     expect((await load({ flags: tls, files })).remoteControl).toBeNull();
   });
@@ -23,7 +23,7 @@ describe('remote control', () => {
     ['10.0.0.7', '10.0.0.7', 7981],
     ['[::]:7990', '::', 7990],
     ['node1.example', '10.0.0.9', 7981],
-  ])('is served at %s with the certificate of the server', async (address, host, port) => {
+  ])('is served at %s with the server certificate', async (address, host, port) => {
     const flags = { ...tls, 'control-addr': address };
     const { remoteControl } = await load({ flags, files, hosts: { 'node1.example': '10.0.0.9' } });
     expect(remoteControl).toEqual({
@@ -35,7 +35,7 @@ describe('remote control', () => {
     });
   });
 
-  test('may have an authority of its own for those who ask', async () => {
+  test('can have its own CA for clients', async () => {
     const flags = { ...tls, 'control-addr': ':7981', 'control-ca-cert': 'people.crt' };
     const { remoteControl } = await load({ flags, files });
     expect(remoteControl?.caCertFile).toBe('/srv/people.crt');
@@ -48,7 +48,7 @@ describe('remote control', () => {
     }
   });
 
-  test('is refused with an authority that cannot be read, or a host that has no address', async () => {
+  test('is refused with an unreadable CA file or an unresolvable host', async () => {
     const flags = { ...tls, 'control-addr': ':7981', 'control-ca-cert': 'missing.crt' };
     expect(await refusal({ flags, files })).toMatch(
       /--control-ca-cert "\/srv\/missing.crt" cannot/,
@@ -62,12 +62,12 @@ describe('remote control', () => {
     [':2380', 'peer-addr'],
     ['0.0.0.0:7980', 'gossip-addr'],
     ['127.0.0.1:2379', 'client-addr'],
-  ])('%s is taken by --%s', async (address, by) => {
+  ])('%s conflicts with --%s', async (address, by) => {
     const told = await refusal({ flags: { ...tls, 'control-addr': address }, files });
     expect(told).toContain(`--control-addr and --${by} are both`);
   });
 
-  test('an authority without an address has no effect, and is said so', async () => {
+  test('a CA without an address causes a warning', async () => {
     const { remoteControl, warnings } = await load({ flags: { 'control-ca-cert': 'x.crt' } });
     expect(remoteControl).toBeNull();
     expect(warnings.join()).toContain('--control-ca-cert has no effect without --control-addr.');

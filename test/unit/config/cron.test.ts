@@ -10,11 +10,11 @@ test.each([
   ['*/10 6-22 * * *', (7 * hourMs * 60 + 10 * hourMs) / 60],
   ['5,35 8-17 * * 1-5', 62.5 * hourMs],
   ['0 0 1 1 *', 366 * 24 * hourMs],
-])('%s is missed once its longest pause is over', (expression, gapMs) => {
+])('computes the longest gap of %s', (expression, gapMs) => {
   expect(longestGapMs(expression)).toBe(gapMs);
 });
 
 test.each(['', 'daily', '0 25 * * *', '* * * *', '* * * * * *', '0 0 31 2 *'])(
-  '%j is no schedule',
+  '%j is not a valid schedule',
   (expression) => expect(longestGapMs(expression)).toBeNull(),
 );

@@ -161,7 +161,7 @@ test.each(rows)('%s', async (_, world, expected) => {
   ]).toEqual(expected);
 });
 
-test('the address that the others are told of comes before the first one', async () => {
+test('prefers the local address that appears in --bootstrap-addrs', async () => {
   const nat = { address: '10.0.2.15', family: 'IPv4', internal: false };
   const own = { address: '192.168.7.5', family: 'IPv4', internal: false };
   const flags = { ...three, 'bootstrap-addrs': '192.168.7.4,192.168.7.5,192.168.7.6' };
@@ -182,7 +182,7 @@ test.each([
   ['prepare', eitherScheme, 'http'],
   ['switch', eitherScheme, 'https'],
   [undefined, ['https://10.0.0.5:2379'], 'https'],
-])('at the step %s of the way to TLS clients find %s, members %s', async (step, client, told) => {
+])('at TLS migration step %s, clients use %s and members use %s', async (step, client, told) => {
   const migration = step === undefined ? {} : { 'tls-migration': step };
   const { urls, warnings } = await load({
     flags: { ...allTlsFiles, ...migration, 'ca-key': 'ca.key' },
@@ -213,35 +213,35 @@ describe('seeds', () => {
 
 describe('warnings', () => {
   const warnings = async (world: World) => (await load(world)).warnings;
-  test('of being open without TLS', async () => {
+  test('about a non-loopback listener without TLS', async () => {
     expect(await warnings({ flags: three })).toEqual([expect.stringMatching(/without TLS/)]);
     expect(await warnings({ flags: { ...three, host: '127.0.0.2' } })).toEqual([]);
   });
 });
 
 describe('refusals', () => {
-  test('a listener of several machines that the others cannot reach', async () => {
+  test('a loopback listener in a multi-node cluster', async () => {
     const flags = { ...three, 'client-addr': '127.0.0.1' };
     expect(await refusal({ flags })).toMatch(/--client-addr is on the loopback address 127.0.0.1/);
   });
-  test('a name that is loopback on its own machine, until it is another address', async () => {
+  test('a host name that resolves to loopback', async () => {
     const flags = { ...three, host: 'db1' };
     expect(await refusal({ flags, hosts: { db1: '127.0.1.1' } })).toMatch(
       /--host names the host "db1", which is the loopback address 127.0.1.1/,
     );
   });
-  test('no address but loopback', async () => {
+  test('a machine that has only a loopback address', async () => {
     expect(await refusal({ flags: three, addresses: [] })).toMatch(/--host must say/);
   });
-  test('the port of the second client listener', async () => {
+  test('a conflict with the port of the second client listener', async () => {
     const flags = { 'client-addr': '10.0.0.5:1', 'peer-addr': '127.0.0.1:1' };
     expect(await refusal({ flags })).toMatch(/--client-addr and --peer-addr are both/);
   });
-  test('one port on all addresses and on one of them', async () => {
+  test('the same port on all addresses and on one of them', async () => {
     const flags = { 'peer-addr': '0.0.0.0:1', 'gossip-addr': '10.0.0.5:1' };
     expect(await refusal({ flags })).toMatch(/--peer-addr and --gossip-addr are both 10.0.0.5:1/);
   });
-  test('but not one port on two addresses', async () => {
+  test('but not the same port on two addresses', async () => {
     const flags = { 'peer-addr': '10.0.0.5:1', 'gossip-addr': '10.0.0.6:1' };
     expect((await load({ flags })).gossip.port).toBe(1);
   });

@@ -12,7 +12,7 @@ import {
 } from './machine.ts';
 
 describe('defaults', () => {
-  test('are those of a single node on this machine alone', async () => {
+  test('are those of a single node on loopback', async () => {
     expect(await load()).toEqual({
       name: null,
       dataDir: '/srv/data',
@@ -67,19 +67,19 @@ describe('defaults', () => {
     expect((await load({ flags: { verbose: '1', 'log-level': 'warn' } })).logLevel).toBe('warn');
   });
 
-  test('looks at members five times within a short time-out', async () => {
+  test('members are checked five times within a short timeout', async () => {
     const config = await load({ flags: { 'health-check-timeout': '10s' } });
     expect(config.healthCheckIntervalMs).toBe(2000);
   });
 
-  test('the cache follows XDG_CACHE_HOME where it is absolute', async () => {
+  test('the cache follows XDG_CACHE_HOME if it is absolute', async () => {
     const cacheDir = async (home: string) =>
       (await load({ env: { XDG_CACHE_HOME: home } })).etcd.cacheDir;
     expect(await cacheDir('/cache')).toBe('/cache/e2d/etcd');
     expect(await cacheDir('cache')).toBe('/home/ann/.cache/e2d/etcd');
   });
 
-  test('the real environment suffice for them', async () => {
+  test('work with the real environment', async () => {
     const { dataDir } = await load();
     expect(dataDir).toMatch(/^\//);
     const machine = thisMachine();
@@ -117,7 +117,7 @@ describe('precedence', () => {
     expect(config.name).toBe('file');
   });
 
-  test('of a repeated flag the last, unless it is a list', async () => {
+  test('the last of a repeated flag wins, unless it is a list', async () => {
     const files = { '/a.yaml': 'host: 10.0.0.8', '/b.yaml': 'host: 10.0.0.9' };
     const flags = ['name=a', 'config=/a.yaml', 'bootstrap-addrs=b1', 'name=b', 'config=/b.yaml'];
     const given = [...flags, 'bootstrap-addrs=b2,b3', 'required-cluster-size=3'].map((flag) => {
@@ -130,7 +130,7 @@ describe('precedence', () => {
     expect(config.bootstrapAddresses.map(({ host }) => host)).toEqual(['b1', 'b2', 'b3']);
   });
 
-  test('today’s variable outranks its former spelling', async () => {
+  test('the current variable name takes precedence over the old one', async () => {
     const config = await load({
       env: { E2D_HEALTHCHECK_TIMEOUT: '1m', E2D_HEALTH_CHECK_TIMEOUT: '2m' },
     });
@@ -138,7 +138,7 @@ describe('precedence', () => {
   });
 });
 
-describe('all problems are told at once', () => {
+describe('all problems are reported at once', () => {
   test('from flags, variables, file and their combination', async () => {
     const message = await refusal({
       flags: { config: 'e2d.yaml', 'required-cluster-size': '3' },
@@ -161,7 +161,7 @@ describe('all problems are told at once', () => {
     ]);
   });
 
-  test('a single one is told as a plain sentence', async () => {
+  test('a single problem is one plain sentence', async () => {
     expect(await refusal({ flags: { 'on-exit': 'x' } })).toBe(
       '--on-exit "x" must be stop-etcd, keep-etcd or leave.',
     );
@@ -169,7 +169,7 @@ describe('all problems are told at once', () => {
 });
 
 describe('TLS', () => {
-  test('is complete with five files; e2d shows the peer certificate itself', async () => {
+  test('is complete with five files, and e2d uses the peer certificate as a client', async () => {
     const config = await load({
       flags: { ...allTlsFiles, 'ca-key': '/srv/ca.key' },
       files: readableTlsFiles,
@@ -189,7 +189,7 @@ describe('TLS', () => {
     expect(config.warnings).toEqual([]);
   });
 
-  test('a client certificate of its own is used', async () => {
+  test('uses a separate client certificate if one is given', async () => {
     const flags = { ...allTlsFiles, 'client-cert': 'client.crt', 'client-key': 'client.key' };
     const { tls } = await load({ flags, files: readableTlsFiles });
     expect(tls?.client).toEqual({ certFile: '/srv/client.crt', keyFile: '/srv/client.key' });
@@ -219,17 +219,17 @@ describe('TLS', () => {
       left('peer-cert', 'peer-key'),
       '--ca-cert asks for TLS, which also needs --peer-cert and --peer-key: etcd could show nothing to the other members.',
     ],
-  ])('half of a set has a sentence of its own: %#', async (flags, sentence) => {
+  ])('an incomplete set of files has a specific message: %#', async (flags, sentence) => {
     expect(await refusal({ flags, files: readableTlsFiles })).toBe(sentence);
   });
 
-  test('members may have an authority of their own', async () => {
+  test('peers can have a separate CA', async () => {
     const flags = { ...allTlsFiles, 'peer-ca-cert': 'client.crt' };
     const { tls } = await load({ flags, files: readableTlsFiles });
     expect(tls).toMatchObject({ caCertFile: '/srv/ca.crt', peerCaCertFile: '/srv/client.crt' });
   });
 
-  test('clients are let in without a certificate only when it is said, with a warning', async () => {
+  test('allows clients without a certificate only on request, with a warning', async () => {
     const flags = { ...allTlsFiles, 'ca-key': 'ca.key', 'client-cert-auth': 'false' };
     const config = await load({ flags, files: readableTlsFiles });
     expect(config.tls?.clientCertAuth).toBe(false);
@@ -238,21 +238,21 @@ describe('TLS', () => {
     ]);
   });
 
-  test('nobody who has no TLS is warned of clients without certificates', async () => {
+  test('does not warn about client certificates when TLS is off', async () => {
     expect((await load({ flags: { 'client-cert-auth': 'false' } })).warnings).toEqual([]);
   });
 
-  test('a lone --ca-key encrypts gossip and asks for nothing', async () => {
+  test('--ca-key alone encrypts gossip and does not enable TLS', async () => {
     const config = await load({ flags: { 'ca-key': 'ca.key' }, files: readableTlsFiles });
     expect(config).toMatchObject({ tls: null, caKeyFile: '/srv/ca.key' });
   });
 
-  test('without a key for it it warns that gossip is open', async () => {
+  test('warns that gossip is unencrypted if there is no gossip key', async () => {
     const config = await load({ flags: allTlsFiles, files: readableTlsFiles });
     expect(config.warnings).toEqual([expect.stringContaining('Gossip is not encrypted')]);
   });
 
-  test('--gossip-key-file is a key for it, and needs no --ca-key', async () => {
+  test('--gossip-key-file encrypts gossip without --ca-key', async () => {
     const config = await load({
       flags: { ...allTlsFiles, 'gossip-key-file': 'gossip.key' },
       files: { ...readableTlsFiles, '/srv/gossip.key': 'x' },
@@ -262,20 +262,20 @@ describe('TLS', () => {
   });
 });
 
-describe('the file', () => {
+describe('the config file', () => {
   const from = (yaml: string) =>
     load({ flags: { config: 'e2d.yaml' }, files: { '/srv/e2d.yaml': yaml } });
   const refused = (yaml: string) =>
     refusal({ flags: { config: 'e2d.yaml' }, files: { '/srv/e2d.yaml': yaml } });
 
   test.each(['007', '1e3', 'true', 'null', '0x10', '2026-01-01'])(
-    'keeps %s a name',
+    'keeps the name %s as a string',
     async (name) => {
       expect((await from(`name: ${name}\n`)).name).toBe(name);
     },
   );
 
-  test('takes lists as lists, and as texts', async () => {
+  test('accepts a list as a YAML list or as a string', async () => {
     const seeds = [
       { host: '10.0.0.6', port: 7980 },
       { host: '2001:db8::7', port: 7981 },
@@ -300,12 +300,12 @@ describe('the file', () => {
     expect(await refused(yaml)).toMatch(expected);
   });
 
-  test.each(['', '# nothing\n', '---\n'])('%j is an empty one', async (yaml) => {
+  test.each(['', '# nothing\n', '---\n'])('%j is treated as empty', async (yaml) => {
     expect((await from(yaml)).name).toBeNull();
   });
 });
 
-describe('what is accepted with a warning', () => {
+describe('accepted with a warning', () => {
   const warningsOf = async (flags: Record<string, string>) => (await load({ flags })).warnings;
   test.each([
     [{ 'etcd-extra-args': '--unsafe-no-fsync' }, /--unsafe-no-fsync, with which etcd may lose/],
@@ -314,7 +314,7 @@ describe('what is accepted with a warning', () => {
     expect(warnings).toEqual([expect.stringMatching(expected)]);
   });
 
-  test('an unknown variable of e2d, but of nobody else', async () => {
+  test('an unknown E2D_ variable, while other variables are ignored', async () => {
     const env = {
       E2D_OF_OUR_SCRIPTS: 'x',
       ETCD_NAME: 'y',
@@ -328,13 +328,13 @@ describe('what is accepted with a warning', () => {
   });
 });
 
-describe('what says two things is refused', () => {
-  test('other nodes, and a cluster of one: three of them would be three clusters', async () => {
+describe('contradictory settings are refused', () => {
+  test('other nodes with a cluster size of one, which would create separate clusters', async () => {
     const message = await refusal({ flags: { 'bootstrap-addrs': '10.0.0.6,10.0.0.7' } });
     expect(message).toMatch(/give -n 3 .* or leave --bootstrap-addrs out/);
   });
 
-  test('a search for other nodes, and no word on how many: the same', async () => {
+  test('peer discovery without a cluster size', async () => {
     const flags = { 'peer-discovery': 'dns:etcd.internal' };
     expect(await refusal({ flags })).toMatch(/--peer-discovery looks for .* give -n 3 .* or -n 1/);
     const alone = await load({ flags: { ...flags, 'required-cluster-size': '1' } });
@@ -344,20 +344,20 @@ describe('what says two things is refused', () => {
     expect(old.warnings).toContainEqual(expect.stringMatching(/--peer-discovery looks for/));
   });
 
-  test('a misspelt variable: the one that was meant is unset', async () => {
+  test('a misspelled variable, which leaves the intended one unset', async () => {
     const message = await refusal({ env: { E2D_SNAPSHOT_BACKUP_ULR: 's3://backups' } });
     expect(message).toMatch(/Did you mean E2D_SNAPSHOT_BACKUP_URL\?/);
   });
 });
 
-describe('the configuration file, where --config names none', () => {
+describe('without --config, the config file', () => {
   const files = {
     '/etc/e2d.yaml': 'name: own\nstate-dir: /own\n',
     '/etc/e2d/events.yaml':
       'name: events\ngossip-addr: :7981\nrequired-cluster-size: 3\nbootstrap-addrs: 10.0.0.6\n',
   };
 
-  test('is that of the machine', async () => {
+  test('is the machine’s default file', async () => {
     expect(await load({ files })).toMatchObject({ name: 'own', stateDir: '/own' });
   });
 
@@ -365,11 +365,11 @@ describe('the configuration file, where --config names none', () => {
     { flags: { 'data-dir': '/other' } },
     { flags: { 'state-dir': '/other/e2d' } },
     { env: { E2D_DATA_DIR: '/other' } },
-  ])('is none for another node: %j', async (world) => {
+  ])('is not read for another node: %j', async (world) => {
     expect(await load({ ...world, files })).toMatchObject({ name: null, stateDir: '/other/e2d' });
   });
 
-  test('is that of the cluster which is named, and its nodes have one port', async () => {
+  test('is that of the named cluster, whose nodes share one gossip port', async () => {
     const config = await load({ flags: { 'cluster-name': 'events' }, files });
     expect(config).toMatchObject({
       name: 'events',
@@ -378,12 +378,12 @@ describe('the configuration file, where --config names none', () => {
     expect(await load({ env: { E2D_CLUSTER_NAME: 'events' }, files })).toEqual(config);
   });
 
-  test('is never two', async () => {
+  test('cannot be selected by both --config and --cluster-name', async () => {
     const flags = { 'cluster-name': 'events', config: '/etc/e2d.yaml' };
     expect(await refusal({ flags, files })).toContain('both name a file');
   });
 
-  test('is told of when it is there and cannot be read, except where it says nothing', async () => {
+  test('is an error if it exists but is unreadable, unless the command is not about a node', async () => {
     const machine = environment({});
     const denied = {
       ...machine,
@@ -401,8 +401,8 @@ describe('the configuration file, where --config names none', () => {
   });
 });
 
-describe('what is not there yet is no mistake: it is waited for', () => {
-  test('and a file of another user names the one that has to be able to read it', async () => {
+describe('a resource that does not exist yet is awaited', () => {
+  test('and an unreadable file names the user who needs access', async () => {
     const readFile = (path: string) => {
       if (path !== '/etc/gossip.key') return '';
       throw Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
@@ -427,13 +427,13 @@ describe('what is not there yet is no mistake: it is waited for', () => {
     expect(await errorOf(world)).toMatchObject({ code: 'E2D_NOT_READY', exit: 1 });
   });
 
-  test('unless something is wrong besides', async () => {
+  test('unless there is also a real error', async () => {
     const flags = { host: 'db1', 'required-cluster-size': '3' };
     expect(await errorOf({ flags })).toMatchObject({ code: 'E2D_BAD_CONFIG', exit: 2 });
   });
 });
 
-test('extra arguments are split as a shell would, and variables listed', async () => {
+test('extra arguments are split as in a shell, and variable names by commas', async () => {
   const { etcd } = await load({
     flags: {
       'etcd-extra-args': `--max-txn-ops=256 --log-level 'debug' --experimental="a b"`,

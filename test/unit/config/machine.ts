@@ -17,7 +17,7 @@ export interface World {
   readonly logGoesTo?: HostEnvironment['logGoesTo'];
 }
 
-/** A machine that exists only here, with one LAN address unless said otherwise. */
+/** A fake machine. It has one LAN address unless `world.addresses` is given. */
 export function environment(world: World): HostEnvironment {
   const addresses = world.addresses ?? [loopback, lan];
   return {
@@ -52,10 +52,10 @@ export function load(world: World = {}): Promise<NodeConfig> {
   return loadConfig(commandLine(world.flags), environment(world));
 }
 
-/** What can be wrong with a configuration for ever, and what only for now. */
+/** The exit codes for a permanently wrong configuration and for one that is not ready yet. */
 const exits: Readonly<Record<string, number>> = { E2D_BAD_CONFIG: 2, E2D_NOT_READY: 1 };
 
-/** The text of the error that loading ends with. */
+/** The message of the error that loading throws. */
 export async function refusal(world: World): Promise<string> {
   try {
     await load(world);

@@ -22,7 +22,7 @@ test('a configuration for the log keeps no value that may be a secret', async ()
   });
 });
 
-test('of a snapshot store it keeps neither keys nor what its addresses carry', async () => {
+test('redacts the backup store’s keys and the secrets in its URLs', async () => {
   const config = await load({
     flags: {
       'snapshot-backup-url': 's3://bucket/prefix',
@@ -55,7 +55,7 @@ test('of a snapshot store it keeps neither keys nor what its addresses carry', a
   });
 });
 
-test('a password with an @ in it is taken out as a whole', async () => {
+test('redacts the whole of a password that contains an @', async () => {
   const config = await load({
     flags: { 'etcd-releases-url': 'https://ann:hun@ter2@mirror.example/etcd' },
   });
@@ -81,11 +81,11 @@ test.each([
   ['the longer of two', ['--x=hunter2', '--y=hunter2-too'], 'y: hunter2-too', 'y: ***'],
   ['numbers stay', ['--x=123456', '--y=10000ms'], 'port 123456, 10000ms', 'port 123456, 10000ms'],
   ['flags stay', ['--hunter-two', '-y'], 'flag --hunter-two', 'flag --hunter-two'],
-])('what etcd says keeps no value of an extra flag: %s', (_, extraArgs, said, kept) => {
+])('redacts the values of extra flags in etcd’s output: %s', (_, extraArgs, said, kept) => {
   expect(withoutValuesOf(extraArgs)(said)).toBe(kept);
 });
 
-test('a refusal repeats no password, neither of a URL nor of an extra argument that is no flag', async () => {
+test('an error repeats no password from a URL or from a stray extra argument', async () => {
   const wrongUrl = await refusal({
     flags: { 'etcd-releases-url': 'ftp://ann:hunter2@mirror.example' },
   });

@@ -3,14 +3,14 @@ import { load, refusal } from './machine.ts';
 
 const flags = { observe: 'true', 'data-dir': '/var/lib/etcd', 'state-dir': '/var/lib/observe' };
 
-test('a shadow needs no addresses of others, and has a port of gossip for itself', async () => {
+test('an observer needs no peer addresses and has its own gossip port', async () => {
   const config = await load({ flags: { ...flags, 'required-cluster-size': '3' } });
   expect(config.gossip.port).toBe(7983);
   const named = await load({ flags: { ...flags, 'gossip-addr': ':7990' } });
   expect(named.gossip.port).toBe(7990);
 });
 
-test('nothing in its configuration has others count on it', async () => {
+test('an observer’s configuration keeps other nodes from relying on it', async () => {
   const config = await load({
     flags: {
       ...flags,
@@ -23,7 +23,7 @@ test('nothing in its configuration has others count on it', async () => {
   });
   expect(config).toMatchObject({
     observes: true,
-    // No operator can give a name with a slash to a node that acts.
+    // A normal node cannot be given a label that contains a slash.
     gossipLabel: 'observes/blue',
     discovery: { methods: [] },
     snapshots: null,
@@ -32,7 +32,10 @@ test('nothing in its configuration has others count on it', async () => {
   });
 });
 
-test.each(['/var/lib/etcd/e2d', '/var/lib/etcd'])('it writes nothing to %s', async (stateDir) => {
-  const message = await refusal({ flags: { ...flags, 'state-dir': stateDir } });
-  expect(message).toContain('--observe needs a --state-dir outside of /var/lib/etcd');
-});
+test.each(['/var/lib/etcd/e2d', '/var/lib/etcd'])(
+  'an observer refuses to write to %s',
+  async (stateDir) => {
+    const message = await refusal({ flags: { ...flags, 'state-dir': stateDir } });
+    expect(message).toContain('--observe needs a --state-dir outside of /var/lib/etcd');
+  },
+);

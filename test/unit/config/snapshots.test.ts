@@ -47,14 +47,14 @@ describe('with a URL', () => {
     expect(await warningsOf(url)).toEqual([]);
   });
 
-  test('a schedule has them expected after its longest pause, and is one', async () => {
+  test('a schedule is validated, and its longest gap becomes the interval', async () => {
     const flags = { 'snapshot-schedule': '0 8-18 * * 1-5' };
     expect(await snapshotsOf(flags)).toMatchObject({ intervalMs: 62 * 3_600_000 });
     const wrong = { 'snapshot-backup-url': 's3://bucket', 'snapshot-schedule': '0 25 * * *' };
     expect(await refusal({ flags: wrong })).toMatch(/"0 25 \* \* \*" must be five fields of cron/);
   });
 
-  test('everything can be said', async () => {
+  test('every option can be set', async () => {
     const flags = {
       'snapshot-interval': '30s',
       'snapshot-compression': 'true',
@@ -102,7 +102,7 @@ describe('with a URL', () => {
     ]);
   });
 
-  test.each(['0', '0s', 'off'])('proofs by schedule end with %s', async (text) => {
+  test.each(['0', '0s', 'off'])('%s turns scheduled restore tests off', async (text) => {
     const snapshots = await snapshotsOf({ 'snapshot-verify-interval': text });
     expect(snapshots?.verifyIntervalMs).toBeNull();
   });
@@ -161,7 +161,7 @@ describe('keys', () => {
     });
   });
 
-  test('to encrypt and not to encrypt is refused', async () => {
+  test('contradictory encryption flags are refused', async () => {
     const flags = { 'snapshot-encryption': 'false', 'snapshot-encryption-key-file': 'own.key' };
     expect(await refusal({ flags: { ...url, ...flags }, files })).toBe(
       '--snapshot-encryption false contradicts --snapshot-encryption-key-file, ' +
@@ -171,20 +171,20 @@ describe('keys', () => {
 });
 
 test.each([{ 'snapshot-interval': '1m' }, { 'restore-policy': 'manual' }])(
-  '%j without a store is refused: somebody believes that there are snapshots',
+  '%j without a backup store is refused, because the operator expects snapshots',
   async (flags) => {
     expect(await refusal({ flags })).toMatch(/without --snapshot-backup-url, so that there would/);
   },
 );
 
-test('a URL that cannot be used is one problem, not that there is none', async () => {
+test('an invalid URL is one error, and is not also reported as missing', async () => {
   const flags = { 'snapshot-backup-url': '/mnt/backup', 'snapshot-interval': '1m' };
   const text = await refusal({ flags });
   expect(text).toContain('--snapshot-backup-url "/mnt/backup" must be a URL');
   expect(text).not.toContain('without');
 });
 
-describe('a warning tells of what has no effect', () => {
+describe('warns about options that have no effect', () => {
   test('credentials without a URL', async () => {
     const pair = { 'aws-access-key': 'hunter2', 'aws-secret-key': 'hunter2' };
     expect(await warningsOf(pair)).toEqual([
@@ -193,14 +193,14 @@ describe('a warning tells of what has no effect', () => {
     ]);
   });
 
-  test('those of services with a folder', async () => {
+  test('cloud options with a directory store', async () => {
     const folder = { 'snapshot-backup-url': 'file:///backup', 'snapshot-interval': '2m' };
     expect(await warningsOf({ ...folder, 's3-region': 'eu-central-1' })).toEqual([
       '--s3-region has no effect on snapshots in a folder.',
     ]);
   });
 
-  test('but nothing on a Space with its keys', async () => {
+  test('but not about a Space with its keys', async () => {
     const space = 'https://nyc3.digitaloceanspaces.com/bucket';
     const keys = { 'do-spaces-key': 'D1', 'do-spaces-secret': 's2' };
     expect(await warningsOf({ 'snapshot-backup-url': space, ...keys })).toEqual([]);
@@ -221,7 +221,7 @@ describe('a command without a node', () => {
     return snapshotConfigOf(await loadValues(asked, surrounding), surrounding, asked.help);
   };
 
-  test('has the same configuration, and looks at no key', async () => {
+  test('gets the same configuration, and reads no key file', async () => {
     const flags = { ...url, 'snapshot-encryption-key-file': 'none.key', 's3-region': 'eu-west-1' };
     expect(await configOf(flags)).toMatchObject({
       url: 's3://bucket/prefix',
@@ -230,7 +230,7 @@ describe('a command without a node', () => {
     });
   });
 
-  test('is told that the URL is missing', async () => {
+  test('reports a missing URL', async () => {
     const error = await configOf({}).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(E2dError);
     expect(error).toMatchObject({
@@ -240,7 +240,7 @@ describe('a command without a node', () => {
     });
   });
 
-  test('is held to the rules of snapshots', async () => {
+  test('validates the snapshot options', async () => {
     const error = await configOf({ ...url, 'do-spaces-key': 'D1' }).catch((thrown) => thrown);
     expect(error).toMatchObject({
       message: '--do-spaces-key needs --do-spaces-secret beside it.',
@@ -249,7 +249,7 @@ describe('a command without a node', () => {
     });
   });
 
-  test('may be given a URL that no option has read', async () => {
+  test('validates a URL that bypassed option parsing', async () => {
     const values = await loadValues({ help: 'h', flags: commandLine() }, surrounding);
     const given = { ...values, 'snapshot-backup-url': '/backup' };
     expect(() => snapshotConfigOf(given, surrounding)).toThrow(

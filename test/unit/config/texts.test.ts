@@ -26,13 +26,13 @@ describe('durations', () => {
   });
 
   test.each(['', '5', 's', '5 m', '-5m', '1w', '1Y', '5min', '1h 30m', '.s', '1e3s', '٣s'])(
-    '%j is none',
+    '%j is not a duration',
     (text) => {
       expect(parseDurationMs(text)).toBeUndefined();
     },
   );
 
-  test('what is written is read back', () => {
+  test('formatting and parsing round-trip', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 576 * 3_600_000 }), (durationMs) => {
         expect(parseDurationMs(formatDuration(durationMs))).toBeCloseTo(durationMs, 3);
@@ -44,7 +44,7 @@ describe('durations', () => {
 });
 
 describe('addresses', () => {
-  test('any host and port are read back as they are written', () => {
+  test('any host and port round-trip', () => {
     const host = fc.oneof(fc.ipV4(), fc.ipV6(), fc.domain());
     fc.assert(
       fc.property(host, fc.integer({ min: 1, max: 65_535 }), (name, port) => {
@@ -54,7 +54,7 @@ describe('addresses', () => {
     );
   });
 
-  test('no text makes it throw', () => {
+  test('parsing never throws', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         const found = parseAddress(text);
@@ -76,7 +76,7 @@ describe('addresses', () => {
     '-a',
     'a..b',
     'ftp://a',
-  ])('%j is none', (text) => {
+  ])('%j is not an address', (text) => {
     expect(parseAddress(text)).toBeUndefined();
   });
 
@@ -111,7 +111,7 @@ describe('suggestions', () => {
   ])('%s means %s', (word, meant) => {
     expect(nearest(word, known)).toBe(meant);
   });
-  test.each(['--snapshot', '--x', 'zzzz'])('%s means nothing', (word) => {
+  test.each(['--snapshot', '--x', 'zzzz'])('%s has no suggestion', (word) => {
     expect(didYouMean(word, known)).toBe('');
   });
 });

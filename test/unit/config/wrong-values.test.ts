@@ -238,7 +238,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
 
 const rows = optionNames.flatMap((name) => wrong[name].map((row) => [name, ...row] as const));
 
-describe('a wrong value is refused with the name of its origin and what is allowed', () => {
+describe('a wrong value is refused with its origin and the allowed values', () => {
   test.each(rows)('--%s %j', async (name, value, expected) => {
     const message = await refusal({ flags: { [name]: value } });
     expect(message).toMatch(expected);
@@ -263,7 +263,7 @@ describe('a wrong value is refused with the name of its origin and what is allow
   });
 });
 
-describe('former spellings', () => {
+describe('old option names', () => {
   const former = optionNames.flatMap((name) =>
     (optionOf(name).formerly ?? []).map((old) => [old, name] as const),
   );
@@ -285,7 +285,7 @@ describe('former spellings', () => {
     expect(discovery).toEqual({ methods: [{ name, argument: '' }], doToken: 'dop_v1_x' });
   });
 
-  test('--provider names its value', async () => {
+  test('an invalid --provider is reported with its value', async () => {
     expect(await refusal({ flags: { provider: 'azure' } })).toContain(
       '--provider "azure" must be aws-autoscaling-group',
     );
@@ -294,7 +294,7 @@ describe('former spellings', () => {
 
 describe('secrets', () => {
   const secrets = optionNames.filter((name) => optionOf(name).secret);
-  test('are known as such', () => {
+  test('are marked as secret', () => {
     expect(secrets).toEqual([
       'etcd-extra-args',
       'do-access-token',
@@ -305,10 +305,10 @@ describe('secrets', () => {
       'do-spaces-secret',
     ]);
   });
-  test.each(secrets)('--%s is not told when it is wrong', async (name) => {
+  test.each(secrets)('an invalid --%s is not printed', async (name) => {
     expect(await refusal({ flags: { [name]: 'hunter2\n' } })).not.toContain('hunter2');
   });
-  test('a broken file does not tell its lines', async () => {
+  test('the lines of a broken config file are not printed', async () => {
     const message = await refusal({
       flags: { config: 'e2d.yaml' },
       files: { '/srv/e2d.yaml': 'name: m1\ndo-access-token: "hunter2\n' },
@@ -316,7 +316,7 @@ describe('secrets', () => {
     expect(message).toMatch(/\/srv\/e2d.yaml line \d is not valid YAML/);
     expect(message).not.toContain('hunter2');
   });
-  test('the keys in the URL of a store are not told', async () => {
+  test('the keys in a backup store URL are not printed', async () => {
     const url = 's3://user:hunter2@bucket/key?secret=hunter2';
     expect(await refusal({ flags: { 'snapshot-backup-url': url } })).not.toContain('hunter2');
   });

@@ -39,7 +39,7 @@ test.each([
     'an order of a long name',
     JSON.stringify({ method: 'restore', order: { ...order, lineage: 'x'.repeat(60_000) } }),
   ],
-])('a request with %s is refused in one short line that tells nothing of it', async (_, line) => {
+])('a request with %s is refused in one short line that does not echo it', async (_, line) => {
   for (const caller of [undefined, viewer]) {
     const { answer, refusal } = await ask(line, caller);
     for (const told of [answer, refusal ?? '']) {
@@ -50,12 +50,12 @@ test.each([
   }
 });
 
-test('what is in order is served', async () => {
+test('a valid request is served', async () => {
   const line = JSON.stringify({ method: 'restore', order });
   expect(await ask(line)).toEqual({ answer: '{"result":"done"}', refusal: null });
 });
 
-test('an order to copy keys is none to go back for an e2d that knows nothing of copies', async () => {
+test('a key copy request has its own kind, so an older e2d cannot take it for a rollback', async () => {
   const copied = {
     kind: 'goBack',
     snapshotId: null,
@@ -82,7 +82,7 @@ test('an order to copy keys is none to go back for an e2d that knows nothing of 
   expect((await send({ ...withoutVersion, kind: 'copyKeys' }))?.refusal).toContain('order');
 });
 
-test('a name in a certificate is one short line', () => {
+test('a name from a certificate is sanitized to one short line', () => {
   const name = nameOf({ subject: { CN: `${steering}\u202e${'x'.repeat(1000)}` } } as never);
   expect(name).toMatch(/^\?]0;title\?\?x+$/);
   expect(name).toHaveLength(100);

@@ -4,7 +4,7 @@ import { createLog } from '../../../src/log/create-log.ts';
 import { VirtualTime } from '../../../src/simulation/virtual-time.ts';
 import { settledVoter } from '../../support/chart-run.ts';
 
-test('a database that fills up is told of once, before etcd refuses a write', async () => {
+test('warns once about a filling database, before etcd refuses writes', async () => {
   const time = new VirtualTime();
   const clock = {
     nowMs: () => time.nowMs(),

@@ -14,11 +14,11 @@ import {
 interface Fragmented {
   readonly run: WorldRun;
   readonly pool: EndpointPool;
-  /** Has all members defragmented. */
+  /** Defragments all members. */
   readonly begin: (maxStallMs?: number) => ReturnType<typeof defragment>;
 }
 
-/** Three members whose databases are mostly free, while no e2d sees to it. */
+/** Three members whose databases are mostly free space. Their e2d daemons are paused. */
 async function fragmented(diskFreeBytes = 2 ** 37): Promise<Fragmented> {
   const run = await settledWorld();
   holdE2d(run.world);
@@ -49,7 +49,7 @@ async function fragmented(diskFreeBytes = 2 ** 37): Promise<Fragmented> {
   return { run, pool, begin };
 }
 
-test('S14: one member after the other gives space back, the leader last', async () => {
+test('S14: members are defragmented one at a time, the leader last', async () => {
   const { run, pool, begin } = await fragmented();
   const cluster = {
     own: pool.at(machineAt(run.world, 0).config.urls.clientAdvertise),
@@ -120,7 +120,7 @@ describe('S14: no member is defragmented', () => {
     expect(outcome).toMatchObject({ members: [], obstacle });
   });
 
-  test('that would serve nobody for longer than is allowed', async () => {
+  test('if it would stall for longer than allowed', async () => {
     const { run, begin } = await fragmented();
     const outcome = await answerOf(run, begin(100), 30_000);
     expect(outcome).toMatchObject({ members: [], obstacle: { kind: 'tooLong' } });

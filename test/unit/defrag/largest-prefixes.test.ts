@@ -4,7 +4,7 @@ import { largestPrefixes } from '../../../src/defrag/largest-prefixes.ts';
 import type { KeySize } from '../../../src/etcd/client/endpoint.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 
-/** A store of keys and their sizes, which sends no more than four megabytes at once. */
+/** A fake key space with the given value sizes. It refuses responses over four megabytes. */
 function storeOf(sizes: Readonly<Record<string, number>>) {
   const keys = Object.keys(sizes).toSorted();
   const pages: number[] = [];
@@ -28,7 +28,7 @@ function storeOf(sizes: Readonly<Record<string, number>>) {
   };
 }
 
-/** `count` keys below a prefix, of so many bytes each. */
+/** `count` keys under a prefix, each of size `bytes`. */
 function keysBelow(prefix: string, count: number, bytes: number): Record<string, number> {
   return Object.fromEntries(Array.from({ length: count }, (_, at) => [`${prefix}${at}`, bytes]));
 }
@@ -36,7 +36,7 @@ function keysBelow(prefix: string, count: number, bytes: number): Record<string,
 const walk = (sizes: Readonly<Record<string, number>>) =>
   largestPrefixes(storeOf(sizes), { clock: systemClock });
 
-test('the prefixes that take up most are found, each as long as it may be', async () => {
+test('finds the largest prefixes, each as specific as possible', async () => {
   const found = await walk({
     ...keysBelow('/registry/events/default/', 2_000, 1_000),
     ...keysBelow('/registry/events/kube-system/', 1_000, 1_000),
@@ -51,21 +51,21 @@ test('the prefixes that take up most are found, each as long as it may be', asyn
   ]);
 });
 
-test('one key may be all there is, and e2d’s own keys do not count', async () => {
+test('reports a single large key, and ignores e2d’s own keys', async () => {
   expect(await walk({ alone: 3_000_000, '/_e2d/cluster': 9_000 })).toEqual([
     { prefix: 'alone', bytes: 3_000_000, keys: 1 },
   ]);
   expect(await walk({})).toEqual([]);
 });
 
-test('pages stay small, also where large values come behind small ones', async () => {
+test('pages stay small, even if large values follow small ones', async () => {
   const store = storeOf({ ...keysBelow('/a/', 1_000, 10), ...keysBelow('/b/', 40, 1_500_000) });
   const found = await largestPrefixes(store, { clock: systemClock });
   expect(found).toEqual([{ prefix: '/b/', bytes: 60_000_000, keys: 40 }]);
   expect(Math.max(...store.pages)).toBeLessThan(4_000_000);
 });
 
-test('of many that are alike most are only counted', async () => {
+test('most of many similar keys are only counted', async () => {
   const store = storeOf({ ...keysBelow('/a/', 20_000, 2_000), ...keysBelow('/b/', 9, 1_000_000) });
   const found = await largestPrefixes(store, { clock: systemClock });
   expect(found).toEqual([
@@ -75,7 +75,7 @@ test('of many that are alike most are only counted', async () => {
   expect(store.pages.reduce((sum, bytes) => sum + bytes)).toBeLessThan(15_000_000);
 });
 
-test('a long walk ends, and tells what it has seen', async () => {
+test('a long scan stops and returns partial results', async () => {
   let nowMs = 0;
   const clock = { ...systemClock, nowMs: () => (nowMs += 10_000) };
   const found = await largestPrefixes(storeOf(keysBelow('/a/', 1_000, 10)), { clock });

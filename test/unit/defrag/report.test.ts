@@ -20,7 +20,7 @@ function weighing(): ChartRun {
   );
 }
 
-/** What is told of the last step of a run. */
+/** Returns a function that gives the log events for the last step of a run. */
 function teller() {
   const tell = defragmentationNews();
   return ({ snapshot, events }: ChartRun, started = '') =>
@@ -32,7 +32,7 @@ function teller() {
 }
 
 describe('a defragmentation', () => {
-  test('is told beforehand with the stall expected, and afterwards with the one measured', () => {
+  test('is logged before with the expected stall, and after with the measured one', () => {
     const [run, tell] = [weighing(), teller()];
     expect(tell(run)).toEqual([]);
     run.done('weighDefragmentation', [database]);
@@ -52,7 +52,7 @@ describe('a defragmentation', () => {
     ]);
   });
 
-  test('that takes too long is told once as a warning, with what a person can do', () => {
+  test('that would take too long causes one warning with a remedy', () => {
     const [run, tell] = [weighing(), teller()];
     run.done('weighDefragmentation', [{ ...database, expectedMs: 90_000 }]);
     const warning = {
@@ -69,7 +69,7 @@ describe('a defragmentation', () => {
     [{ kind: 'busy', holder: 'c' }, /the others wait: c changes/],
     [{ kind: 'failed', fault: { code: 'deadline', message: 'too late' } }, /wait: too late$/],
     [{ kind: 'tooLong', database }, /b would serve nobody for about 3s$/],
-  ] as const)('that was held up is told with the reason: %o', (obstacle, expected) => {
+  ] as const)('that was blocked is logged with the reason: %o', (obstacle, expected) => {
     const [run, tell] = [weighing(), teller()];
     run.done('weighDefragmentation', [database]).done('defragment', { members: [], obstacle });
     expect(tell(run)[0]?.sentence).toMatch(expected);

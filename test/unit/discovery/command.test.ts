@@ -7,18 +7,18 @@ import { isRunning } from '../../../src/playground/processes.ts';
 
 const bounds = () => AbortSignal.timeout(120_000);
 
-test('S20: the command is in no arguments, which everybody can read', async () => {
+test('S20: the command is not in the process arguments, which every user can read', async () => {
   const command = `TOKEN=hunter2
     if grep -q hunter2 /proc/$$/cmdline; then echo 10.0.0.9; else echo 10.0.0.1; fi
     if env | grep -q hunter2; then echo 10.0.0.8; fi`;
   expect(await byCommand(command)(bounds())).toEqual(['10.0.0.1']);
 });
 
-test('names lead to addresses, and one that nobody has hides no other', async () => {
+test('resolves names, and an unknown name does not hide the others', async () => {
   expect(await byCommand('echo localhost:7981 gone.invalid')(bounds())).toContain('127.0.0.1:7981');
 });
 
-test('a command that is cut short takes along what it has started', async () => {
+test('aborting a command also kills its child processes', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-command-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'pid');
@@ -33,6 +33,6 @@ test('a command that is cut short takes along what it has started', async () => 
   await expect.poll(() => isRunning(child)).toBe(false);
 });
 
-test('a command that prints without end is cut short', async () => {
+test('a command with endless output is stopped', async () => {
   await expect(byCommand('yes 10.0.0.1')(bounds())).rejects.toThrow('prints more than');
 });

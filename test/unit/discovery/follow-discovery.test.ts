@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { DiscoveryMethod } from '../../../src/config/discovery.ts';
 import { followDiscovery } from '../../../src/discovery/follow-discovery.ts';
 
-/** Sources that are commands, under a clock whose timers run at once when `turn` is called. */
+/** Follows `exec` sources with a fake clock. Calling `turn` runs all pending timers. */
 function follow(commands: readonly string[], isComplete = () => false) {
   const [found, told, pauses]: [string[][], string[], number[]] = [[], [], []];
   const timers = new Map<number, () => void>();
@@ -39,7 +39,7 @@ function follow(commands: readonly string[], isComplete = () => false) {
   return { found, told, pauses, watch, turn };
 }
 
-test('what the sources find comes together, with the port of gossip where none is named', async () => {
+test('merges the results of all sources, with the gossip port as the default', async () => {
   const { found, turn, pauses } = follow(['echo 10.0.0.1 10.0.0.2:7981', 'echo 10.0.0.1,10.0.0.3']);
   await turn();
   expect([...(found.at(-1) ?? [])].sort()).toEqual([
@@ -50,7 +50,7 @@ test('what the sources find comes together, with the port of gossip where none i
   expect(pauses.slice(-2)).toEqual([5_000, 5_000]);
 });
 
-test('S1: a source that fails keeps what it gave, is told once, and asked ever less often', async () => {
+test('S1: a failing source keeps its last result, is logged once, and is retried with backoff', async () => {
   const flag = `/tmp/e2d-discovery-${process.pid}`;
   const once = `test -e ${flag} && { echo gone >&2; exit 3; }; touch ${flag}; echo 10.0.0.1`;
   const { found, told, pauses, watch, turn } = follow([once], () => true);
@@ -59,7 +59,7 @@ test('S1: a source that fails keeps what it gave, is told once, and asked ever l
   expect(found).toEqual(Array(4).fill(['10.0.0.1:7980']));
   expect(pauses).toEqual([0, 60_000, 5_000, 10_000, 20_000]);
   expect(told).toEqual(['exec finds 10.0.0.1:7980.', expect.stringContaining('cannot tell where')]);
-  // S20: neither the command nor what it wrote is told.
+  // S20: the warning contains neither the command nor its output.
   expect(watch.warnings().join()).toMatch(/ended with 3\. Run it by hand/);
   expect(watch.warnings().join()).not.toMatch(/gone|touch/);
 });
@@ -69,7 +69,7 @@ test.each([
   'hunter2',
   'hunter2.invalid:7980',
   'denied hunter2',
-])('S20: a command that prints "%s" is not repeated', async (printed) => {
+])('S20: the output "%s" of a command is not logged', async (printed) => {
   const { found, told, watch, turn } = follow([`echo; echo '${printed}'`]);
   await turn();
   expect(watch.warnings().join()).toMatch(/The command prints /);
@@ -84,14 +84,14 @@ test('S1: a source is unanswered until it answers, and again while it fails', as
   expect(watch.unanswered()).toEqual([expect.stringContaining('exec has yet to tell')]);
   expect(watch.warnings()).toEqual([]);
   await turn();
-  // That it names another address of this machine is no reason to wait.
+  // A source that lists a different address of this machine is no reason to wait.
   expect(watch.warnings()).toHaveLength(1);
   expect(watch.unanswered()).toEqual([]);
   await turn();
   expect(watch.unanswered()).toEqual([expect.stringContaining('exec cannot tell')]);
 });
 
-test('a source that names another address of this machine is told so, until it is right', async () => {
+test('warns while a source lists a different address of this machine', async () => {
   const file = `/tmp/e2d-own-${process.pid}`;
   const { writeFileSync, rmSync } = await import('node:fs');
   onTestFinished(() => rmSync(file, { force: true }));

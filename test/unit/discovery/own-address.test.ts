@@ -10,11 +10,11 @@ test.each<DiscoveryMethod>([
   { name: 'static', argument: 'nobody.invalid,localhost:7980' },
   { name: 'dns', argument: 'localhost:7980' },
   { name: 'exec', argument: 'echo 192.0.2.1 localhost' },
-])('names that $name finds are looked up before they are compared', async (method) => {
+])('names that $name finds are resolved before they are compared', async (method) => {
   expect(await find(method)).toBe('127.0.0.1');
 });
 
-test('a source that fails hides no other, and a folder is not written to', async () => {
+test('a failing source does not hide the others, and a directory is not written to', async () => {
   const failing: DiscoveryMethod = { name: 'exec', argument: 'exit 1' };
   const folder: DiscoveryMethod = { name: 'file', argument: '/proc/none' };
   expect(await find(failing, folder)).toBeNull();

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { findOwnMachine } from '../../../src/discovery/own-machine.ts';
 
-test('a cloud that is silent at the start is asked on, and missed until it answers', async () => {
+test('retries a cloud that is unreachable at startup, and warns until it responds', async () => {
   const [pauses, told]: [number[], string[]] = [[], []];
   const clock = {
     setTimeout: (run: () => void, ms: number) => {
@@ -40,7 +40,7 @@ test('a cloud that is silent at the start is asked on, and missed until it answe
   expect(pauses).toHaveLength(length);
 });
 
-test('neither a node with data nor one that is stopped waits for a cloud that hangs', async () => {
+test('a node that has data or is being stopped does not wait for a hanging cloud', async () => {
   const stop = new AbortController();
   const parts = { clock: systemClock, log: console, signal: stop.signal };
   const find = (isAwaited: boolean) =>
@@ -57,7 +57,7 @@ test('neither a node with data nor one that is stopped waits for a cloud that ha
   for (const machine of [withData, await stopped]) machine?.stop();
 });
 
-test('other sources are not asked', async () => {
+test('non-cloud sources are not queried', async () => {
   const { signal } = new AbortController();
   const parts = { clock: systemClock, log: console, isAwaited: true, signal };
   const ask = () => Promise.reject(new Error('asked'));

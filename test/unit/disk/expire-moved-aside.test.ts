@@ -4,7 +4,7 @@ import type { NodeResources } from '../../../src/runtime/resources.ts';
 
 const minuteMs = 60_000;
 
-test('S3: old data is looked at every five minutes, until that is no longer asked for', async () => {
+test('S3: moved-aside data is checked every five minutes until the effect is stopped', async () => {
   let nowMs = 0;
   const lookedAtMs: number[] = [];
   const end = new AbortController();

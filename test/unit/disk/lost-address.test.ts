@@ -8,7 +8,7 @@ const urlsAt = (client: string, peer: string) => ({
   peerAdvertise: `http://${peer}:2380`,
 });
 
-test('S22: an address is lost once the machine has not had it for a minute', async () => {
+test('S22: an address counts as lost after it has been missing for a minute', async () => {
   let nowMs = 0;
   const urls = urlsAt('127.0.0.1', '203.0.113.9');
   const find = lostAddressFinder(urls, { nowMs: () => nowMs });

@@ -8,7 +8,7 @@ import { dataDirBefore, readMark, writeMark } from '../../../src/disk/machine-ma
 import { listedIn, missingMount, mountedIn, mountPointOf } from '../../../src/disk/mounts.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 
-test('a machine remembers mount, store and reach of a data dir, each by itself', async () => {
+test('the marker stores the mount, backup store and log position independently', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
@@ -30,7 +30,7 @@ test('a machine remembers mount, store and reach of a data dir, each by itself',
   expect(await readMark({ ...place, dataDir: join(folder, 'other') })).toBeNull();
 });
 
-test('what a later e2d has added to the mark stays when this one changes it', async () => {
+test('fields that a later e2d added to the marker are preserved', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
@@ -62,7 +62,7 @@ test('S1: a member whose data dir has a new name is found', async () => {
   expect(await dataDirBefore({ dataDir, env }, peerUrl)).toBeNull();
 });
 
-test('S2: nodes in containers share the name of their data dir, and no mark', async () => {
+test('S2: container nodes with the same data directory path have separate markers', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
@@ -73,7 +73,7 @@ test('S2: nodes in containers share the name of their data dir, and no mark', as
   onTestFinished(() => void etcd.close());
   await once(etcd, 'listening');
   const reachOf = (memberId: string) => ({ reach: { memberId, clusterId: 'c', index: 9 } });
-  // As an e2d wrote it that knew one mark for each data dir.
+  // A marker from an older e2d that kept one marker for each data directory.
   const shared = await writeMark(place, { peerUrl: one.peerUrl, ...reachOf('a') });
   expect(await readMark(other)).toBeNull();
   expect(await writeMark(other, reachOf('b'))).not.toBe(shared);
@@ -83,7 +83,7 @@ test('S2: nodes in containers share the name of their data dir, and no mark', as
   expect(await readMark(at('http://10.0.0.9:2380')), 'it has moved').toMatchObject(reachOf('a'));
 });
 
-test('S1: a changed port hides no mark while nothing says that it is of another node', async () => {
+test('S1: the marker is found after a port change, unless it belongs to another node', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
@@ -92,7 +92,7 @@ test('S1: a changed port hides no mark while nothing says that it is of another 
   const markOf = (mountPoint: string) => expect.objectContaining({ mountPoint });
   await writeMark(at(2380), { mountPoint: '/first' });
   expect(await readMark(at(2390))).toEqual(markOf('/first'));
-  // A second node of the machine: its mark is found by its port, and by another one as well.
+  // A second node on the machine. Its marker is found by its port, and also after a port change.
   const etcd = createServer((socket) => socket.resume().end()).listen(2380, host);
   await once(etcd, 'listening');
   await writeMark(at(12380), { mountPoint: '/second' });
@@ -103,7 +103,7 @@ test('S1: a changed port hides no mark while nothing says that it is of another 
   expect(await readMark(at(2380))).toEqual(markOf('/first'));
 });
 
-test('S1: a mark stays off the disk that its data is on, though the first folder is there', async () => {
+test('S1: the marker is not stored on the data disk, even if the first directory is on it', async () => {
   const disk = await mkdtemp('/dev/shm/e2d-mark-');
   const machine = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(async () => {
@@ -115,7 +115,7 @@ test('S1: a mark stays off the disk that its data is on, though the first folder
   expect(await readMark(place)).toMatchObject({ mountPoint: '/dev/shm' });
 });
 
-test('a damaged memory stops nobody who has his data, and is written anew', async () => {
+test('a damaged marker does not block a node that has data, and is rewritten', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
@@ -141,19 +141,19 @@ describe('mounts', () => {
     'UUID=4 none swap sw 0 0',
   ].join('\n');
 
-  test('are found as the kernel and fstab name them', () => {
+  test('are parsed from mountinfo and fstab', () => {
     expect(mountedIn(mountinfo)).toEqual(['/', '/mnt/a disk']);
     expect(listedIn(fstab)).toEqual(['/', '/srv/etcd']);
   });
 
-  test('a path is on the nearest one at or above it', () => {
+  test('a path belongs to the nearest mount point at or above it', () => {
     const mounted = ['/', '/srv', '/srv/etcd'];
     expect(mountPointOf('/srv/etcd/data', mounted)).toBe('/srv/etcd');
     expect(mountPointOf('/srv/etcdata', mounted)).toBe('/srv');
     expect(mountPointOf('/opt', mounted)).toBe('/');
   });
 
-  test('one that is listed and not there is missing to what lies below it', () => {
+  test('a listed but absent mount is missing for the paths below it', () => {
     const mounts = { mounted: mountedIn(mountinfo), listed: listedIn(fstab) };
     expect(missingMount('/srv/etcd/data', mounts)).toBe('/srv/etcd');
     expect(missingMount('/srv', mounts)).toBeNull();

@@ -12,7 +12,7 @@ async function folderIn(parent: string): Promise<string> {
   return folder;
 }
 
-test('S1: a container finds the bare folder below a disk that is mounted late', async () => {
+test('S1: a container detects the empty mount point of a disk that is mounted late', async () => {
   const env = { STATE_DIRECTORY: await folderIn(tmpdir()) };
   const onDisk = { dataDir: await folderIn('/dev/shm'), env };
   await rememberDisk(onDisk);
@@ -26,7 +26,7 @@ test('S1: a container finds the bare folder below a disk that is mounted late', 
   expect(await findMissingDisk(join(bare.dataDir, 'e2d'), bare)).toMatchObject(missing);
   expect(await findMissingDisk(await folderIn(tmpdir()), bare)).toBeNull();
 
-  // Its mark is of another port by now, and nothing says that it is another node's.
+  // The marker now has a different port, and nothing shows that it belongs to another node.
   const host = new LoopbackBlock().next();
   await writeMark(bare, { peerUrl: `http://${host}:2380` });
   const moved = { ...bare, peerUrl: `http://${host}:2390` };

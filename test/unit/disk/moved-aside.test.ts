@@ -21,7 +21,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dataDir, { recursive: true }));
 
-/** Whether data that one run of e2d moves aside is there after ten days of the same run. */
+/** Whether data that e2d moves aside still exists after ten days without a restart of e2d. */
 async function isThereLater(known: Identity): Promise<boolean> {
   let now = Date.now();
   const clock = { ...systemClock, wallTime: () => new Date(now) };
@@ -40,10 +40,10 @@ async function isThereLater(known: Identity): Promise<boolean> {
   return existsSync(movedTo ?? '');
 }
 
-test('S3: data expires in the run that moved it, too', async () => {
+test('S3: moved-aside data expires without a restart of e2d', async () => {
   expect(await isThereLater(identity('a', { memberId: 'a1' }))).toBe(false);
 });
 
-test('S18: data of before a restore that nobody has followed yet stays, however old', async () => {
+test('S18: data from before a restore is kept while no peer has followed the restore', async () => {
   expect(await isThereLater(identity('a', { plan: { stage: 'launched', plan } }))).toBe(true);
 });

@@ -3,7 +3,7 @@ import type { HostSurvey } from '../../../machines/disk-facts.ts';
 import { patientLook } from '../../../src/disk/patient-look.ts';
 import { hostSurvey } from '../../support/builders.ts';
 
-/** A disk that answers when it is told to, under a clock that is turned by hand. */
+/** A disk that responds on demand, with a manually advanced clock. */
 function slowDisk() {
   const answers: ((survey: HostSurvey) => void)[] = [];
   const timers = new Set<() => void>();
@@ -28,7 +28,7 @@ function slowDisk() {
   return { look, answers, timers, time };
 }
 
-test('S1: a disk that hangs is unknown, and is not asked again until it answers', async () => {
+test('S1: a hanging disk is unknown, and is not checked again until it responds', async () => {
   const { look, answers, timers } = slowDisk();
   const first = look();
   for (const runOut of timers) runOut();
@@ -43,7 +43,7 @@ test('S1: a disk that hangs is unknown, and is not asked again until it answers'
   expect(await next).toMatchObject({ abandonedStart: true });
 });
 
-test('a disk that answers leaves no timer behind', async () => {
+test('a disk that responds leaves no timer behind', async () => {
   const { look, answers, timers } = slowDisk();
   const seen = look();
   answers[0]?.(hostSurvey());
@@ -51,7 +51,7 @@ test('a disk that answers leaves no timer behind', async () => {
   expect(timers.size).toBe(0);
 });
 
-test('S17: a disk is not blamed for the time in which this process stood still', async () => {
+test('S17: time in which this process was stalled does not count against the disk', async () => {
   const { look, answers, timers, time } = slowDisk();
   const seen = look();
   for (let turn = 0; turn < 20; turn += 1) {

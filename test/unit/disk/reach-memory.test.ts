@@ -7,10 +7,10 @@ import { ReachMemory } from '../../../src/disk/reach-memory.ts';
 import { walFrame } from '../../support/wal-frame.ts';
 import { load } from '../config/machine.ts';
 
-/** The first record of a log: member 3 of cluster 5. */
+/** The first WAL record: member 3 of cluster 5. */
 const metadata = walFrame([0x08, 1, 0x10, 7, 0x1a, 4, 0x08, 3, 0x10, 5]);
 
-test('S22: a machine remembers the member that it ran, unless that was copied with the data', async () => {
+test('S22: a machine remembers its member, unless the marker was copied with the data', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-memory-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const dataDir = join(folder, 'data');

@@ -6,12 +6,12 @@ import { member, status } from '../../support/builders.ts';
 import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 import { nodeOn } from '../node/scripted-host.ts';
 
-test('S2: an entry that is applied is remembered once the own disk has it, too', async () => {
+test('S2: an applied index is recorded only once the local disk also has it', async () => {
   const { resources } = await nodeOn({});
   const told: number[] = [];
   const sizes: (number | undefined)[] = [];
   let index = 20;
-  // As etcd does: it answers a read through the quorum once all before it is in its log.
+  // Like etcd, this answers a quorum read only once all earlier entries are in its log.
   const waiting: (() => void)[] = [];
   const own = scriptedEndpoint('http://a', {
     status: async () => ({ ...status('a', { raftAppliedIndex: index }), alarms: [] }),

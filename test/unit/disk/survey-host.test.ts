@@ -5,7 +5,7 @@ import { createObservers } from '../../../src/node/observers.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { hostSurvey } from '../../support/builders.ts';
 
-test('a look at the host tells which machine it is, once its cloud has told that', async () => {
+test('the host survey includes the machine id once the cloud has provided it', async () => {
   const look = (place: CloudPlace) => {
     const host = { surveyData: async () => hostSurvey() };
     const clock = { nowMs: () => 5 };

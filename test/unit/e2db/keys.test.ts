@@ -36,9 +36,9 @@ const kinds: readonly (readonly [Kind, fc.Arbitrary<unknown>, (value: never) => 
   [bytesKind, bytes, (value: Uint8Array) => Buffer.from(value).toString('latin1')],
 ];
 
-describe('the part of a key', () => {
+describe('a key part', () => {
   test.each(kinds.map((one) => [one[0].name, ...one] as const))(
-    'for %s sorts as the value does, and comes back from JSON',
+    'for %s sorts like the value, and round-trips through JSON',
     (_, kind, values, sortable) => {
       const order = (value: unknown) => sortable(value as never);
       fc.assert(
@@ -54,7 +54,7 @@ describe('the part of a key', () => {
     },
   );
 
-  test('keeps several columns apart, whatever they hold', () => {
+  test('keeps columns separate, whatever they contain', () => {
     const row = fc.tuple(texts, texts);
     const keyOf = (parts: readonly string[]) =>
       parts.map((part) => partOf(textKind, part)).join(separator);

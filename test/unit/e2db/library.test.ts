@@ -18,7 +18,7 @@ import {
 import { describeTable, table, tableOf } from '../../../src/e2db/table.ts';
 import { projectFolder } from '../../architecture/project-files.ts';
 
-test('the library loads none of the daemon, and three packages', async () => {
+test('the library loads no daemon code and only three packages', async () => {
   const external = [/^@grpc\//, 'etcd3', 'rxjs'];
   const input = join(projectFolder, 'src/e2db/index.ts');
   const bundled = await rolldown({ input, external, platform: 'node', tsconfig: false });
@@ -61,7 +61,7 @@ test('types follow from the columns', () => {
   expectTypeOf<object>().not.toExtend<NewRowOf<typeof free>>();
 });
 
-test('marks inside of a column, which would do nothing, are refused', () => {
+test('modifiers inside a nested column are refused, because they would have no effect', () => {
   // @ts-expect-error
   expect(() => object({ ssn: text().encrypted() })).toThrow('can be encrypted');
   // @ts-expect-error
@@ -74,7 +74,7 @@ test('marks inside of a column, which would do nothing, are refused', () => {
   expect(() => list(text().index())).toThrow('can be indexed');
 });
 
-test('a table can be made of what is stored of it', () => {
+test('a table can be rebuilt from its stored description', () => {
   const declared = table(columns, { indexes: [['name', 'born']], version: 3 });
   const stored = JSON.parse(JSON.stringify(describeTable(declared)));
   expect(describeTable(tableOf(stored))).toEqual(stored);

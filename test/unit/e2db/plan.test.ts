@@ -12,7 +12,7 @@ const people = new RowStore(
   { root: '/e2db/shop/', name: 'people', folder: 'people', secrets: undefined },
 );
 
-test('an index that begins with the primary key has the rows in its order', () => {
+test('an index that starts with the primary key returns rows in primary key order', () => {
   const indexes = [['id', 'age']] as const;
   const place = { root: '/e2db/shop/', name: 'dogs', folder: 'dogs', secrets: undefined };
   const dogs = new RowStore(table({ id: serial(), age: integer() }, { indexes }), place);

@@ -24,7 +24,7 @@ test('the table holds the codes that are thrown, and no others', () => {
   expect(Object.keys(codes)).toEqual([...new Set(thrown)].sort());
 });
 
-test('a running node ends with 2, for good, only over what somebody has written', () => {
+test('a running node exits with 2 only for configuration errors', () => {
   const ofAsking =
     /^E2D_(LOG|NO|NOT_CONFIRMED|ONLY_OBSERVES|SNAPSHOT|UNKNOWN|PKI|BAD_USER|DB)(_|$)/;
   const final = Object.keys(codes).filter((code) => codes[code]?.exit === 2);
@@ -36,6 +36,9 @@ test('a running node ends with 2, for good, only over what somebody has written'
   ]);
 });
 
-test.each(Object.entries(codes))('%s is told in sentences', (_, { sentence, remedy }) => {
-  for (const text of [sentence, remedy]) expect(text).toMatch(/^(?:[A-Z"]|etcd|e2d).*\.$/);
-});
+test.each(Object.entries(codes))(
+  '%s has a full-sentence description and remedy',
+  (_, { sentence, remedy }) => {
+    for (const text of [sentence, remedy]) expect(text).toMatch(/^(?:[A-Z"]|etcd|e2d).*\.$/);
+  },
+);

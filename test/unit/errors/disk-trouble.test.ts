@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { explainDiskTrouble } from '../../../src/errors/disk-trouble.ts';
 
-test('a full disk is told as what it is, and what helps', async () => {
+test('a full disk is reported with a remedy', async () => {
   const thrown = await writeFile('/dev/full', 'x').catch((error: unknown) => error);
   expect(explainDiskTrouble(thrown)).toMatchObject({
     code: 'E2D_DISK',
@@ -12,7 +12,7 @@ test('a full disk is told as what it is, and what helps', async () => {
   });
 });
 
-test('a port that may not be opened is no trouble of a disk', () => {
+test('a denied port is not a disk error', () => {
   const denied = Object.assign(new Error('listen EACCES'), { code: 'EACCES', syscall: 'listen' });
   expect(explainDiskTrouble(denied)).toBe(denied);
 });

@@ -22,7 +22,7 @@ const choice = { id: 's-1', sha256: 'ff', revision: 800, replaces: 'l1' };
 const secured = { kind: 'taken', id: 's-9', revision: 900, storedBytes: 1, atMs: 0 };
 const silent = { code: 'deadline', message: 'no answer' };
 
-/** A cluster of one, which leads itself. */
+/** A running single-member cluster. */
 const running = () =>
   new InspectedRun(undefined, own)
     .done(
@@ -62,7 +62,7 @@ const peerReport: InspectReport['peers'][number] = {
   log: null,
 };
 
-/** A disk that writes the identity whenever it is asked to. */
+/** Completes every pending write of the identity file. */
 function pinAll(run: InspectedRun, id = 'pinRestore'): void {
   for (let times = 0; times < 9; times += 1) {
     if (!run.report().actors.some((actor) => actor.id === id)) return;
@@ -72,8 +72,8 @@ function pinAll(run: InspectedRun, id = 'pinRestore'): void {
 
 const news = (run: InspectedRun, watch: RestoreWatch) => watch.note(run.report(watch.seq));
 
-describe('a cluster that goes back', () => {
-  /** As far as the new cluster has a leader. */
+describe('a rollback', () => {
+  /** Runs a rollback until the new cluster has a leader. */
   function restored() {
     const run = running();
     const watch = watchOf(run);
@@ -109,7 +109,7 @@ describe('a cluster that goes back', () => {
     return { run, watch, lines, verdicts, plan };
   }
 
-  test('is told of step by step, in words, until the new lineage runs', () => {
+  test('is reported step by step until the new lineage runs', () => {
     const { run, watch, lines, verdicts, plan } = restored();
     expect(verdicts).toEqual(['goesOn', 'goesOn', 'goesOn', 'goesOn']);
     expect(news(run, watch).verdict).toEqual({ kind: 'done', lineage: plan.id });
@@ -125,7 +125,7 @@ describe('a cluster that goes back', () => {
     ]);
   });
 
-  test('has failed when the node runs again as before, and says of what', () => {
+  test('has failed when the node runs as before, and reports the cause', () => {
     const run = running();
     const watch = watchOf(run);
     order(run).fails('secureBeforeRestore', { code: 'store', message: 'the store is full.' });
@@ -150,7 +150,7 @@ describe('a cluster that goes back', () => {
     const peers = [peer('b', { ...running, ...b }), peer('c', running)];
     return { type: 'gossip.changed', atMs: 0, peers } as const;
   };
-  /** One of three nodes has told the others its plan to go back. */
+  /** One of three nodes has proposed its rollback plan to the others. */
   function proposing() {
     const known = identity('a', { ...member, requiredSize: 3 });
     const run = new InspectedRun(undefined, three)
@@ -171,7 +171,7 @@ describe('a cluster that goes back', () => {
     return { run, watch };
   }
 
-  test('has failed when another node cannot follow, and says which', () => {
+  test('has failed when another node cannot follow, and names that node', () => {
     const { run, watch } = proposing();
     run.send(mates({ cannotGoBack: true }));
     pinAll(run, 'withdrawProposal');
@@ -182,7 +182,7 @@ describe('a cluster that goes back', () => {
     });
   });
 
-  test('has failed when somebody calls it off', () => {
+  test('has failed when it is cancelled', () => {
     const { run, watch } = proposing();
     const callOff = { kind: 'callOff', snapshotId: null, lineage: 'l1' } as const;
     run.send({ type: 'operator.restore.requested', order: callOff });
@@ -192,7 +192,7 @@ describe('a cluster that goes back', () => {
     expect(news(run, watch).verdict).toEqual({ kind: 'failed', sentence });
   });
 
-  test('may go back without the node that took the order, and has dropped it since', () => {
+  test('has an unknown outcome after the coordinator restarts, until all peers run as before', () => {
     const run = running();
     const watch = watchOf(run);
     order(run).fails('secureBeforeRestore', silent);
@@ -209,7 +209,7 @@ describe('a cluster that goes back', () => {
     expect(beside(mate, mate)).toBe('failed');
   });
 
-  test('may do so, too, where the e2d that took the order has ended', () => {
+  test('has an unknown outcome if the e2d that accepted the request has stopped', () => {
     const run = running();
     const watch = watchOf(run);
     const report = order(run).report();
@@ -217,7 +217,7 @@ describe('a cluster that goes back', () => {
     expect(watch.note(ended).verdict.kind).toBe('unsure');
   });
 
-  test('has failed when the node took no notice of the order', () => {
+  test('has failed when the node ignored the request', () => {
     const run = new InspectedRun(undefined, own);
     const watch = watchOf(run);
     expect(news(order(run), watch).verdict).toMatchObject({
@@ -226,7 +226,7 @@ describe('a cluster that goes back', () => {
     });
   });
 
-  test('is told of each step once, also by an e2d that was started anew', () => {
+  test('reports each step once, also after e2d restarts', () => {
     const run = running();
     const watch = watchOf(run);
     order(run);
@@ -239,7 +239,7 @@ describe('a cluster that goes back', () => {
   });
 });
 
-test('every state that is told as a step is one of the chart', () => {
+test('every state that is reported as a step exists in the chart', () => {
   const paths = new Set<string>();
   const walk = (node: ChartState) => {
     paths.add(node.id);
@@ -250,8 +250,8 @@ test('every state that is told as a step is one of the chart', () => {
   expect(Object.keys(steps).filter((state) => !named(state))).toEqual([]);
 });
 
-describe('other orders', () => {
-  test('a rebuilding has failed when the node is again without quorum', () => {
+describe('other restore requests', () => {
+  test('a rebuild has failed when the node is without quorum again', () => {
     const run = running().send(probed({ linearizable: silent }));
     const watch = watchOf(run, 'rebuild');
     order(run, 'rebuild').fails('chooseSnapshot', { code: 'x', message: 'the disk is full' });
@@ -260,7 +260,7 @@ describe('other orders', () => {
     expect(news(run, watch).verdict).toMatchObject({ kind: 'failed' });
   });
 
-  test('a rebuilding has failed when a node with damaged data waits again', () => {
+  test('a rebuild has failed when a node with damaged data waits again', () => {
     const data = { kind: 'unreadable', problem: 'torn' } as const;
     const run = new InspectedRun(undefined, own).done(
       'prepare',
@@ -288,7 +288,7 @@ describe('other orders', () => {
     });
   });
 
-  test('a rebuilding goes on while its etcd is started', () => {
+  test('a rebuild is still in progress while its etcd starts', () => {
     const run = running().send(probed({ linearizable: silent }));
     const watch = watchOf(run, 'rebuild');
     order(run, 'rebuild');
@@ -298,7 +298,7 @@ describe('other orders', () => {
     expect(watch.note(launching).verdict).toEqual({ kind: 'goesOn' });
   });
 
-  test('a rebuilding that ended because the others are back was overtaken by nobody', () => {
+  test('a rebuild that ended because the others are back has failed, and was not overtaken', () => {
     const run = running().send(probed({ linearizable: silent }));
     const watch = watchOf(run, 'rebuild');
     watch.note(run.report());
@@ -321,7 +321,7 @@ describe('other orders', () => {
     ['has joined', 'join', 'l2', 'c2'],
     ['is about to join', 'restart-existing', 'l1', 'c1'],
   ])(
-    'a rebuilding is not done by a node that %s what another one rebuilt',
+    'a rebuild is overtaken on a node that %s the cluster that another node rebuilt',
     (_, path, lineage, id) => {
       const run = running().send(probed({ linearizable: silent }));
       const watch = watchOf(run, 'rebuild');
@@ -340,7 +340,7 @@ describe('other orders', () => {
     },
   );
 
-  test('a lost cluster is waited for, with what it waits for', () => {
+  test('the watch of a lost cluster keeps waiting, and shows the reason', () => {
     const lone = settings('a', { ...own, restorePolicy: 'manual' });
     const run = new InspectedRun(undefined, lone).done(
       'prepare',
@@ -360,7 +360,7 @@ describe('other orders', () => {
     });
   });
 
-  test('who gave the first order is told of a second one, which takes its place', () => {
+  test('the first requester is notified when a second request replaces theirs', () => {
     const lone = settings('a', { ...own, restorePolicy: 'manual' });
     const prepare = prepared({
       identity: identity('a', { requiredSize: 1 }),
@@ -373,7 +373,7 @@ describe('other orders', () => {
     expect(news(order(run, 'approve'), watch).lines).toContainEqual(said);
   });
 
-  test('a node that ends has failed', () => {
+  test('a restore has failed when the node stops', () => {
     const run = running();
     const watch = watchOf(run);
     const report = run.report();
@@ -382,7 +382,7 @@ describe('other orders', () => {
   });
 });
 
-describe('to follow a restore', () => {
+describe('following a restore', () => {
   const options = (run: InspectedRun) => ({
     watch: watchOf(run),
     ask: async (since: number) => run.report(since),
@@ -392,7 +392,7 @@ describe('to follow a restore', () => {
     pauseMs: 1,
   });
 
-  test('takes no offence at an e2d that does not answer for a while', async () => {
+  test('tolerates an e2d that is briefly unreachable', async () => {
     const run = running();
     const following = options(run);
     let asked = 0;
@@ -409,7 +409,7 @@ describe('to follow a restore', () => {
     expect(asked).toBe(3);
   });
 
-  test('says that the e2d which took the order is missed, and does not wait for ever', async () => {
+  test('reports that the e2d with the request is unreachable, and stops waiting', async () => {
     const told: string[] = [];
     let nowMs = 0;
     const ask = () => {
@@ -426,19 +426,19 @@ describe('to follow a restore', () => {
     expect(nowMs).toBeLessThan(120_000);
   });
 
-  test('ends with any other trouble', async () => {
+  test('stops on any other error', async () => {
     const ask = () => Promise.reject(new E2dError('no', { code: 'E2D_CONTROL_DENIED' }));
     await expect(followRestore({ ...options(running()), ask })).rejects.toThrow('no');
   });
 
-  test('ends when the time is over, which ends nothing else', async () => {
+  test('stops at the timeout without cancelling the restore', async () => {
     await expect(followRestore({ ...options(running()), waitMs: 0 })).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
       message: expect.stringContaining('what comes next is: '),
     });
   });
 
-  test('ends with its signal, and the restore goes on', async () => {
+  test('stops on its signal while the restore continues', async () => {
     const ended = new AbortController();
     const following = followRestore({
       ...options(running()),
@@ -453,7 +453,7 @@ describe('to follow a restore', () => {
     });
   });
 
-  test('says that the outcome is not known, once the others had time to tell', async () => {
+  test('reports an unknown outcome after the peers have had time to respond', async () => {
     const verdict = { kind: 'unsure', sentence: 'a runs as before' } as const;
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
     let nowMs = 0;
@@ -469,7 +469,7 @@ describe('to follow a restore', () => {
     expect(nowMs).toBeGreaterThan(30_000);
   });
 
-  test('says so, too, when the e2d that failed in the middle has ended', async () => {
+  test('reports an unknown outcome when e2d failed during the restore and exited', async () => {
     const verdict = { kind: 'unsure', sentence: 'e2d has ended (the disk is full)' } as const;
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
     const run = running();
@@ -486,7 +486,7 @@ describe('to follow a restore', () => {
     });
   });
 
-  test('names the node whose order to rebuild was carried out in place of this one', async () => {
+  test('names the node whose rebuild request ran instead of this one', async () => {
     const run = running();
     const verdict = { kind: 'overtaken', by: ['b'] } as const;
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
@@ -496,7 +496,7 @@ describe('to follow a restore', () => {
     });
   });
 
-  test('fails with the restore', async () => {
+  test('fails when the restore fails', async () => {
     const run = running();
     const following = options(run);
     order(run).fails('secureBeforeRestore', { code: 'x', message: 'the store is full' });

@@ -90,7 +90,7 @@ test.each(['save', `save --snapshot-backup-url ${url}/`, 'save --snapshot-encryp
   },
 );
 
-test('flags of the command win', async () => {
+test('the command’s own flags take precedence', async () => {
   await runNode();
   const off = '--s3-host-style=false --snapshot-compression=false --snapshot-encryption=false';
   const { config } = await choose(`save --s3-region us-west-1 ${off}`);

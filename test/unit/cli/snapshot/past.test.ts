@@ -19,7 +19,7 @@ const second = (count: number) => NOW_MS + count * 1_000;
 const at = (count: number) => new Date(second(count)).toISOString();
 const del = (key: string): StoredEvent => ({ kind: 'delete', key: Buffer.from(key) });
 
-/** A snapshot, and the changes behind it: by the second in which each was seen. */
+/** A snapshot and the changes after it, keyed by the second in which each was seen. */
 type Kept = readonly [SnapshotRecord, Readonly<Record<number, StoredEvent>>];
 
 async function storeOf(...kept: readonly Kept[]): Promise<string> {
@@ -46,7 +46,7 @@ const taken = (count: number, lineage: string, revision: number, more = {}) =>
 
 const first = taken(0, 'oak', 10);
 const beforeReturn = taken(20, 'oak', 13);
-/** The cluster went back from oak to revision 12, as elm; and undid that, as fir. */
+/** The cluster rolled back from oak to revision 12 as elm, then undid that as fir. */
 const elm = { parent: { lineage: 'oak', snapshotId: first.id, revision: 12, replaces: 'oak' } };
 const fir = {
   parent: { lineage: 'oak', snapshotId: beforeReturn.id, revision: 13, replaces: 'elm' },
@@ -68,7 +68,7 @@ beforeEach(async () => {
 const ask = (...args: readonly string[]) =>
   callE2d('snapshot', ...args, '--snapshot-backup-url', `file://${folder}`);
 
-describe('a time means what the cluster was then, though it went back since', () => {
+describe('a time refers to the cluster’s state at that time, even after a rollback', () => {
   test.each([
     [12, 'of oak'],
     [36, 'of elm'],
@@ -77,13 +77,13 @@ describe('a time means what the cluster was then, though it went back since', ()
     expect(answer).toEqual({ exit: 0, out: `${value}\n`, err: '' });
   });
 
-  test('and is refused while it went back, with both states', async () => {
+  test('and is refused during a rollback, naming both states', async () => {
     const { exit, err } = await ask('get-key', 'a', '--at', at(45));
     expect(exit).toBe(1);
     expect(err).toContain(`revision ${jump + 16} and revision ${2 * jump + 15}`);
   });
 
-  test('R4: and after a total loss, until the first snapshot of the new lineage', async () => {
+  test('R4: and is refused after a total loss, until the first snapshot of the new lineage', async () => {
     const parent = { lineage: 'oak', snapshotId: first.id, revision: 11 };
     const heir = taken(90, 'elm', jump + 12, { parent, trigger: 'after-restore' });
     const lost = await storeOf([first, { 11: putOf('a', 'of oak') }], [heir, {}]);
@@ -94,13 +94,13 @@ describe('a time means what the cluster was then, though it went back since', ()
     expect(await callE2d('snapshot', ...call)).toEqual(refusal);
   });
 
-  test('and what cannot be reached is told in the words of the command', async () => {
+  test('and an unreachable point gets a remedy with this command’s flag', async () => {
     const { err } = await ask('get-key', 'a', '--at', '5000');
     expect(err).toContain('Use --at 13 or');
   });
 });
 
-test('the log goes on where the cluster went back', async () => {
+test('the log continues across rollbacks', async () => {
   const { exit, out, err } = await ask('log', '--since', at(12));
   expect({ exit, err }).toEqual({ exit: 0, err: '' });
   const told = out.split('\n').map((line) => line.replace(/^\S+ +/, ''));
@@ -118,7 +118,7 @@ test('the log goes on where the cluster went back', async () => {
   expect(early.out.split('\n')).toHaveLength(9);
 });
 
-test('two moments are compared in their order', async () => {
+test('diff compares two points in chronological order', async () => {
   const answer = { exit: 0, out: '- a\n', err: '' };
   expect(await ask('diff', '12', '13')).toEqual(answer);
   expect(await ask('diff', '13', '12')).toEqual(answer);
@@ -127,7 +127,7 @@ test('two moments are compared in their order', async () => {
   expect(err).toContain('takes MOMENT MOMENT, not 1');
 });
 
-test('of several clusters in a store, one is named by its lineage or a snapshot', async () => {
+test('in a shared store, a cluster is selected by its lineage or by a snapshot', async () => {
   const ash = taken(60, 'ash', 7);
   const shared = await storeOf(...undone, [ash, { 61: putOf('a', 'of ash') }]);
   onTestFinished(() => rm(shared, { recursive: true }));
@@ -138,7 +138,7 @@ test('of several clusters in a store, one is named by its lineage or a snapshot'
   expect((await read('--lineage', ash.id)).out).toContain('put     a');
 });
 
-test('a moment tells when its own last change was seen', async () => {
+test('a restore point shows when its last change was seen', async () => {
   const { objects } = openFileStore(folder);
   const catalogue = new Catalogue({ objects, single: async () => null });
   const backup = await BackupReader.open({ catalogue, keys: [] }, { signal });

@@ -6,7 +6,7 @@ import { callE2d } from '../../../support/call-e2d.ts';
 import { narrowTo } from '../../../support/narrow-terminal.ts';
 import { buildRecord, DAY_MS, HOUR_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
 
-/** A store with six snapshots of the last hours, which their policy keeps for a year. */
+/** A backup store with six snapshots from the last hours. Their policy keeps them for a year. */
 async function storeOfSix() {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-removal-'));
   onTestFinished(() => rm(folder, { recursive: true }));
@@ -21,13 +21,13 @@ async function storeOfSix() {
   return { store: `file://${folder}`, ids: records.map(({ id }) => id) };
 }
 
-/** The arguments of the last command in what was said. */
+/** The arguments of the `--force` command that the output suggests. */
 function printedCommand(said: string): readonly string[] {
   const [, command = ''] = /: e2d (.* --force)$/m.exec(said) ?? [];
   return command.split(' ');
 }
 
-test('a refusal to delete ends with the whole command that does it', async () => {
+test('a refused delete prints the full command that forces it', async () => {
   const { store, ids } = await storeOfSix();
   const newest = ids.at(-1) ?? '';
   const call = ['snapshot', 'delete', newest, '--yes', '--snapshot-backup-url', store];
@@ -39,7 +39,7 @@ test('a refusal to delete ends with the whole command that does it', async () =>
   });
 });
 
-test('so does a refusal to prune, on a narrow terminal too', async () => {
+test('a refused prune prints the full command that forces it, also on a narrow terminal', async () => {
   const { store, ids } = await storeOfSix();
   const flags = ['--lineage', 'oak', '--snapshot-backup-url', store, '--snapshot-keep-count', '1'];
   onTestFinished(narrowTo(60));

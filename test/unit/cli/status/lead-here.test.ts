@@ -8,7 +8,7 @@ function shown(text: string, ...given: readonly (readonly [string, string])[]): 
   return leadHere(text, { commands, flags: { given: flags, problems: [], warnings: [] } });
 }
 
-test('a command that a status names leads to the node that was asked', () => {
+test('a suggested command targets the node that was queried', () => {
   const flags = [
     ['data-dir', '/srv/n 2'],
     ['json', 'false'],
@@ -32,7 +32,7 @@ test('a command that has the flags already is left as it is', () => {
   expect(shown(call, ['data-dir', 'd2'])).toBe(call);
 });
 
-test('the service of one of several clusters is its own, and help is of no node', () => {
+test('adds the cluster name to the service unit, but not to a help command', () => {
   const text = '"systemctl start e2d" where it is a service, else "e2d run"; see "e2d run --help"';
   expect(shown(text, ['cluster-name', 'events'])).toBe(
     '"systemctl start e2d@events" where it is a service, else "e2d run --cluster-name events"; ' +
@@ -41,7 +41,7 @@ test('the service of one of several clusters is its own, and help is of no node'
   expect(shown('"systemctl start e2d"', ['data-dir', 'd2'])).toBe('"systemctl start e2d"');
 });
 
-test('all that a command says leads to its node, except answers for programs', () => {
+test('all output of a command targets its node, except machine-readable output', () => {
   const said = (words: string, ...options: readonly string[]) => {
     const command = commands.find((one) => one.words.join(' ') === words);
     if (command === undefined) throw new Error(`there is no e2d ${words}`);
@@ -62,7 +62,7 @@ test('all that a command says leads to its node, except answers for programs', (
   expect(said('inspect', 'format')).toEqual(['e2d status', led]);
 });
 
-test('so does a report that is drawn, and no flag is added twice once its lines are folded', () => {
+test('a rendered report targets its node, and wrapped lines get no duplicate flags', () => {
   const given = [{ option: 'cluster-name', origin: '', text: 'events' }];
   const called = { commands, flags: { given, problems: [], warnings: [] } };
   const waitingFor = { rule: 'S4', sentence: 'your word', command: 'e2d restore latest' } as const;
@@ -78,7 +78,7 @@ test('so does a report that is drawn, and no flag is added twice once its lines 
   expect(leadHere(folded, called)).toBe(folded);
 });
 
-test('every command that finds a node by its cluster is led to that one', () => {
+test('every command that accepts --cluster-name gets it', () => {
   const ofNode = commands.filter(({ flags }) => 'cluster-name' in flags);
   expect(ofNode.length).toBeGreaterThan(20);
   for (const { words } of ofNode) {
@@ -89,7 +89,7 @@ test('every command that finds a node by its cluster is led to that one', () => 
   }
 });
 
-test('a command for another node is given the name of the cluster, and no folder of this one', () => {
+test('a command for another node gets the cluster name, but no local directory', () => {
   const given = [
     ['cluster-name', 'events'],
     ['state-dir', 's1'],
@@ -101,17 +101,17 @@ test('a command for another node is given the name of the cluster, and no folder
   }
 });
 
-test("the machine's own file is not named: every command reads it", () => {
+test('the default config file is not added, because every command reads it', () => {
   expect(shown('e2d recover', ['config', '/etc/e2d.yaml'])).toBe('e2d recover');
 });
 
-test('a command is given only what it takes, and one for another node nothing', () => {
+test('a command gets only flags that it accepts, and none if it is for another node', () => {
   const text = 'look at "e2d simulate"; "e2d recover" there goes on';
   expect(shown(text, ['data-dir', 'd2'])).toBe(text);
   expect(shown('e2d restore ID')).toBe('e2d restore ID');
 });
 
-test('a command for a node that was asked from afar leads there, where it can be given from afar', () => {
+test('a suggested command gets the remote endpoint if it supports one', () => {
   const given = [
     ['endpoint', '10.0.0.5'],
     ['client-cert', 'me.crt'],

@@ -65,7 +65,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
       },
       ' without an end, ordered 2026-12-20T09:00:00Z by ann@db1 (it)',
     ],
-  ])('says first that the cluster is paused: %j', (pause, words) => {
+  ])('shows in the headline that the cluster is paused: %j', (pause, words) => {
     const [first] = renderStatus({ ...degraded, pause }).split('\n');
     expect(
       first?.endsWith(`(2 voters of the 3 that are required), paused${words}, 1 warning`),
@@ -73,12 +73,12 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     expect(renderStatus({ ...degraded, pause: null })).toBe(renderStatus(degraded));
   });
 
-  test('says what comes next where nothing is waited for', () => {
+  test('shows the next step when the node is not waiting', () => {
     const text = renderStatus({ ...degraded, waitingFor: null });
     expect(text).toContain('\nNext: m3 is promoted once it has caught up.\n');
   });
 
-  test('of a node whose etcd is silent while the others have quorum', () => {
+  test('of a node whose etcd is unresponsive while the others have quorum', () => {
     const quorum = { state: 'lost', sinceMs: 1, witnesses: ['m2', 'm3'] } as const;
     const text = renderStatus({ ...degraded, quorum });
     expect(text).toMatch(
@@ -87,20 +87,20 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     expect(text).toContain('\nQuorum is held, as m2 and m3 say; m2 leads\n');
   });
 
-  test('of a node beside a cluster that it has not joined', () => {
+  test('of a node that has not joined the running cluster yet', () => {
     const quorum = { state: 'unknown', sinceMs: null, witnesses: ['m2'] } as const;
     const text = renderStatus({ ...surveying, peers: degraded.peers, quorum });
     expect(text).toMatch(/^Cluster cdf818194e3a8c32 runs, and this node is not a member yet\n/);
     expect(text).toContain('\nQuorum is held, as m2 says\n');
   });
 
-  test('of a removed member, which has no members to ask', () => {
+  test('of a removed member, which has no member list', () => {
     const quorum = { state: 'unknown', sinceMs: null, witnesses: ['m2'] } as const;
     const text = renderStatus({ ...degraded, members: [], quorum });
     expect(text).toContain('— has quorum (who its voters are cannot be asked), 1 warning\n');
   });
 
-  test('tells members that answer without a leader from those that do not answer', () => {
+  test('distinguishes leaderless members from unreachable ones', () => {
     const members = degraded.members.map((one, index) => ({
       ...one,
       learner: false,
@@ -114,7 +114,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     );
   });
 
-  test('of a cluster without quorum, in which nobody takes snapshots', () => {
+  test('of a cluster without quorum, which takes no snapshots', () => {
     const snapshots = degraded.snapshots && { ...degraded.snapshots, state: 'idle' as const };
     const lost = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
     const line = (over: Partial<StatusReport>) =>
@@ -124,7 +124,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     expect(line({ quorum: { ...lost, witnesses: ['m2'] } })).toContain('by the node that leads');
   });
 
-  test('of a node that takes no snapshots tells how old the newest proven one is', () => {
+  test('of a follower shows the age of the newest verified snapshot', () => {
     const old = { newestAgeMs: 300_000, provenAgeMs: 21_600_000, storeReadMs: 30_000 };
     const lines = (over: Partial<SnapshotReport>, quorum = degraded.quorum) => {
       const snapshots = degraded.snapshots && {
@@ -170,7 +170,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     expect(failed).toContain('  the newest proven one was taken 6h ago');
   });
 
-  test('has a headline in the colour of how the cluster stands, where colours are shown', () => {
+  test('colours the headline by cluster health if colour is enabled', () => {
     const lost = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
     const painted = (over: Partial<StatusReport>, colour = true) =>
       JSON.stringify(renderStatus({ ...degraded, ...over }, { colour }).split('\n')[0]);
@@ -179,19 +179,19 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
     expect(painted({}, false)).toMatch(/^"Cluster [^[]+"$/);
   });
 
-  test('tells a warning once, though it is what comes next', () => {
+  test('shows a warning once, even if it is also the next step', () => {
     const [warning = ''] = degraded.warnings;
     const next = `nothing by itself, but look at this: ${warning}`;
     const text = renderStatus({ ...degraded, waitingFor: null, next });
     expect(text.split(warning)).toHaveLength(2);
   });
 
-  test('calls a node by its address before it has a name', () => {
+  test('shows the node’s address until it has a name', () => {
     const text = renderStatus({ ...surveying, node: { ...surveying.node, name: '' } });
     expect(text).toContain('\nNode http://m1:2379 is surveying');
   });
 
-  test('says where the others find it', () => {
+  test('shows the node’s gossip address', () => {
     const node = { ...degraded.node, address: '10.0.0.1:7980' };
     const text = renderStatus({ ...degraded, node });
     expect(text).toContain('\nNode m1 at 10.0.0.1:7980 is running');
@@ -238,7 +238,7 @@ Safe to stop one more member? No: only 2 of 3 voters are healthy.
   });
 });
 
-test('a cluster that has the size it was to have is no longer on its way there', () => {
+test('a cluster that has reached its desired size is not shown as resizing', () => {
   const first = (wantedSize: number) => {
     const members = degraded.members.map((member) => ({ ...member, learner: false }));
     const cluster = { ...degraded.cluster, wantedSize };
@@ -249,13 +249,16 @@ test('a cluster that has the size it was to have is no longer on its way there',
   expect(first(reached)).not.toContain('on its way');
 });
 
-describe('the shape of a report', () => {
-  test.each([degraded, surveying])('what a node builds fits, also after JSON', (report) => {
-    expect(isStatusReport(JSON.parse(JSON.stringify(report)))).toBe(true);
-    expect(isStatusReport({ ...report, later: 'addition' })).toBe(true);
-  });
+describe('the status report schema', () => {
+  test.each([degraded, surveying])(
+    'accepts what a node builds, also after a JSON round trip',
+    (report) => {
+      expect(isStatusReport(JSON.parse(JSON.stringify(report)))).toBe(true);
+      expect(isStatusReport({ ...report, later: 'addition' })).toBe(true);
+    },
+  );
 
-  /** Every place in the report, as a path of keys. */
+  /** Every key path in the report. */
   function places(value: unknown, path: readonly string[] = []): (readonly string[])[] {
     if (typeof value !== 'object' || value === null) return [path];
     return [
@@ -274,7 +277,7 @@ describe('the shape of a report', () => {
   }
 
   test.each(places(degraded).map((path) => [path.join('.'), path] as const))(
-    'a wrong value at "%s" is noticed',
+    'rejects a wrong value at "%s"',
     (_, path) => {
       expect(isStatusReport(replaced(degraded, path, undefined))).toBe(false);
       expect(isStatusReport(replaced(degraded, path, Symbol.for('wrong')))).toBe(false);

@@ -41,7 +41,7 @@ test('a healthy cluster without warnings is summarized as healthy', () => {
   expect(text).toContain('all is as it should be');
 });
 
-test('warnings show in the summary, and leave the exit code alone', () => {
+test('warnings appear in the summary and do not change the exit code', () => {
   const { text, report } = statusAfter([healthy], ['one', 'two']);
   expect(text).toContain('healthy (3 of 3 voters healthy), 2 warnings\n');
   expect(text).not.toContain('all is as it should be');

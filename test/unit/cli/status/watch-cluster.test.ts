@@ -22,16 +22,16 @@ test.each([
   ['a member that does not answer', [view('a', 'a'), view('b', null, null)], []],
   ['two leaders', [view('a', 'a'), view('b', 'b')], ['follow different leaders (a: a; b: b)']],
   ['two clusters', [view('a', 'a'), view('b', 'a', 'c2')], ['are of different clusters']],
-])('a split is told from what passes: %s', (_, views, expected) => {
+])('distinguishes a split from a transient difference: %s', (_, views, expected) => {
   const splits = expected.map((part) => expect.stringContaining(part));
   expect(splitsIn(views)).toEqual(splits);
 });
 
-test('the watch goes on through an election and the end of its etcd, and ends with a split', async () => {
+test('the watch continues through an election and an etcd outage, and exits on a split', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-watch-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const difference = 'the members follow different leaders (a: a; b: b)';
-  // An election is seen once, and no etcd runs here for a moment; then the cluster is split.
+  // One poll sees an election, then the local etcd is briefly down, then the cluster is split.
   const seen = [[difference], [], null, [difference], [difference], [difference]];
   const asked: unknown[] = [];
   const members = ({ isBrief }: { readonly isBrief?: boolean | undefined }) => {

@@ -9,15 +9,15 @@ import {
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { degraded } from '../status-example.ts';
 
-describe('what there is to tell', () => {
-  test('is what "e2d status" begins with, in one line', () => {
+describe('the status for systemd', () => {
+  test('is the start of "e2d status" on one line', () => {
     const { words, serves } = standingOf(degraded, 0);
     const [headline, outlook] = renderHealth(degraded, { colour: false }).split('\n');
     expect(words).toBe(`${headline}. ${outlook}`);
     expect(serves).toBe(true);
   });
 
-  test('is what a node waits for that cannot run yet', () => {
+  test('is the wait reason of a node that cannot run yet', () => {
     const wait = new E2dError('It waits for\na disk.', { code: 'E2D_NOT_READY' });
     expect(standingOf(wait, 60_000)).toEqual({
       serves: false,
@@ -29,17 +29,20 @@ describe('what there is to tell', () => {
   test.each([
     ['healthy', 29_000, false],
     ['healthy', 31_000, true],
-    // An etcd that hangs is heard of, and is no reason to end e2d.
+    // A hung etcd still causes chart steps, so it is no reason to kill e2d.
     ['unhealthy', 2_000, false],
-    // Nobody asks it then.
+    // A stopped etcd is not probed, so no steps are expected.
     ['stopped', 3_600_000, false],
-  ])('of a chart beside an etcd that is %s, without a step for %d ms', (state, quietMs, isDeaf) => {
-    const report = { ...degraded, etcd: { ...degraded.etcd, state } };
-    expect(standingOf(report, quietMs).isDeaf).toBe(isDeaf);
-  });
+  ])(
+    'checks for a stuck chart when etcd is %s and no step ran for %d ms',
+    (state, quietMs, isDeaf) => {
+      const report = { ...degraded, etcd: { ...degraded.etcd, state } };
+      expect(standingOf(report, quietMs).isDeaf).toBe(isDeaf);
+    },
+  );
 });
 
-describe('systemd is told', () => {
+describe('systemd is sent', () => {
   const told: Told = { isReady: true, words: 'well', atMs: 10_000 };
   const now: Standing = { serves: true, words: 'well', isDeaf: false };
   const at = (nowMs: number) => ({ nowMs, everyMs: 60_000 });

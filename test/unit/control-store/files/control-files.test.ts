@@ -19,13 +19,13 @@ function read(objects: Readonly<Record<string, string>>) {
   return readControl(new MemoryStore(objects), anyTime());
 }
 
-describe('a specification', () => {
+describe('the cluster spec', () => {
   test.each([
     ['{"memberCount": 3, "etcdVersion": "3.5.7"}', spec],
     ['{"member_count":3,"etcd_version":"3.5.7"}', spec],
     ['{"memberCount":"3"}', { memberCount: 3, etcdVersion: '' }],
     ['{}', { memberCount: 0, etcdVersion: '' }],
-  ])('is read as any etcd-manager or kops has written it: %s', async (text, expected) => {
+  ])('is read in every format of etcd-manager and kops: %s', async (text, expected) => {
     expect(await read({ [specKey]: text })).toMatchObject({ spec: expected, problems: [] });
   });
 
@@ -33,20 +33,20 @@ describe('a specification', () => {
     ['', 'is not JSON'],
     ['{"memberCount":3,"quarantine":true}', 'is not what etcd-manager writes'],
     ['{"memberCount":-3}', 'is not what etcd-manager writes'],
-  ])('that is damaged, or of a later version, says nothing: %s', async (text, problem) => {
+  ])('is unreadable if it is damaged or from a later version: %s', async (text, problem) => {
     const { spec: found, problems } = await read({ [specKey]: text });
     expect(found).toBe('unreadable');
     expect(problems).toEqual([expect.stringContaining(`${specKey} ${problem}`)]);
   });
 });
 
-test('an empty mark of creation counts as none', async () => {
+test('an empty creation marker counts as absent', async () => {
   const key = 'control/etcd-cluster-created';
   expect(await read({ [key]: '' })).toMatchObject({ isMarkedCreated: false });
   expect(await read({ [key]: '{"timestamp":1}' })).toMatchObject({ isMarkedCreated: true });
 });
 
-test('commands come in the order in which they were given, whatever else lies there', async () => {
+test('commands are sorted by timestamp, and other files are skipped', async () => {
   const command = (timestamp: unknown, backup: string) =>
     JSON.stringify({ timestamp, restore_backup: { cluster_spec: { member_count: 3 }, backup } });
   const { commands, problems } = await read({
@@ -61,13 +61,13 @@ test('commands come in the order in which they were given, whatever else lies th
   expect(problems).toHaveLength(2);
 });
 
-test('what is written has only the fields that readers of etcd-manager know', async () => {
+test('written files have only the fields that etcd-manager knows', async () => {
   const store = new MemoryStore();
   await writeSpec(store, spec, anyTime());
   await markCreated(store, now, anyTime());
   const given = { backup: 's1', clusterSpec: spec, lineage: 'oak', now };
   const commands = [await addCommand(store, given, anyTime())];
-  // In the same second: nothing is written over.
+  // A second command in the same second must not overwrite the first.
   commands.push(await addCommand(store, { ...given, backup: 's2', lineage: null }, anyTime()));
   expect(store.text(specKey)).toBe('{\n  "memberCount": 3,\n  "etcdVersion": "3.5.7"\n}');
   expect(store.text('control/etcd-cluster-created')).toBe('{"timestamp":1795255200500000000}');
@@ -81,7 +81,7 @@ test('what is written has only the fields that readers of etcd-manager know', as
   expect(store.keys).toEqual(['control/etcd-cluster-created', specKey]);
 });
 
-test('S2: a command gives up only what was said with itself, not with another of that second', async () => {
+test('S2: each command keeps its own lineage confirmation, even within one second', async () => {
   const store = new MemoryStore();
   const commands = [];
   for (const [backup, lineage] of [
@@ -96,7 +96,7 @@ test('S2: a command gives up only what was said with itself, not with another of
   expect(store.keys).toEqual([]);
 });
 
-test('the files tell which cluster heeds them', async () => {
+test('the control files record which cluster owns them', async () => {
   const store = new MemoryStore();
   expect(await readControl(store, anyTime())).toMatchObject({ owner: null });
   await writeOwner(store, 'oak', anyTime());
@@ -105,7 +105,7 @@ test('the files tell which cluster heeds them', async () => {
   expect(damaged).toMatchObject({ owner: 'unreadable' });
 });
 
-test('the latest answer stays, for whoever has nothing but the store', async () => {
+test('the latest response is kept for operators who can only read the store', async () => {
   const store = new MemoryStore();
   expect(await readAnswer(store, anyTime())).toBeNull();
   const answer = { backup: 's1', sentence: 'no', answeredAt: now.toISOString() };

@@ -6,7 +6,7 @@ import {
 } from '../../../../src/etcd/binaries/apt-sources.ts';
 
 describe('deb822 sources', () => {
-  test('are read with comments, folded values and several of everything', () => {
+  test('are parsed with comments, folded values and multiple entries', () => {
     const text = [
       '# The distribution',
       'Types: deb deb-src',
@@ -38,14 +38,14 @@ describe('deb822 sources', () => {
     ]);
   });
 
-  test('leave out what is disabled or for sources only', () => {
+  test('skip disabled and source-only entries', () => {
     const stanza = 'URIs: http://a.test\nSuites: sid\nComponents: main\n';
     expect(parseDeb822Sources(`Types: deb-src\n${stanza}`)).toEqual([]);
     expect(parseDeb822Sources(`Types: deb\nEnabled: no\n${stanza}`)).toEqual([]);
     expect(parseDeb822Sources(`Types: deb\nEnabled: yes\n${stanza}`)).toHaveLength(1);
   });
 
-  test('keep a key that is written into the stanza, word for word', () => {
+  test('keep an inline key verbatim', () => {
     const key = '\n -----BEGIN PGP PUBLIC KEY BLOCK-----\n .\n mDMEYyz\n -----END-----';
     const text = `Types: deb\nURIs: http://a.test\nSuites: sid\nComponents: main\nSigned-By:${key}\n`;
     const [source] = parseDeb822Sources(text);

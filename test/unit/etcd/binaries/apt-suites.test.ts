@@ -8,7 +8,7 @@ function source(uri: string, ...suites: string[]): AptSource {
   return { uris: [uri], suites, components: ['main'], trust: {} };
 }
 
-/** `suite: uri suite, uri suite` for each suite to ask. */
+/** Formats each suite to query as `suite: uri suite, uri suite`. */
 function asked(sources: readonly AptSource[], osRelease = debian): string[] {
   return suitesToAsk(sources, osRelease).map(
     ({ name, sources: lines }) =>
@@ -25,7 +25,7 @@ test('os-release is read with and without quotes', () => {
   });
 });
 
-describe('the suites to ask for etcd', () => {
+describe('the suites to search for etcd', () => {
   test('are the configured one with its additions, then newer ones of the same mirror', () => {
     const sources = [
       source('http://m', 'bookworm', 'bookworm-updates', 'bookworm-backports'),
@@ -40,7 +40,7 @@ describe('the suites to ask for etcd', () => {
     ]);
   });
 
-  test('keep how the mirror is trusted', () => {
+  test('keep the mirror’s trust settings', () => {
     const trust = { 'Signed-By': '/k.gpg' };
     const suites = suitesToAsk([{ ...source('http://m', 'bookworm'), trust }], debian);
     expect(suites.map(({ sources }) => sources[0])).toEqual(
@@ -53,7 +53,7 @@ describe('the suites to ask for etcd', () => {
     );
   });
 
-  test('leave out repositories with suites of their own', () => {
+  test('skip repositories with their own suite names', () => {
     const sources = [source('http://v', 'bookworm-vendor'), source('http://w', 'nodistro')];
     expect(asked(sources)).toEqual([]);
   });
@@ -73,7 +73,7 @@ describe('the suites to ask for etcd', () => {
     expect(asked(sources)).toEqual(['sid: http://m sid']);
   });
 
-  test('follow the aliases where a machine is configured by alias', () => {
+  test('use aliases if the machine is configured by alias', () => {
     expect(asked([source('http://m', 'stable')])).toEqual([
       'stable: http://m stable',
       'testing: http://m testing',
@@ -81,7 +81,7 @@ describe('the suites to ask for etcd', () => {
     ]);
   });
 
-  test('go on to testing from a suite that is not known yet', () => {
+  test('continue with testing after an unknown suite', () => {
     const future = parseOsRelease('ID=debian\nVERSION_CODENAME=duke\n');
     expect(asked([source('http://m', 'duke')], future)).toEqual([
       'duke: http://m duke',
@@ -90,7 +90,7 @@ describe('the suites to ask for etcd', () => {
     ]);
   });
 
-  test('are of universe on Ubuntu and what derives from it', () => {
+  test('use universe on Ubuntu and its derivatives', () => {
     const mint = parseOsRelease(
       'ID=linuxmint\nID_LIKE="ubuntu debian"\nVERSION_CODENAME=wilma\nUBUNTU_CODENAME=noble\n',
     );
@@ -100,7 +100,7 @@ describe('the suites to ask for etcd', () => {
     expect(suites.at(-1)?.name).toBe('devel');
   });
 
-  test('are none on another distribution', () => {
+  test('are empty on other distributions', () => {
     expect(asked([source('http://m', 'bookworm')], parseOsRelease('ID=alpine\n'))).toEqual([]);
   });
 });

@@ -19,7 +19,7 @@ describe('parseEtcdVersion', () => {
   });
 
   test.each(['', '3.6', '3.6.14.1', 'etcd', '.installing-3.6.1', '3.6.14 x', '99999.1.1'])(
-    'takes %j for no version',
+    'rejects %j',
     (text) => {
       expect(parseEtcdVersion(text)).toBeNull();
     },
@@ -41,7 +41,7 @@ describe('a pin', () => {
   });
 
   test.each(['', 'latest', '3', '3.x', '3.6.1-rc.0', '../3.6.1'])(
-    'that reads %j is a usage error with the value',
+    'of %j is a usage error that quotes the value',
     (text) => {
       expect(() => parseVersionPin(text)).toThrow(
         expect.objectContaining({

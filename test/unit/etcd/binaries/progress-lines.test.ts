@@ -14,7 +14,7 @@ function received(megabytes: number, totalBytes: number | null = 20e6): EtcdInst
 }
 
 describe('without a terminal', () => {
-  test('a download is a line for every quarter, without control characters', () => {
+  test('a download prints a line for every quarter, without control characters', () => {
     const steps = Array.from({ length: 201 }, (_, step) => received(step / 10));
     expect(render(false, steps)).toEqual([
       'Downloading etcd 3.6.1: 0 % of 20.0 MB\n',
@@ -31,7 +31,7 @@ describe('without a terminal', () => {
     ]);
   });
 
-  test('everything else is a sentence', () => {
+  test('every other event prints one line', () => {
     const lines = render(false, [
       { kind: 'step', text: 'Reading the package lists of trixie' },
       { kind: 'refused', source: 'official releases', reason: 'no answer' },
@@ -46,7 +46,7 @@ describe('without a terminal', () => {
 });
 
 describe('on a terminal', () => {
-  test('a download is a bar that is drawn over itself and ends its line when it is full', () => {
+  test('a download redraws a progress bar, and ends the line when it is full', () => {
     const [half, full] = render(true, [received(10), received(20)]);
     expect(half).toBe(
       `\rDownloading etcd 3.6.1 [${'#'.repeat(15)}${'-'.repeat(15)}] 50 % of 20.0 MB\u001b[K`,
@@ -54,7 +54,7 @@ describe('on a terminal', () => {
     expect(full).toBe(`\rDownloading etcd 3.6.1 [${'#'.repeat(30)}] 100 % of 20.0 MB\u001b[K\n`);
   });
 
-  test('what follows an unfinished bar starts on a line of its own', () => {
+  test('output after an unfinished bar starts on a new line', () => {
     const written = render(true, [received(10), { kind: 'step', text: 'Next' }]);
     expect(written.slice(1)).toEqual(['\n', 'Next\n']);
   });

@@ -18,7 +18,7 @@ describe('the release to download', () => {
     );
   });
 
-  test('has the checksum of the processor at hand', () => {
+  test('has the checksum for the processor architecture', () => {
     const pin = parseVersionPin('3.5.20');
     expect(chooseRelease(pin, x64)?.sha256).toBe(releaseChecksums.amd64['3.5.20']);
     expect(chooseRelease(pin, { env: {}, processorArch: 'arm64' })).toMatchObject({
@@ -27,11 +27,11 @@ describe('the release to download', () => {
     });
   });
 
-  test.each(['3.4.34', '3.6.999', '3.4'])('is none for %s, which has no checksum', (pin) => {
+  test.each(['3.4.34', '3.6.999', '3.4'])('is null for %s, which has no checksum', (pin) => {
     expect(chooseRelease(parseVersionPin(pin), x64)).toBeNull();
   });
 
-  test('is none for a processor without official archives', () => {
+  test('is null for an architecture without official archives', () => {
     expect(chooseRelease(null, { env: {}, processorArch: 'riscv64' })).toBeNull();
   });
 
@@ -57,13 +57,13 @@ describe('the release to download', () => {
   );
 });
 
-test('the versions on offer are sorted, newest first', () => {
+test('the available versions are sorted, newest first', () => {
   const versions = releasedVersions('x64');
   expect(versions.length).toBeGreaterThan(20);
   expect(versions).toEqual([...versions].sort((a, b) => compareVersions(b, a)));
 });
 
-test('every checksum is a SHA-256 and none is there twice', () => {
+test('every checksum is a unique SHA-256', () => {
   const sums = Object.values(releaseChecksums).flatMap((table) => Object.values(table));
   expect(sums.filter((sum) => !/^[0-9a-f]{64}$/.test(sum))).toEqual([]);
   expect(new Set(sums).size).toBe(sums.length);

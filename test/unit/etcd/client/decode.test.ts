@@ -9,12 +9,12 @@ import {
 
 const uint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
 
-test('an id from the wire reads as etcd logs it', () => {
+test('an id from the wire is formatted as etcd logs it', () => {
   expect(idFromWire('10276657743932975437')).toBe('8e9e05c52164694d');
   expect(idFromWire('255')).toBe('ff');
 });
 
-test('every id survives the way there and back', () => {
+test('every id round-trips', () => {
   fc.assert(
     fc.property(uint64, (id) => {
       expect(idToWire(idFromWire(String(id)))).toBe(String(id));
@@ -42,12 +42,12 @@ const wireStatus = {
   isLearner: false,
 };
 
-test('a status without a leader has null for it', () => {
+test('the leader id is null when there is no leader', () => {
   expect(statusFromWire({ ...wireStatus, leader: '0' }).leaderId).toBeNull();
   expect(statusFromWire(wireStatus)).toMatchObject({ memberId: '11', leaderId: '11', revision: 3 });
 });
 
-test('alarms are read from the errors of a status, and other errors are none', () => {
+test('alarms are parsed from the status errors, and other errors are ignored', () => {
   const errors = [
     'etcdserver: no leader',
     'memberID:17 alarm:NOSPACE ',

@@ -16,7 +16,7 @@ test('a client URL is opened once', () => {
   expect(pool.at('http://a:1')).not.toBe(pool.at('http://b:1'));
 });
 
-test('what is not kept is closed, and opened anew at the next need', () => {
+test('an endpoint that is not kept is closed, and reopened when needed', () => {
   const { pool, closed } = watchedPool();
   const [a, b] = [pool.at('http://a:1'), pool.at('http://b:1')];
   pool.keepOnly(['http://a:1']);

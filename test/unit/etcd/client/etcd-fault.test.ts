@@ -6,7 +6,7 @@ import {
   toEtcdFault,
 } from '../../../../src/etcd/client/etcd-fault.ts';
 
-describe('the fault of an error', () => {
+describe('the classification of an etcd error', () => {
   test.each([
     ['14 UNAVAILABLE: No connection established', 'unavailable'],
     ['14 UNAVAILABLE: etcdserver: no leader', 'no-leader'],
@@ -41,7 +41,7 @@ describe('the fault of an error', () => {
     expect(faultOf(new Error(text)).code).toBe(code);
   });
 
-  test('says what etcd said, without the noise of gRPC', () => {
+  test('keeps etcd’s message without the gRPC noise', () => {
     expect(faultOf(new Error('14 UNAVAILABLE: etcdserver: no leader'))).toEqual({
       code: 'no-leader',
       message: 'etcdserver: no leader',
@@ -51,7 +51,7 @@ describe('the fault of an error', () => {
     expect(faultOf(new Error(told)).message).toBe(`no connection (${refused})`);
   });
 
-  test('stays what it is when it is one already, and keeps what caused it', () => {
+  test('does not wrap an EtcdFault again, and keeps the cause', () => {
     const fault = new EtcdFault('lock-lost', 'gone');
     expect(toEtcdFault(fault)).toBe(fault);
     const cause = new Error('4 DEADLINE_EXCEEDED: late');
@@ -64,6 +64,6 @@ test.each([
   ['no connection (804C:error:0A000418:SSL routines::tlsv1 alert unknown ca: 48)', true],
   ['no connection (804C:error:0A00045C:SSL routines::tlsv13 alert certificate required)', true],
   ['no connection (connect ECONNREFUSED 127.0.0.1:2379)', false],
-])('%s is of certificates: %s', (message, expected) => {
+])('%s is a certificate error: %s', (message, expected) => {
   expect(isDistrust({ code: 'unavailable', message })).toBe(expected);
 });

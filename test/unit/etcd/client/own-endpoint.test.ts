@@ -6,7 +6,7 @@ import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
 const clientUrl = 'http://a:2379';
 
-/** An address that member `ma` of cluster `c1` answers at, and what was written there. */
+/** An address served by member `ma` of cluster `c1`. Records the keys written to it. */
 function serving(owner: DataOwner | null) {
   const written: string[] = [];
   const endpoint = scriptedEndpoint(clientUrl, {
@@ -20,7 +20,7 @@ function serving(owner: DataOwner | null) {
   return { own: pool.at(clientUrl), written };
 }
 
-test('our own etcd is asked and written to', async () => {
+test('reads from and writes to the node’s own etcd', async () => {
   const { own, written } = serving({ memberId: 'ma', clusterId: 'c1' });
   await own.put('k', 'v');
   expect(written).toEqual(['k']);

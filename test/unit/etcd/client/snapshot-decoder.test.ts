@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { SnapshotDecoder } from '../../../../src/etcd/client/snapshot-decoder.ts';
 import { snapshotMessage } from '../../../support/grpc-snapshot-server.ts';
 
-/** What a decoder makes of `bytes` when they come in pieces of these sizes, over and over. */
+/** Decodes `bytes` in chunks, cycling through the given sizes. */
 function decode(bytes: Uint8Array, sizes: readonly number[] = [bytes.length]) {
   const parts: Uint8Array[] = [];
   const decoder = new SnapshotDecoder((chunk, start, end) => parts.push(chunk.slice(start, end)));
@@ -20,8 +20,8 @@ const messages = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 
-describe('the decoder of snapshot messages', () => {
-  test('gives the same blobs however the bytes are cut', () => {
+describe('the snapshot message decoder', () => {
+  test('returns the same blobs for any chunk boundaries', () => {
     const sizes = fc.array(fc.integer({ min: 1, max: 300 }), { minLength: 1, maxLength: 8 });
     fc.assert(
       fc.property(messages, sizes, (sent, cuts) => {
@@ -35,7 +35,7 @@ describe('the decoder of snapshot messages', () => {
     );
   });
 
-  test('knows sizes that 32 bits do not hold, and none before the first message is complete', () => {
+  test('handles sizes over 32 bits, and has no size before the first message is complete', () => {
     const remaining = 5 * 2 ** 40;
     const message = snapshotMessage({ blob: Buffer.from('abc'), remaining });
     expect(decode(message).decoder.databaseBytes).toBe(remaining + 3);
@@ -56,7 +56,7 @@ describe('the decoder of snapshot messages', () => {
     expect(() => decode(Buffer.from(hex, 'hex'))).toThrow(refusal);
   });
 
-  test('never throws anything but its fault, whatever comes', () => {
+  test('throws only its own error for any input', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         try {

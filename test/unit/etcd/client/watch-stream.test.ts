@@ -4,7 +4,7 @@ import { setImmediate as moment } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { watchAllKeys } from '../../../../src/etcd/client/watch-stream.ts';
 
-test('a watch can be ended while it is being connected, without an error that nobody hears', async () => {
+test('aborting a watch while it connects causes no uncaught exception', async () => {
   let connections = 0;
   const server = createServer(() => {
     connections += 1;

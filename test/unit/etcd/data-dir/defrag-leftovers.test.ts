@@ -15,7 +15,7 @@ function dataDirWithCopy() {
   return { dataDir, snap, copy: join(snap, 'db.tmp.1'), remove: leftoverRemover(dataDir) };
 }
 
-/** Starts a process that passes for the etcd of the data directory, and holds these files open. */
+/** Starts a process that looks like the data directory's etcd and keeps these files open. */
 async function holdOpen(dataDir: string, paths: readonly string[]): Promise<void> {
   const fds = paths.map((path) => openSync(path, 'r+'));
   const child = spawn(process.execPath, [], {
@@ -33,7 +33,7 @@ test.each([
   ['is removed once etcd has closed it', ['db'], true],
   ['stays while etcd writes it', ['db', 'db.tmp.1'], false],
   ['stays while etcd has closed both files to rename it', [], false],
-])('S27: the copy of a defragmentation %s', async (_, open, isRemoved) => {
+])('S27: the temporary copy from a defragmentation %s', async (_, open, isRemoved) => {
   const { dataDir, snap, copy, remove } = dataDirWithCopy();
   await holdOpen(
     dataDir,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ensureDataDir } from '../../../../src/etcd/data-dir/ensure-data-dir.ts';
 
-test('a folder is made with those above it, for its owner alone; and is made once', async () => {
+test('creates a directory and its parents with mode 0700, also when called concurrently', async () => {
   const above = await mkdtemp(join(tmpdir(), 'e2d-folder-'));
   onTestFinished(() => rm(above, { recursive: true }));
   const folder = join(above, 'a', 'b');
@@ -13,6 +13,6 @@ test('a folder is made with those above it, for its owner alone; and is made onc
     expect((await stat(made)).mode & 0o777).toBe(0o700);
 });
 
-test('where a file system refuses folders, that is said at once', async () => {
+test('fails immediately if the file system refuses directories', async () => {
   await expect(ensureDataDir('/proc/none/data')).rejects.toMatchObject({ code: 'E2D_DATA_DIR' });
 });

@@ -20,15 +20,15 @@ afterEach(() => rm(folder, { recursive: true }));
 
 const modeOf = async (path: string) => (await stat(path)).mode & 0o777;
 
-describe('the state dir', () => {
-  test('is made for its owner alone, and so are the folders above it', async () => {
+describe('the state directory', () => {
+  test('and its parents are created with mode 0700', async () => {
     const usual = process.umask(0);
     await ensureStateDir(stateDir).finally(() => process.umask(usual));
     expect(await modeOf(stateDir)).toBe(0o700);
     expect(await modeOf(join(folder, 'data'))).toBe(0o700);
   });
 
-  test('that others may write to is narrowed, where only our own is in it', async () => {
+  test('is reset to mode 0700 if it is world-writable and holds only our files', async () => {
     await mkdir(stateDir, { recursive: true });
     await chmod(stateDir, 0o777);
     await writeFile(join(stateDir, 'identity.json'), '{}');
@@ -36,13 +36,14 @@ describe('the state dir', () => {
     expect(await modeOf(stateDir)).toBe(0o700);
   });
 
-  test.runIf(isRoot)('of another user is refused, as it is', async () => {
+  test.runIf(isRoot)('of another user is refused and left unchanged', async () => {
     await mkdir(stateDir, { recursive: true, mode: 0o755 });
     await chown(stateDir, somebody, somebody);
     await expect(ensureStateDir(stateDir)).rejects.toMatchObject({
       code: 'E2D_STATE_DIR',
       message: `The state dir ${stateDir} belongs to user 12345, and this e2d runs as 0.`,
-      // Whoever forgot to become the node's user is not told to take the node from it.
+      // An operator who forgot to switch to the node's user must not be advised to change the
+      // owner.
       remedy: expect.stringMatching(/^Run it as the user of the node: "sudo -u '#12345' e2d /),
     });
     expect(await modeOf(stateDir)).toBe(0o755);
@@ -50,7 +51,7 @@ describe('the state dir', () => {
     await refuseOthersFolder('data', join(folder, 'nowhere'));
   });
 
-  test.runIf(isRoot)('with something of another user in it is refused', async () => {
+  test.runIf(isRoot)('is refused if it contains another user’s file', async () => {
     await mkdir(stateDir, { recursive: true });
     const planted = join(stateDir, 'control.token');
     await writeFile(planted, 'known');

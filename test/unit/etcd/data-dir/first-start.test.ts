@@ -34,14 +34,14 @@ test('S8: a power cut before etcd wrote anything is an abandoned start, not a lo
   expect(readdirSync(dataDir).sort()).toEqual(['e2d', 'member']);
 });
 
-test('S8: data that was lost since the start stays lost', async () => {
+test('S8: data that was lost after the first start still counts as lost', async () => {
   const { dataDir, stateDir } = folders();
   await writeIdentity(stateDir, launched);
   await prepareFirstStart(launched, { dataDir, stateDir });
   expect(readdirSync(dataDir)).toEqual(['e2d']);
 });
 
-test('what a start that was cut short has written is moved aside', async () => {
+test('the files of an interrupted start are moved aside', async () => {
   const { dataDir } = folders();
   mkdirSync(join(dataDir, 'member', 'snap'), { recursive: true });
   writeFileSync(join(dataDir, 'member', 'snap', 'db'), '');

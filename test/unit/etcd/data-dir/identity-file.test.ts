@@ -42,7 +42,7 @@ const identity: Identity = {
   },
 };
 
-test('what was written is read again, before and after a change', async () => {
+test('the identity round-trips, before and after a change', async () => {
   expect(await readIdentity(dir)).toBeNull();
   await writeIdentity(dir, identity);
   expect(await readIdentity(dir)).toEqual(identity);
@@ -51,7 +51,7 @@ test('what was written is read again, before and after a change', async () => {
   expect(await readIdentity(dir)).toEqual(later);
 });
 
-test('what a later e2d has added stays when this one writes the file anew', async () => {
+test('fields that a later e2d added are preserved when the file is rewritten', async () => {
   await writeIdentity(dir, identity);
   writeFileSync(identityPath(dir), JSON.stringify({ ...identity, calledOff: 'p', ofLater: [7] }));
   await writeIdentity(dir, identity);
@@ -75,7 +75,7 @@ test('a wrong identity is never written over a right one', async () => {
   expect(await readIdentity(dir)).toEqual(identity);
 });
 
-describe('a damaged file is a fault, never a new node', () => {
+describe('a damaged file is an error, never a new node', () => {
   const full = JSON.stringify(identity);
   test.each([
     ['empty', ''],
@@ -90,7 +90,7 @@ describe('a damaged file is a fault, never a new node', () => {
     await expect(readIdentity(dir)).rejects.toMatchObject({ code: 'E2D_IDENTITY_UNREADABLE' });
   });
 
-  test('a disk that fails is trouble that passes, and says nothing of the file', async () => {
+  test('an I/O error is a disk error, not a damaged file', async () => {
     mkdirSync(dir, { recursive: true });
     symlinkSync('/proc/self/mem', identityPath(dir));
     await expect(readIdentity(dir)).rejects.toMatchObject({ code: 'E2D_DISK' });

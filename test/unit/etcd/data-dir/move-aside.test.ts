@@ -64,7 +64,7 @@ describe('moving aside (S3)', () => {
   });
 });
 
-describe('expiry of what was moved aside', () => {
+describe('expiry of moved-aside data', () => {
   const old = 'member.20260101T000000Z.old';
   const week = 'member.20260226T000000Z.week';
   const hours = 'member.20260304T000000Z.hours';
@@ -74,7 +74,7 @@ describe('expiry of what was moved aside', () => {
   beforeEach(() => {
     for (const name of [old, week, hours, fresh, ...others])
       mkdirSync(join(dir, name, 'snap'), { recursive: true });
-    // As the looks before this one have left it.
+    // The ledger as earlier checks would have left it.
     const ages = [old, week, hours, fresh].map((name) => [
       name,
       now.getTime() - (movedAsideAt(name)?.getTime() ?? 0),
@@ -101,7 +101,7 @@ describe('expiry of what was moved aside', () => {
     expect(existsSync(join(dir, week))).toBe(true);
   });
 
-  test('a clock that is 400 days ahead takes nothing before its time, on a full disk either', async () => {
+  test('a clock that is 400 days ahead removes nothing early, even on a full disk', async () => {
     const ahead = new Date(now.getTime() + 400 * 86_400_000);
     expect(await expire({ now: ahead })).toEqual([`${old} age`]);
     await expire({ now: ahead, freeShare: async () => 0 });
@@ -109,7 +109,7 @@ describe('expiry of what was moved aside', () => {
     expect(existsSync(join(dir, fresh))).toBe(true);
   });
 
-  test('what nobody has looked at yet has no age, on a full disk either', async () => {
+  test('data that was never checked has no age yet, even on a full disk', async () => {
     rmSync(join(dir, 'ledger'));
     expect(await expire({ freeShare: async () => 0 })).toEqual([]);
     const later = (minutes: number) => new Date(now.getTime() + minutes * 60_000);
@@ -117,21 +117,21 @@ describe('expiry of what was moved aside', () => {
     expect(await expire({ now: later(60), freeShare: async () => 0 })).toHaveLength(4);
   });
 
-  test('on a full disk the oldest go, until there is room', async () => {
+  test('on a full disk the oldest data is removed until there is enough space', async () => {
     const shares = [0.05, 0.5];
     const removed = await expire({ freeShare: async () => shares.shift() ?? 0.5 });
     expect(removed).toEqual([`${old} age`, `${week} disk-space`]);
   });
 
-  test('a disk that is too full for the ledger is the very reason to go on', async () => {
-    // No name is left for the temporary file: it is refused as on a full disk.
+  test('continues when the disk is too full to write the ledger', async () => {
+    // The name is too long for a temporary file, so the write fails as it would on a full disk.
     const ledger = join(dir, 'l'.repeat(255));
     renameSync(join(dir, 'ledger'), ledger);
     const removed = await expire({ ledger, freeShare: async () => 0 });
     expect(removed).toContain(`${week} disk-space`);
   });
 
-  test('and there, too, an hour passes', async () => {
+  test('data still ages when the ledger cannot be written', async () => {
     const ledger = join(dir, 'm'.repeat(255));
     const goneAfter = async (minutes: number) => {
       for (let minute = 0; minute <= minutes; minute += 5) {
@@ -150,7 +150,7 @@ describe('expiry of what was moved aside', () => {
     expect(existsSync(join(dir, fresh))).toBe(true);
   });
 
-  test('asks the real disk by itself', async () => {
+  test('checks the real disk by default', async () => {
     const policy = { ...defaultExpiryPolicy, minFreeShare: 0 };
     const removed = await expireMovedAside(dir, {
       policy,
