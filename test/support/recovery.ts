@@ -19,10 +19,10 @@ import type { Shelf } from './shelf.ts';
 import type { TestNode } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** Revisions of a restored cluster are beyond this one, and those of the first one before it. */
+/** Revisions of a restored cluster are above this value, and those of the original are below it. */
 export const jump = 1_000_000_000;
 
-/** Gives a node an operator's order; rejects with its refusal. */
+/** Sends a restore request to a node. Rejects if the node refuses it. */
 export async function giveOrder(node: TestNode, order: RestoreOrder): Promise<void> {
   await askNode(
     join(node.dataDir, 'e2d', 'e2d.sock'),
@@ -61,7 +61,7 @@ export async function identityOf(node: TestNode): Promise<Identity> {
   return identity;
 }
 
-/** All nodes are settled members of one lineage, which is not `of`; gives it. */
+/** Waits until all nodes are settled members of one lineage other than `of`, and returns it. */
 export async function hasLeft(
   cluster: TestCluster,
   of: string,
@@ -79,18 +79,18 @@ export async function hasLeft(
   );
 }
 
-/** A cluster with a snapshot, and with writes that came after it. */
+/** A cluster with a snapshot and with later writes. */
 export interface Past {
   readonly lineage: string;
   readonly snapshot: SnapshotRecord;
-  /** What the clients had written by then. */
+  /** The client keys at the time of the snapshot. */
   readonly pairs: readonly Pair[];
   readonly seenRevision: number;
-  /** Of the last write that the snapshot does not hold. */
+  /** The revision of the last write, which is not in the snapshot. */
   readonly laterRevision: number;
 }
 
-/** Has a healthy cluster hold keys that are in a snapshot, and others that are not. */
+/** Writes keys to a healthy cluster, waits for a snapshot of them, and then writes more. */
 export async function makePast(cluster: TestCluster, shelf: Shelf): Promise<Past> {
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const { gateway, endpoint } = cluster.node(0);
@@ -111,7 +111,7 @@ export function goBackTo({ snapshot, lineage }: Past): RestoreOrder {
   return { kind: 'goBack', snapshotId: snapshot.id, lineage };
 }
 
-/** The cluster is what its snapshot makes of it: on all nodes, and for every client. */
+/** Asserts that the cluster was rolled back to its snapshot, on all nodes and for all clients. */
 export async function expectGoneBack(
   cluster: TestCluster,
   past: Past,
@@ -128,7 +128,7 @@ export async function expectGoneBack(
     expect(moved.length, `${node.host} moved its data aside`).toBeGreaterThan(0);
     await expectIdentity(node, lineage);
   }
-  // One whose e2d was killed may have had its seat replaced.
+  // A node whose e2d was killed may have been replaced as a member.
   const own = Object.entries(await ownKeys(cluster.node(0).endpoint)).filter(
     ([key]) => !key.startsWith('/_e2d/membership/removals/'),
   );
@@ -155,7 +155,7 @@ export async function expectGoneBack(
   await expectEqualData(cluster.nodes);
 }
 
-/** What the node remembers of itself is what its etcd says. */
+/** Asserts that the node's identity file matches what its etcd reports. */
 export async function expectIdentity(node: TestNode, lineage: string): Promise<void> {
   const { memberId, clusterId } = await node.gateway.status();
   expect(await identityOf(node)).toMatchObject({
@@ -169,8 +169,8 @@ export async function expectIdentity(node: TestNode, lineage: string): Promise<v
 }
 
 /**
- * The state that was left behind is kept under its own lineage. Where the leader's e2d was first to
- * take it, by its interval, no other is taken for the order.
+ * Asserts that the discarded state was backed up under its own lineage. If the leader's scheduled
+ * snapshot already had it, the restore takes no extra one.
  */
 export async function expectSecured(shelf: Shelf, past: Past): Promise<SnapshotRecord> {
   const snapshots = await shelf.snapshots();
@@ -179,7 +179,7 @@ export async function expectSecured(shelf: Shelf, past: Past): Promise<SnapshotR
   return fresh as SnapshotRecord;
 }
 
-/** No write of the old cluster was acknowledged once the new one had acknowledged any. */
+/** Asserts that the old cluster acknowledged no write after the new one's first. */
 export function expectOneAtATime(writers: readonly ContinuousWriter[]): {
   readonly lastRevisionBefore: number;
 } {
@@ -196,7 +196,7 @@ export function expectOneAtATime(writers: readonly ContinuousWriter[]): {
   return { lastRevisionBefore: Math.max(...before.map(({ revision }) => revision)) };
 }
 
-/** The last revision in data that was moved aside: a copy of it is opened by an etcd of its own. */
+/** Returns the last revision in data that was moved aside, by starting an etcd on a copy of it. */
 export async function revisionAside(node: TestNode, folder: string): Promise<number> {
   const scratch = mkdtempSync(join(tmpdir(), 'e2d-aside-'));
   cpSync(join(node.dataDir, folder), join(scratch, 'member'), { recursive: true });

@@ -5,12 +5,12 @@ import { RunReplay } from '../../src/journal/replay/run-replay.ts';
 export interface ReplayOptions {
   /** Entries before this one are replayed, but not compared. */
   readonly fromSeq?: number;
-  /** The last entry to be taken in. */
+  /** The last entry to replay. */
   readonly untilSeq?: number;
 }
 
 export interface ReplayResult {
-  /** The number of entries that were compared and found the same. */
+  /** The number of entries that were compared and matched. */
   readonly entries: number;
   readonly divergence: Divergence | null;
 }

@@ -30,7 +30,7 @@ export interface Point {
   isCovered: boolean;
 }
 
-/** What the client was told. It knows nothing of snapshots, segments or the planner. */
+/** A model of what the client saw. It knows nothing of snapshots, segments or the planner. */
 export class Model {
   readonly points: Point[] = [];
   readonly #states: State[] = [{ revision: 0, keys: {} }];

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** What must be nowhere that others may look, by what it is: each in every form it may take. */
+/** Secrets that must not leak, by description. Each lists every encoding that it may appear in. */
 export type Secrets = Readonly<Record<string, readonly string[]>>;
 
-/** A text as it may turn up: as it is, and as programs write it down. */
+/** Returns a string and its common encodings. */
 export function textForms(text: string): readonly string[] {
   return [
     text,
@@ -13,7 +13,7 @@ export function textForms(text: string): readonly string[] {
   ];
 }
 
-/** Bytes as programs write them down. */
+/** Returns the common text encodings of bytes. */
 export function bytesForms(bytes: Buffer): readonly string[] {
   const base64 = bytes.toString('base64').replace(/=+$/, '');
   const hex = bytes.toString('hex');
@@ -21,14 +21,14 @@ export function bytesForms(bytes: Buffer): readonly string[] {
   return [base64, url, encodeURIComponent(base64), hex, hex.toUpperCase(), [...bytes].join(',')];
 }
 
-/** Each line of a key says enough; the last one may be too short to be told from other text. */
+/** Any one line of a key counts as a leak. The last line may be too short to recognize. */
 export function pemForms(pem: string): readonly string[] {
   const body = pem.split('\n').filter((line) => line.length === 64);
   const lines = body.flatMap((line) => [line, ...bytesForms(Buffer.from(line, 'base64'))]);
   return [...lines, ...bytesForms(Buffer.from(pem))];
 }
 
-/** Where which secret was found, with what stands around it. */
+/** Returns each secret found, with its location and the surrounding text. */
 export function leaks(
   written: Iterable<readonly [place: string, text: string]>,
   secrets: Secrets,
@@ -47,13 +47,13 @@ function around(text: string, value: string): string {
   return text.slice(Math.max(0, at - 80), at + value.length + 40);
 }
 
-/** What `ps` shows of every process of this machine, looked at again and again. */
+/** Polls the command lines of all processes on this machine, as `ps` shows them. */
 export class ProcessWatch {
   readonly #everyMs = 25;
   readonly #seen = new Set<string>();
   readonly #timer = setInterval(() => this.#look(), this.#everyMs);
 
-  /** Every list of arguments that was ever seen, one argument a line. */
+  /** Stops polling, and returns every command line seen, with one argument per line. */
   end(): readonly string[] {
     clearInterval(this.#timer);
     return [...this.#seen];
@@ -65,7 +65,7 @@ export class ProcessWatch {
       try {
         this.#seen.add(readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', '\n'));
       } catch {
-        // It has ended meanwhile.
+        // The process has exited meanwhile.
       }
     }
   }

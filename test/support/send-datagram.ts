@@ -1,6 +1,6 @@
 import { createSocket } from 'node:dgram';
 
-/** Sends one datagram from a port of its own at `from`. */
+/** Sends one datagram from an ephemeral port on the address `from`. */
 export async function sendDatagram(
   bytes: Uint8Array,
   to: { readonly addr: string; readonly port: number },

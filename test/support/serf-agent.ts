@@ -15,7 +15,7 @@ export interface SerfMember {
 
 export interface SerfAgentOptions {
   readonly name: string;
-  /** A loopback address that is the agent's alone; it uses the standard ports. */
+  /** A loopback address for this agent alone, because it uses the standard ports. */
   readonly addr: string;
   readonly tags?: Readonly<Record<string, string>>;
   /** Base64 of 16, 24 or 32 bytes. */
@@ -25,7 +25,7 @@ export interface SerfAgentOptions {
 
 export const SERF_PORT = 7946;
 
-/** A real serf agent, with all it has logged. */
+/** A real serf agent and its log. */
 export class SerfAgent {
   readonly name: string;
   readonly #serf: string;
@@ -66,7 +66,7 @@ export class SerfAgent {
     return (JSON.parse(stdout) as { members: SerfMember[] }).members;
   }
 
-  /** Waits until what it sees is as expected. */
+  /** Waits until the agent's member list is as expected. */
   async waitFor(
     isExpected: (members: readonly SerfMember[]) => boolean,
     what: string,
@@ -96,7 +96,7 @@ export class SerfAgent {
     this.#child.kill(name);
   }
 
-  /** Lets it say good-bye. */
+  /** Makes the agent leave gracefully. */
   async leave(): Promise<void> {
     await run(this.#serf, ['leave', `-rpc-addr=${this.#rpcAddr}`]);
     await this.#ended();

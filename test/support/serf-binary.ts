@@ -27,7 +27,7 @@ async function isExecutable(path: string): Promise<boolean> {
   );
 }
 
-/** Into a folder of its own first: tests that run at the same time never see half a package. */
+/** Unpacks into a temporary directory first, so that parallel tests never see a partial package. */
 async function unpack(cacheDir: string): Promise<void> {
   await mkdir(cacheDir, { recursive: true });
   const workDir = await mkdtemp(join(cacheDir, 'serf-'));

@@ -11,7 +11,7 @@ import { waitUntil } from './wait-until.ts';
 
 const main = resolve(import.meta.dirname, '../../dist/src/cli/main.js');
 
-/** An e2d that only observes, beside an etcd that somebody else looks after. */
+/** An e2d in observe mode, next to an etcd that it does not manage. */
 export class Shadow {
   readonly stateDir: string;
   readonly #member: EtcdProcess;
@@ -59,7 +59,7 @@ export class Shadow {
     });
   }
 
-  /** Resolves when it has taken its place beside its member, and hears so many other shadows. */
+  /** Resolves when it sees `count` other shadows, and its member as a voter. */
   async seesPeers(count: number): Promise<void> {
     await waitUntil(async () => (await this.report()).peers.length === count, {
       what: `${count} shadows are heard`,
@@ -69,7 +69,7 @@ export class Shadow {
     await this.isInState(/standing\.voting/);
   }
 
-  /** The orderly stop, and the exit code. */
+  /** Stops it gracefully, and returns the exit code. */
   async stop(): Promise<number | null> {
     const e2d = this.#e2d;
     if (e2d === null) return null;

@@ -9,19 +9,19 @@ import type { TestCluster } from './cluster.ts';
 import { type S3Server, startS3Server } from './s3-server/s3-server.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** Keys of a store, `<folder>/<file>`, and what is in them. */
+/** The objects of a backup store, by `<directory>/<file>`. */
 type Objects = ReadonlyMap<string, Buffer>;
 
-/** Often enough for a test; nothing is proven by itself, for that is another test's subject. */
+/** Frequent snapshots, and no automatic restore tests, which other tests cover. */
 const briskly = ['--snapshot-interval', '1s', '--snapshot-verify-interval', 'off'];
 
 const accessKey = { accessKeyId: 'AKIAEXAMPLE', secretAccessKey: 'a/secret+of=the-tests' };
 
-/** A snapshot store as a test sees it: past e2d, and byte by byte. */
+/** A test's direct view of a backup store, which bypasses e2d. */
 export class Shelf {
-  /** What has a node keep its snapshots here. */
+  /** The flags that make a node back up to this store. */
   readonly flags: readonly string[];
-  /** What leads a command here. */
+  /** The flags that point a command at this store. */
   readonly access: readonly string[];
   readonly #read: () => Promise<Objects>;
 
@@ -39,7 +39,7 @@ export class Shelf {
     return this.#read();
   }
 
-  /** What e2d took and let show, the latest first. */
+  /** Returns e2d's complete snapshots, newest first. */
   snapshots(): Promise<SnapshotRecord[]> {
     return this.#snapshotsWith('_etcd_backup.meta');
   }
@@ -59,7 +59,7 @@ export class Shelf {
       .sort((a, b) => (a.id < b.id ? 1 : -1));
   }
 
-  /** The latest snapshot that holds the revision; `cluster` tells why when none comes. */
+  /** Waits for a snapshot that includes the revision. `cluster` adds diagnostics on a timeout. */
   async hasSnapshot(
     revision: number,
     { lineage, cluster }: { lineage?: string; cluster?: Pick<TestCluster, 'explain'> } = {},
@@ -95,7 +95,7 @@ export interface FileShelf {
   remove(): void;
 }
 
-/** A store in a folder of its own. */
+/** Creates a backup store in a temporary directory. */
 export function fileShelf(flags: readonly string[] = []): FileShelf {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-shelf-'));
   return {
@@ -105,12 +105,12 @@ export function fileShelf(flags: readonly string[] = []): FileShelf {
   };
 }
 
-/** A store at a path within a folder that there is; all of the folder counts. */
+/** A backup store at `path` inside an existing directory. All files in the directory are listed. */
 export function shelfAt(folder: string, path: string, flags: readonly string[]): Shelf {
   return new Shelf({ url: `file://${path}` }, flags, () => filesIn(folder));
 }
 
-/** Reads folder by folder: a cluster that still runs may take one away in the middle. */
+/** Reads one directory at a time, because a running cluster may delete one meanwhile. */
 async function filesIn(folder: string): Promise<Objects> {
   const filesBelow = async (path: string): Promise<(readonly [string, Buffer])[]> => {
     const entries = await unlessGone(readdir(path, { withFileTypes: true }));
@@ -141,7 +141,7 @@ export interface S3Shelf {
 const bucket = 'backups';
 const prefix = 'prod/etcd';
 
-/** A store in a bucket of an S3 server of its own, which the caller closes. */
+/** Creates a backup store on a new mock S3 server, which the caller must close. */
 export async function s3Shelf(flags: readonly string[] = []): Promise<S3Shelf> {
   const server = await startS3Server({ buckets: [bucket], credentials: [accessKey] });
   const { accessKeyId, secretAccessKey } = accessKey;
@@ -159,14 +159,14 @@ export async function s3Shelf(flags: readonly string[] = []): Promise<S3Shelf> {
   return { server, shelf };
 }
 
-/** Puts there what another store holds. */
+/** Copies another store's objects into the bucket. */
 export async function fillBucket(server: S3Server, from: Shelf): Promise<void> {
   for (const [key, bytes] of await from.objects()) {
     await server.write(bucket, `${prefix}/${key}`, bytes);
   }
 }
 
-/** Writes what the URL of an S3 shelf itself names: the one object of the first e2d. */
+/** Writes the object at the store's own URL, where the Go e2d keeps its single snapshot. */
 export function writeSingle(server: S3Server, bytes: Uint8Array): Promise<void> {
   return server.write(bucket, prefix, bytes);
 }

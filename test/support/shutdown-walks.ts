@@ -59,7 +59,7 @@ const waiting = (presumeLostAfterMs?: number) =>
   newMachine(presumeLostAfterMs).send(storeRead(recorded));
 const lastMember = () => stoppedMember().done('reportStop', { isDown: true });
 
-/** The ways through the chart that S29 adds, each with the state in which it ends. */
+/** The paths through the chart that S29 adds, each with its final state. */
 export const shutdownWalks: Readonly<Record<string, readonly [() => ChartRun, RegExp]>> = {
   'new machines restore after the silence': [
     () => waiting().done('awaitSilence', null),

@@ -1,6 +1,6 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Files that take several minutes. Started last, one of them would run on alone at the end. */
+/** Files that take several minutes. If one started last, the run would wait for it alone. */
 const slowest = [
   'docs/printed-lines',
   'lifecycle/version-walks',

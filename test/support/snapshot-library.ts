@@ -11,19 +11,19 @@ export interface Volume {
   readonly pairs: readonly Pair[];
 }
 
-/** A store that a cluster left behind, to be copied and damaged. */
+/** The backup store of a former cluster, for tests to copy and damage. */
 export interface Library {
   readonly older: Volume;
   readonly newer: Volume;
   readonly lineage: string;
-  /** A copy of its own for one test, in which only these are. */
+  /** Returns a private copy for one test, with only these snapshots. */
   copy(volumes?: readonly Volume[], flags?: readonly string[]): FileShelf;
   remove(): void;
 }
 
 export const presumeLost = ['--restore-presume-lost-after', '1s'];
 
-/** Runs a cluster of one node until it has left two snapshots. */
+/** Runs a single-node cluster until it has taken two snapshots. */
 export async function makeLibrary(flags: readonly string[] = []): Promise<Library> {
   const { folder, shelf, remove } = fileShelf(flags);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
@@ -40,7 +40,7 @@ export async function makeLibrary(flags: readonly string[] = []): Promise<Librar
     const older = await volume(20);
     const newer = await volume(30);
     const copy = (volumes: readonly Volume[] = [older, newer], more: readonly string[] = []) => {
-      // Whoever restores from a copy is another machine, and the one that left it is gone for good.
+      // A different machine restores from the copy, and the original one is permanently gone.
       const made = fileShelf([...flags, ...presumeLost, ...more]);
       for (const { snapshot } of volumes) {
         cpSync(join(folder, snapshot.id), join(made.folder, snapshot.id), { recursive: true });
@@ -53,7 +53,7 @@ export async function makeLibrary(flags: readonly string[] = []): Promise<Librar
   }
 }
 
-/** What may be wrong with a snapshot that a store shows. */
+/** Ways to damage a listed snapshot. */
 export const damages = {
   truncated: (folder: string) =>
     rewrite(folder, 'etcd.backup.gz', (bytes) => bytes.subarray(0, -1)),

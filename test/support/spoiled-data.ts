@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { TestNode } from './test-node.ts';
 
-/** What a client has written, and `spoil` changes. */
+/** The key that a client writes and `spoil` corrupts. */
 export const precious = { key: 'precious', value: 'right '.repeat(20) };
 
-/** Changes a value in the database of a member that is down, as a bad disk would. */
+/** Corrupts a value in the database of a stopped member, as a bad disk would. */
 export async function spoil(node: TestNode): Promise<void> {
   const file = join(node.dataDir, 'member', 'snap', 'db');
   const database = await readFile(file);

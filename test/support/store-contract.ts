@@ -9,14 +9,14 @@ import type { ObjectStore } from '../../src/backup/store/object-store.ts';
 
 export interface ContractStore {
   readonly store: ObjectStore;
-  /** Ends what the store needs, and removes what it holds. */
+  /** Stops the store's server, if any, and removes its contents. */
   end(): Promise<void>;
 }
 
 const MIB = 1024 * 1024;
 const SNAPSHOT = '2026-11-21T10:00:00Z-000000012345-a1b2c3';
 
-/** What every `ObjectStore` must do. `make` gives a store of its own, empty, for each test. */
+/** The tests that every `ObjectStore` must pass. `make` returns a new empty store for each. */
 export function describeStoreContract(
   name: string,
   make: () => Promise<ContractStore>,
@@ -335,7 +335,7 @@ function describeEnding(storeTest: StoreTest): void {
   });
 }
 
-/** Bounds for what no test aborts; a store that hangs still ends. */
+/** A signal for calls that no test aborts. It only times out if the store hangs. */
 export function anyTime(): { readonly signal: AbortSignal } {
   return { signal: AbortSignal.timeout(120_000) };
 }
@@ -344,7 +344,7 @@ export async function* textOf(...parts: readonly string[]): AsyncGenerator<Uint8
   for (const part of parts) yield Buffer.from(part);
 }
 
-/** So many bytes that differ from block to block, in pieces of odd sizes. */
+/** Yields `sizeBytes` bytes in odd-sized chunks, each with different content. */
 export async function* blocks(sizeBytes: number): AsyncGenerator<Uint8Array> {
   const pieceBytes = 61_441;
   for (let from = 0; from < sizeBytes; from += pieceBytes)

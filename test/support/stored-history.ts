@@ -8,7 +8,7 @@ import { SegmentWriter } from '../../src/backup/chain/segment-writer.ts';
 import { storeSegment } from '../../src/backup/chain/store-segment.ts';
 import { openFileStore } from '../../src/backup/store/file-store.ts';
 
-/** Stores changes as a node does that follows etcd, so many revisions in each segment. */
+/** Writes changes to a change log as a node would, with `perSegment` revisions per segment. */
 export async function storeChanges(
   folder: string,
   { id: snapshotId, lineage, revision }: SnapshotRecord,

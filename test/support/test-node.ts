@@ -14,7 +14,7 @@ import { EtcdGateway } from './etcd-gateway.ts';
 import { waitUntil } from './wait-until.ts';
 
 const main = resolve(import.meta.dirname, '../../dist/src/cli/main.js');
-/** The e2d under test, as the beginning of a command: the build, or the one file of `E2D_BIN`. */
+/** The command that runs the e2d under test: the build, or the single binary in `E2D_BIN`. */
 export const testedE2d: readonly string[] =
   process.env['E2D_BIN'] === undefined
     ? [process.execPath, main]
@@ -22,21 +22,21 @@ export const testedE2d: readonly string[] =
 
 export interface TestNodeOptions {
   readonly host: string;
-  /** Null leaves `--name` out. */
+  /** Null omits `--name`. */
   readonly name: string | null;
-  /** A folder of this node's own: its data dir, its logs. */
+  /** This node's own directory, for its data and logs. */
   readonly folder: string;
   /** `--required-cluster-size` */
   readonly size: number;
   readonly bootstrapAddresses: readonly string[];
   readonly flags: readonly string[];
-  /** Put before the command, such as `ip netns exec NAME`. */
+  /** A prefix for the command, such as `ip netns exec NAME`. */
   readonly commandPrefix?: readonly string[];
   /** Where the test reaches etcd's client port, if not at the node's own address. */
   readonly reachableAt?: string;
-  /** What clients of its etcd need; without it etcd speaks plain HTTP. */
+  /** The TLS files for clients of its etcd. Without them, etcd uses plain HTTP. */
   readonly tls?: ClientFiles;
-  /** What e2d hands down to etcd of its environment. */
+  /** Environment variables that e2d passes on to etcd. */
   readonly etcdVariables?: Readonly<Record<string, string>>;
 }
 
@@ -51,7 +51,7 @@ export class TestNode {
   readonly dataDir: string;
   readonly gateway: EtcdGateway;
   name: string | null;
-  /** The e2d that the next start runs, as the beginning of a command. */
+  /** The e2d command that the next start runs. */
   program = testedE2d;
   readonly #options: TestNodeOptions;
   #e2d: ChildProcess | null = null;
@@ -75,7 +75,7 @@ export class TestNode {
     return `${scheme}://${this.host}:2380`;
   }
 
-  /** Where the node's event log is. */
+  /** The directory of the node's event log. */
   get eventsFolder(): string {
     return join(this.dataDir, 'e2d', 'events');
   }
@@ -85,12 +85,12 @@ export class TestNode {
     return pid !== undefined && isRunning(pid) ? pid : null;
   }
 
-  /** The etcd processes of this data dir: never more than one, or something is badly wrong. */
+  /** The etcd processes of this data directory. More than one is a serious bug. */
   get etcdPids(): number[] {
     return processesIn(this.#options.folder, 'etcd');
   }
 
-  /** The running etcd; throws unless there is exactly one. */
+  /** The PID of the running etcd. Throws unless there is exactly one. */
   get etcdPid(): number {
     const [pid, ...more] = this.etcdPids;
     if (pid === undefined || more.length > 0) {
@@ -99,7 +99,7 @@ export class TestNode {
     return pid;
   }
 
-  /** Starts e2d; what it writes is appended to the node's log. */
+  /** Starts e2d, and appends its output to the node's log. */
   start(...extraFlags: string[]): void {
     if (this.e2dPid !== null) throw new Error(`e2d of ${this.host} runs already`);
     const { folder, commandPrefix = [] } = this.#options;
@@ -134,7 +134,7 @@ export class TestNode {
     return runProgram(command, { STATE_DIRECTORY: join(folder, 'machine') });
   }
 
-  /** Resolves when e2d ends by itself or by a signal. */
+  /** Resolves when e2d exits or is killed. */
   async hasExited(withinMs: number): Promise<Exit> {
     const settled = new AbortController();
     const tooLate = pause(underLoad(withinMs), null, { signal: settled.signal }).catch(() => null);
@@ -144,7 +144,7 @@ export class TestNode {
     return exit;
   }
 
-  /** The orderly stop: SIGTERM, and the exit. */
+  /** Stops e2d gracefully with SIGTERM, and waits for its exit. */
   async stop(withinMs = 30_000): Promise<Exit> {
     if (this.e2dPid !== null) signal(this.e2dPid, 'SIGTERM');
     return this.hasExited(withinMs);
@@ -158,13 +158,13 @@ export class TestNode {
     await Promise.all(this.etcdPids.map((pid) => killAndWait(pid)));
   }
 
-  /** What the loss of power does: e2d first, so that it cannot start another etcd. */
+  /** Simulates a power loss. e2d is killed first, so that it cannot restart etcd. */
   async killBoth(): Promise<void> {
     await this.killE2d();
     await this.killEtcd();
   }
 
-  /** Stops both processes in their tracks, as a frozen virtual machine. */
+  /** Pauses both processes, like a frozen virtual machine. */
   freeze(): void {
     for (const pid of this.#pids()) signal(pid, 'SIGSTOP');
   }
@@ -173,17 +173,17 @@ export class TestNode {
     for (const pid of this.#pids()) signal(pid, 'SIGCONT');
   }
 
-  /** A new, empty disk: etcd's data and e2d's state are both gone. */
+  /** Simulates a new, empty disk. Both etcd's data and e2d's state are lost. */
   async loseDisk(): Promise<void> {
     await rm(this.dataDir, { recursive: true, force: true });
   }
 
-  /** Only etcd's own folder is gone; e2d's identity stays. */
+  /** Deletes only etcd's member directory. e2d's identity is kept. */
   async loseMemberFolder(): Promise<void> {
     await rm(join(this.dataDir, 'member'), { recursive: true, force: true });
   }
 
-  /** The names of the folders that e2d moved aside. */
+  /** Returns the names of the directories that e2d moved aside. */
   async movedAside(): Promise<string[]> {
     const entries = await readdir(this.dataDir).catch((): string[] => []);
     return entries.filter((entry) => entry.startsWith('member.'));
@@ -203,7 +203,7 @@ export class TestNode {
     });
   }
 
-  /** Resolves when the node runs a voting member and has written down which one it is. */
+  /** Resolves when the node runs a voting member and has recorded its ID. */
   async isSettled(): Promise<void> {
     await this.isInState(/standing\.voting/, 30_000);
   }
@@ -224,7 +224,7 @@ export class TestNode {
     );
   }
 
-  /** Resolves when the node's own report says that it is in a state that matches. */
+  /** Resolves when the node's status reports a matching state. */
   async isInState(pattern: RegExp, withinMs = 20_000): Promise<StatusReport> {
     return waitUntil(
       async () => {
@@ -239,14 +239,14 @@ export class TestNode {
     );
   }
 
-  /** What `e2d status` is told of this node: without a process for each question. */
+  /** Returns the node's status report, without starting an `e2d status` process. */
   async report(): Promise<StatusReport> {
     const socket = controlSocketOf(join(this.dataDir, 'e2d'));
     const timeoutMs = underLoad(5_000);
     return (await askNode(socket, { method: 'status' }, { timeoutMs })) as StatusReport;
   }
 
-  /** The node's last words, for the message of a failed test. */
+  /** Returns the node's state and latest log lines, for the message of a failed test. */
   async explain(): Promise<string> {
     const report = await this.report().then(
       ({ node }) => JSON.stringify(node),
@@ -261,7 +261,7 @@ export class TestNode {
     return [head, report, lastLines(this.log, 12), ...etcdLogs].join('\n');
   }
 
-  /** Ends everything at once, whatever state it is in. Safe to call in an exit handler. */
+  /** Kills all of the node's processes immediately. Safe to call in an exit handler. */
   destroy(): void {
     for (const pid of this.#pids()) signal(pid, 'SIGKILL');
     this.gateway.close();
@@ -305,7 +305,7 @@ export interface Output {
   readonly stderr: string;
 }
 
-/** Runs one e2d command to its end; one that hangs is killed, and has no code. */
+/** Runs one e2d command. A command that hangs is killed, and its exit code is null. */
 export function runE2d(...args: string[]): Promise<Output> {
   return runProgram([...testedE2d, ...args]);
 }
@@ -323,8 +323,9 @@ function runProgram(
 }
 
 /**
- * This process's environment without what would configure e2d or etcd, but for the binaries.
- * `NODE_EXTRA_CA_CERTS` goes too: nodes talk to loopback only, and it adds 70 ms to every start.
+ * Returns this process's environment without e2d and etcd settings, except those that locate etcd
+ * binaries. It also drops `NODE_EXTRA_CA_CERTS`, which adds 70 ms to every start and is not needed
+ * on loopback.
  */
 export function childEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(

@@ -7,24 +7,24 @@ import type { Shelf } from './shelf.ts';
 import type { TestNode } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
 
-/** How far revisions jump at a restore, at the least. */
+/** The minimum revision jump of a restore. */
 const jump = 1_000_000_000;
 
 /** By default `e2d restore` waits 3 s for each answer, and a busy node can take longer. */
 export const patiently = ['--timeout', '30s'];
 
-/** What was there when the disks were lost. */
+/** The state of the cluster when its disks were lost. */
 export interface Lost {
   readonly pairs: readonly Pair[];
-  /** The one that holds all of it. */
+  /** The snapshot that has all of `pairs`. */
   readonly snapshot: SnapshotRecord;
   readonly lineage: string;
   readonly fingerprints: ReadonlyMap<string, string>;
-  /** One that a client had seen. */
+  /** A revision that a client had seen. */
   readonly seenRevision: number;
 }
 
-/** Has a healthy cluster hold some keys, and waits until they are all in a snapshot. */
+/** Writes keys to a healthy cluster, and waits until a snapshot has them all. */
 export async function fillAndShelve(cluster: TestCluster, shelf: Shelf, keys = 40): Promise<Lost> {
   const { gateway, endpoint } = cluster.node(0);
   await putKey(gateway, '/_e2d/left-over', '"of an earlier life"');
@@ -42,7 +42,7 @@ export async function haveRecorded(cluster: TestCluster, { id }: SnapshotRecord)
   }
 }
 
-/** Every process is killed, and every disk lost. What the store held then is the reference. */
+/** Kills every process and deletes every disk. Returns the backup store's state at that time. */
 export async function loseAll(cluster: TestCluster, shelf: Shelf, lost: Lost): Promise<Lost> {
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
@@ -54,7 +54,7 @@ export async function loseAll(cluster: TestCluster, shelf: Shelf, lost: Lost): P
   };
 }
 
-/** The cluster is healthy, and is what a restore from the lost one's last snapshot makes of it. */
+/** Asserts that the cluster is healthy, and was restored from the lost cluster's last snapshot. */
 export async function expectRestored(
   cluster: TestCluster,
   shelf: Shelf,
@@ -76,7 +76,7 @@ export async function expectRestored(
       snapshotId,
       revision,
       from: lost.lineage,
-      // With changes after the snapshot it is the hash of all that it was made of.
+      // If changes were replayed after the snapshot, the hash covers them too.
       sha256: expect.stringMatching(/^[0-9a-f]{64}$/),
     },
   });
@@ -87,14 +87,14 @@ export async function expectRestored(
   return lineage;
 }
 
-/** Each e2d says by itself as whom it asks, and which authorities it trusts, where it has TLS. */
+/** Omits the keys in which each e2d with TLS publishes its user name and trusted CAs. */
 function withoutCertificates(own: Record<string, unknown>): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(own).filter(([key]) => !/^\/_e2d\/(users|pki)\//.test(key)),
   );
 }
 
-/** For a moment a restored cluster serves its old record: it resolves when the new one is there. */
+/** Waits for the new lineage, because a restored cluster briefly serves its old record. */
 export async function newLineage(cluster: TestCluster, old: string | null): Promise<string> {
   return waitUntil(
     async () => {
@@ -110,7 +110,7 @@ export async function newLineage(cluster: TestCluster, old: string | null): Prom
   );
 }
 
-/** Returns the snapshot, with the revision that the changes after it led to. */
+/** Returns the source snapshot, with the revision reached by replaying its changes. */
 async function restoredFrom({ endpoint }: TestNode, shelf: Shelf): Promise<SnapshotRecord> {
   const marker = (await ownKeys(endpoint))['/_e2d/snapshot'] as {
     readonly snapshotId: string;
@@ -122,7 +122,7 @@ async function restoredFrom({ endpoint }: TestNode, shelf: Shelf): Promise<Snaps
   return { ...found, revision: marker.revision };
 }
 
-/** The client's keys are those of the lost cluster, on every member. */
+/** Asserts that every member has the client keys of the lost cluster. */
 export async function expectSameKeys(
   cluster: TestCluster,
   { pairs }: Pick<Lost, 'pairs'>,
@@ -138,7 +138,7 @@ async function expectJump(node: TestNode, { snapshot, seenRevision }: Lost): Pro
   expect(await watchFrom(node.endpoint, seenRevision)).toMatch(/compacted/);
 }
 
-/** S5, S6: a snapshot of the new lineage comes at once; what there was is as it was. */
+/** S5, S6: the new lineage gets a snapshot immediately, and existing objects are unchanged. */
 export async function expectOwnSnapshot(
   shelf: Shelf,
   lineage: string,
@@ -153,7 +153,7 @@ export async function expectOwnSnapshot(
   return first;
 }
 
-/** Every object there was is there, byte for byte. */
+/** Asserts that every earlier object still exists, byte for byte. */
 export async function expectUntouched(
   shelf: Shelf,
   before: ReadonlyMap<string, string>,

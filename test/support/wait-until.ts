@@ -7,13 +7,13 @@ export interface WaitOptions {
   /** Stops a hang. It applies to an idle machine, and grows with the load. */
   readonly withinMs: number;
   readonly everyMs?: number;
-  /** The state of the world, asked once when the wait has failed. */
+  /** Returns diagnostics. Called once if the wait fails. */
   readonly explain?: () => string | Promise<string>;
 }
 
 /**
- * Asks `probe` again and again until it gives something other than false, null or undefined, and
- * returns that. A probe that throws has not succeeded yet; its last error is part of the failure.
+ * Calls `probe` until it returns something other than false, null or undefined, and returns that. A
+ * probe that throws is retried, and its last error is included in the timeout message.
  */
 export async function waitUntil<T>(
   probe: () => Promise<T | false | null | undefined> | T | false | null | undefined,
@@ -44,7 +44,7 @@ function pauseAfter(waitedMs: number): number {
   return Math.min(100 + waitedMs / 10, 400);
 }
 
-/** Checks all the time for `forMs`; rejects as soon as a check does. For what must not happen. */
+/** Runs `check` repeatedly for `forMs`, and rejects on the first failure. */
 export async function staysTrue(
   check: () => Promise<void> | void,
   options: { readonly forMs: number; readonly everyMs?: number },

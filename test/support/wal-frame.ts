@@ -1,4 +1,4 @@
-/** A record as it lies in the log of etcd: padded to eight bytes, and it says by how much. */
+/** Frames a record as in etcd's WAL: padded to eight bytes, with the padding in the header. */
 export function walFrame(record: readonly number[]): Buffer {
   const padding = (8 - (record.length % 8)) % 8;
   const head = Buffer.alloc(8);

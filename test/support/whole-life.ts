@@ -8,10 +8,10 @@ import { expectRestored, fillAndShelve, loseAll } from './total-loss.ts';
 
 const flags = ['--health-check-timeout', '5s', '--max-removals-per-hour', '100'];
 
-/** All that is written is read back from every member in every chapter. */
+/** Write slowly, because every stage reads all writes back from every member. */
 const writeEveryMs = 60;
 
-/** A cluster from its first start on, through every kind of loss there is, one after the other. */
+/** Takes a cluster from its first start through every kind of loss, in sequence. */
 export class WholeLife {
   readonly cluster: TestCluster;
   readonly #shelf: Shelf;
@@ -30,7 +30,7 @@ export class WholeLife {
     await this.#seen.writer.hasWritten(5);
   }
 
-  /** Every e2d is killed and started again: the same etcds go on. */
+  /** Kills and restarts every e2d. The same etcd processes must keep running. */
   async adopts(): Promise<void> {
     const before = await this.#settled();
     const { nodes } = this.cluster;
@@ -58,7 +58,7 @@ export class WholeLife {
     await this.#expectSameMembers(before);
   }
 
-  /** An orderly stop, and another start. */
+  /** Stops all nodes gracefully, and starts them again. */
   async restarts(): Promise<void> {
     const before = await this.#settled();
     const exits = await Promise.all(this.cluster.nodes.map((node) => node.stop()));
@@ -77,7 +77,7 @@ export class WholeLife {
     expect(memberAt(after, lost)).not.toBe(memberAt(before, lost));
   }
 
-  /** One is gone for good and is removed; a node at a new address takes its place. */
+  /** One node is lost permanently and removed. A node at a new address replaces it. */
   async replacesLostNode(): Promise<void> {
     await this.#settled();
     const gone = await this.cluster.follower();
@@ -92,7 +92,7 @@ export class WholeLife {
     expect(memberAt(view, successor)).toBeDefined();
   }
 
-  /** The last chapter: nothing of the cluster is left but what its store holds. */
+  /** The last stage: only the backup store survives. */
   async returnsFromTotalLoss(): Promise<void> {
     await this.#settled();
     await this.#seen.writer.stop();

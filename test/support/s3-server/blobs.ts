@@ -1,14 +1,14 @@
 import { closeSync, createReadStream, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What is written over this goes to a file: the server's memory stays the same for any size. */
+/** Larger bodies go to a file, so that the server's memory use does not grow with object size. */
 const KEPT_IN_MEMORY_BYTES = 256 * 1024;
 const READ_BYTES = 256 * 1024;
 
-/** Bytes at rest. */
+/** Stored bytes. */
 export interface Blob {
   readonly sizeBytes: number;
-  /** From `start` up to, and without, `end`. */
+  /** Reads from `start` up to but excluding `end`. */
   read(start: number, end: number): AsyncIterable<Buffer>;
   drop(): void;
 }
@@ -40,7 +40,7 @@ export class Blobs {
     this.#folder = folder;
   }
 
-  /** Nothing stays when the body fails. */
+  /** Leaves nothing behind if reading the body fails. */
   async write(body: AsyncIterable<Buffer>): Promise<Blob> {
     const pieces: Buffer[] = [];
     let sizeBytes = 0;

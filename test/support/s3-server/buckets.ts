@@ -7,9 +7,9 @@ export interface KeptObject {
   readonly sizeBytes: number;
   readonly etag: string;
   readonly modifiedAt: Date;
-  /** What the writer sent that a reader gets back. */
+  /** The upload's headers that are returned to readers. */
   readonly headers: Readonly<Record<string, string>>;
-  /** One after the other they are the object. */
+  /** The object's content, in order. */
   readonly blobs: readonly Blob[];
 }
 
@@ -55,7 +55,7 @@ export class Bucket {
     return found;
   }
 
-  /** At one moment: of writers that may not write over another, one wins. */
+  /** Atomic, so exactly one of several conditional writers wins. */
   put(object: KeptObject, onlyIfNone: boolean): void {
     const before = this.objects.get(object.key);
     if (before !== undefined && onlyIfNone) {
@@ -96,12 +96,12 @@ export class Buckets {
   }
 }
 
-/** No hash of the content, as with S3's own encryption: nobody may take it for one. */
+/** The ETag is random, as with S3's own encryption, so clients cannot treat it as a hash. */
 export function newEtag(): string {
   return `"${randomBytes(16).toString('hex')}"`;
 }
 
-/** Reads a part of an object, from `start` up to, and without, `end`. */
+/** Reads an object from `start` up to but excluding `end`. */
 export async function* readObject(
   object: KeptObject,
   start: number,

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Fault } from './faults.ts';
 
-/** Thrown where the connection breaks: there is no answer to it. */
+/** Thrown to break the connection without an answer. */
 export class ConnectionCut extends Error {
   readonly gracefully: boolean;
 
@@ -69,7 +69,7 @@ export function faultyUpload(body: AsyncIterable<Buffer>, fault: Fault): AsyncIt
   return stream;
 }
 
-/** `start` is where in the object the body begins. */
+/** `start` is the offset of the body within the object. */
 export function faultyDownload(
   body: AsyncIterable<Buffer>,
   fault: Fault,

@@ -1,34 +1,34 @@
 import type { S3Operation, S3Request } from './s3-request.ts';
 
-/** What goes wrong with the requests it names. What is left out does not limit, or not fail. */
+/** A fault for matching requests. An omitted filter matches all, and an omitted effect is off. */
 export interface Fault {
   readonly operation?: S3Operation;
   readonly method?: string;
   readonly key?: RegExp;
-  /** So many matching requests pass unharmed first. */
+  /** The number of matching requests that pass before the fault applies. */
   readonly skip?: number;
-  /** So many are hit then; all, until the fault is taken away, when left out. */
+  /** The number of requests that it affects. Default: all, until the fault is removed. */
   readonly times?: number;
 
-  /** Before anything is done. */
+  /** A delay before the request is handled. */
   readonly delayMs?: number;
-  /** Answered with instead of doing anything. */
+  /** Answers with this status instead of handling the request. */
   readonly status?: number;
-  /** Of the answer, e.g. `SlowDown`; S3's own for the status when left out. */
+  /** The error code, such as `SlowDown`. Default: S3's usual code for the status. */
   readonly code?: string;
-  /** The connection is reset when so much of the request's body has come. */
+  /** Resets the connection after this many bytes of the request body. */
   readonly cutUploadAfterBytes?: number;
-  /** The connection is reset when so much of the answer's body has gone. */
+  /** Resets the connection after this many bytes of the response body. */
   readonly cutDownloadAfterBytes?: number;
-  /** The connection ends in good order then, though Content-Length promised more. */
+  /** Closes the connection cleanly after this many bytes, although Content-Length is larger. */
   readonly endDownloadAfterBytes?: number;
-  /** The object seems to be so short: Content-Length says so too. */
+  /** Serves the object truncated to this size, with a matching Content-Length. */
   readonly truncateToBytes?: number;
-  /** One bit of this byte of the object is another one in the answer. */
+  /** Flips one bit at this offset of the object in the response. */
   readonly flipByteAt?: number;
-  /** Both ways. */
+  /** Throttles both uploads and downloads. */
   readonly bytesPerSecond?: number;
-  /** The work is done, and the connection reset instead of answering. */
+  /** Handles the request, but resets the connection instead of answering. */
   readonly loseAnswer?: boolean;
 }
 
@@ -38,20 +38,20 @@ interface Armed {
   times: number;
 }
 
-/** What a test can break, at any moment. */
+/** The faults that a test can switch on and off at any time. */
 export class S3Faults {
   readonly #armed: Armed[] = [];
-  /** `If-None-Match` on writes is answered with 501, as services that do not know it do. */
+  /** If false, `If-None-Match` on a write gets 501, as on services that do not support it. */
   conditionalWrites = true;
-  /** A CRC-32 beside a body is answered with 400, as services that do not know it do. */
+  /** If false, a body with a CRC-32 gets 400, as on services that do not support it. */
   checksums = true;
   /** `If-None-Match` is accepted and has no effect. */
   ignoresConditions = false;
   /** `x-amz-checksum-crc32` is accepted, but not repeated in the response. */
   ignoresCrc = false;
-  /** A write without a checksum that the service knows is refused, as with object lock. */
+  /** Rejects a write without a supported checksum, as with object lock. */
   requiresChecksum = false;
-  /** The most keys a page of a listing has. */
+  /** The maximum number of keys in a page of a listing. */
   pageSize = 1000;
   #staleListing = false;
   readonly #freezeListings: (isStale: boolean) => void;
@@ -60,7 +60,7 @@ export class S3Faults {
     this.#freezeListings = freezeListings;
   }
 
-  /** From the moment it is set, listings show what there was then. */
+  /** While this is set, listings show the objects as they were when it was set. */
   get staleListing(): boolean {
     return this.#staleListing;
   }
@@ -70,7 +70,7 @@ export class S3Faults {
     this.#freezeListings(isStale);
   }
 
-  /** Gives what takes it away again. The first that matches a request is the one that hits it. */
+  /** Adds a fault, and returns a function that removes it. The first matching fault applies. */
   add(fault: Fault): () => void {
     const armed = { fault, skip: fault.skip ?? 0, times: fault.times ?? Number.POSITIVE_INFINITY };
     this.#armed.push(armed);
@@ -91,7 +91,7 @@ export class S3Faults {
     this.staleListing = false;
   }
 
-  /** For the server: the fault that hits this request. */
+  /** Returns the fault that applies to this request. Called by the server. */
   take(request: S3Request): Fault {
     for (const armed of this.#armed) {
       if (armed.times <= 0 || !matches(armed.fault, request)) continue;

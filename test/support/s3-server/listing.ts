@@ -2,7 +2,7 @@ import type { KeptObject } from './buckets.ts';
 import { bucketOf, type Handler } from './operations.ts';
 import { answerXml, type XmlNode } from './s3-answer.ts';
 
-/** A row of a listing: an object, or all those that share a folder. */
+/** A row of a listing: an object or a common prefix. */
 type Row = { readonly key: string; readonly object: KeptObject | null };
 
 function rowsOf(objects: readonly KeptObject[], prefix: string, delimiter: string): readonly Row[] {

@@ -23,12 +23,12 @@ export function bucketOf({ buckets, request }: Work): Bucket {
   return buckets.get(request.bucket);
 }
 
-/** The request's body as it comes over a bad line, checked. */
+/** Returns the request body, with checksums verified and upload faults applied. */
 export function receivedBody({ request, fault }: Work): AsyncIterable<Buffer> {
   return faultyUpload(bodyOf(request), fault);
 }
 
-/** Whether the write is to happen only where there is no such object. */
+/** Checks whether the write is conditional on the object not existing. */
 export function isOnlyIfNone({ request, faults }: Work): boolean {
   const condition = header(request, 'if-none-match');
   if (condition === undefined || faults.ignoresConditions) return false;
@@ -43,7 +43,7 @@ export function isOnlyIfNone({ request, faults }: Work): boolean {
   return true;
 }
 
-/** The checksum by which the body was compared, as S3 tells it; refuses one that is not known. */
+/** Returns the checksum header that S3 echoes. Rejects an unsupported or missing checksum. */
 export function comparedBy({ request, faults }: Work): Record<string, string> {
   const name = 'x-amz-checksum-crc32';
   const sum = faults.ignoresCrc ? undefined : header(request, name);
@@ -66,7 +66,7 @@ export function keptHeaders(request: S3Request): Record<string, string> {
   );
 }
 
-/** The header of an object that a lock keeps. */
+/** The header that marks an object as locked. */
 export const lockedUntil = 'x-amz-object-lock-retain-until-date';
 
 const putObject: Handler = async (work) => {

@@ -5,7 +5,7 @@ import { header, type S3Request } from './s3-request.ts';
 
 type Trailers = Map<string, string>;
 
-/** Takes the frames of `aws-chunked` off a stream; what comes after the last goes to `trailers`. */
+/** Decodes an `aws-chunked` stream. The lines after the last chunk go to `trailers`. */
 export async function* decodeChunked(
   source: AsyncIterable<Buffer>,
   trailers: Trailers,
@@ -43,7 +43,7 @@ export async function* decodeChunked(
 
 interface Check {
   update(piece: Buffer): void;
-  /** Refuses when the body was not what the client said. */
+  /** Throws if the body does not match the client's checksum. */
   finish(trailers: Trailers): void;
 }
 
@@ -110,7 +110,7 @@ function checksOf(request: S3Request): Check[] {
   return checks;
 }
 
-/** The object's bytes of a request, unframed; throws at the end if any checksum is wrong. */
+/** Yields the decoded body of a request. Throws at the end if any checksum is wrong. */
 export async function* bodyOf(request: S3Request): AsyncGenerator<Buffer> {
   const checks = checksOf(request);
   const trailers: Trailers = new Map();

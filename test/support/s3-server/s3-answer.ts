@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 
-/** A refusal as S3 gives it: a status, and a code that clients match on. */
+/** An S3 error: a status, and a code that clients match on. */
 export class S3Refusal extends Error {
   readonly status: number;
   readonly code: string;
@@ -40,7 +40,7 @@ export function answerEmpty(
   res.end();
 }
 
-/** As S3 does, the answer to HEAD has no body: the client knows the status alone. */
+/** As in S3, the answer to HEAD has no body, so the client sees only the status. */
 export function answerRefusal(res: ServerResponse, refusal: S3Refusal, method: string): void {
   if (method === 'HEAD' || refusal.status === 304) {
     answerEmpty(res, refusal.status);

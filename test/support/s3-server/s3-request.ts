@@ -21,7 +21,7 @@ export interface S3Request {
   readonly method: string;
   readonly bucket: string;
   readonly key: string;
-  /** As it was sent. */
+  /** The path before decoding. */
   readonly rawPath: string;
   readonly query: URLSearchParams;
   readonly incoming: IncomingMessage;
@@ -51,11 +51,11 @@ function operationOnObject(method: string, query: URLSearchParams): S3Operation 
   return ofUpload ? 'CompleteMultipartUpload' : null;
 }
 
-/** Path style, `/bucket/key`, and for the host `s3.test` host style too. */
+/** Parses path-style requests (`/bucket/key`), and virtual-hosted ones under `s3.test`. */
 export function readRequest(incoming: IncomingMessage): S3Request {
   const method = incoming.method ?? 'GET';
   const [rawPath = '/', rawQuery = ''] = (incoming.url ?? '/').split('?', 2);
-  // S3 reads a plus sign in a query as itself.
+  // S3 treats a plus sign in a query literally.
   const query = new URLSearchParams(rawQuery.replaceAll('+', '%2B'));
   const hosted = /^([^.]+)\.s3\.test(:|$)/.exec(incoming.headers.host ?? '')?.[1];
   const rest = decodeURIComponent(rawPath).slice(1);

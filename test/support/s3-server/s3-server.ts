@@ -22,20 +22,20 @@ export type { Fault, S3Credentials, S3Faults, S3Operation };
 
 export interface S3ServerOptions {
   readonly buckets: readonly string[];
-  /** Every request has to be signed with one of them. */
+  /** Every request must be signed with one of these. */
   readonly credentials: readonly S3Credentials[];
-  /** Of the dates that objects and uploads get; signatures are always held against real time. */
+  /** The clock for object and upload dates. Signatures are always checked against real time. */
   readonly now?: () => Date;
-  /** One of 127.0.0.0/8; one that nobody else has when left out. */
+  /** An address in 127.0.0.0/8. Default: an unused one. */
   readonly host?: string;
-  /** Has it speak TLS. */
+  /** Enables TLS. */
   readonly tls?: { readonly certificate: string; readonly key: string };
 }
 
 export interface SeenRequest {
   readonly operation: S3Operation;
   readonly key: string;
-  /** 0 where the connection was cut instead. */
+  /** 0 if the connection was cut instead. */
   readonly status: number;
 }
 
@@ -55,21 +55,21 @@ export interface S3Server {
   /** `http://127.x.y.z:port`, path style. */
   readonly url: string;
   readonly faults: S3Faults;
-  /** All that was answered, in that order. */
+  /** All handled requests, in order. */
   readonly requests: readonly SeenRequest[];
-  /** From then on connections are refused; those there are break. */
+  /** Refuses new connections, and resets existing ones. */
   goDown(): Promise<void>;
   comeUp(): Promise<void>;
   objects(): readonly ObjectAtRest[];
   /** Multipart uploads that are neither completed nor aborted. */
   uploads(): readonly UploadAtRest[];
-  /** What the writer of an object told of it. */
+  /** Returns the headers that were stored with an object. */
   headersOf(bucket: string, key: string): Readonly<Record<string, string>>;
-  /** Past all protocol, for tests that prepare or damage what is kept. */
+  /** Direct access without HTTP, for tests that prepare or damage objects. */
   read(bucket: string, key: string): Promise<Buffer>;
   write(bucket: string, key: string, bytes: Uint8Array | string): Promise<void>;
   remove(bucket: string, key: string): void;
-  /** Has the service keep an object, whoever removes it. */
+  /** Locks an object, so that delete requests for it fail. */
   lock(bucket: string, key: string): void;
   close(): Promise<void>;
 }
@@ -82,7 +82,7 @@ const handlers: Readonly<Record<S3Operation, Handler>> = {
   ListObjectsV2: listObjects,
 };
 
-/** Refuses, and reads what is still coming: a client that writes would not see the answer. */
+/** Sends an error and drains the request. A client that is still writing would miss the answer. */
 function refuse(res: ServerResponse, refusal: S3Refusal, incoming: IncomingMessage): void {
   incoming.resume();
   answerRefusal(res, refusal, incoming.method ?? 'GET');
@@ -93,7 +93,7 @@ function cut(socket: Socket, gracefully: boolean): void {
   else socket.resetAndDestroy();
 }
 
-/** Holds the answer back for good: the client never learns that the work was done. */
+/** Drops the answer, so the client never learns that the request succeeded. */
 function loseAnswer(res: ServerResponse): void {
   res.writeHead = () => res;
   res.end = () => {
@@ -250,7 +250,9 @@ class RunningServer implements S3Server {
   }
 }
 
-/** A server of the S3 protocol on loopback: real signatures, real checksums, and faults at will. */
+/**
+ * Starts a mock S3 server on loopback. It verifies signatures and checksums, and injects faults.
+ */
 export async function startS3Server(options: S3ServerOptions): Promise<S3Server> {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-s3-'));
   const server = new RunningServer(options, options.host ?? new LoopbackBlock().next(), folder);

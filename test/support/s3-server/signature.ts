@@ -6,7 +6,7 @@ export interface S3Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
-  /** True for an identity that is known, and allowed nothing. */
+  /** True for a valid identity that has no permissions. */
   readonly isPowerless?: boolean;
 }
 
@@ -61,7 +61,7 @@ function requireFresh(date: string): void {
   if (Math.abs(Date.now() - at) > LONGEST_SKEW_MS) throw new S3Refusal(403, 'RequestTimeTooSkewed');
 }
 
-/** Signature version 4 in the Authorization header, as AWS describes it. */
+/** Verifies an AWS Signature Version 4 in the Authorization header. */
 export function verifySignature(request: S3Request, credentials: readonly S3Credentials[]): void {
   const authorization = header(request, 'authorization') ?? '';
   const parts =
