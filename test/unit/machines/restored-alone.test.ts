@@ -43,8 +43,11 @@ test.each([
   ['restored with TLS', restored(secure), plain, /"e2d snapshot restore" again/],
   ['that runs without TLS', sole(plain), secure, /^Restart it with --tls-migration=prepare/],
   ['that runs with TLS', sole(secure), plain, /TLS flags and --tls-migration=switch/],
-])('the advice for a single node %s names no other members', (_, stored, peerUrl, remedy) => {
-  const refusal = start(stored, peerUrl);
-  expect(refusal).toMatchObject({ remedy: expect.stringMatching(remedy) });
-  expect(JSON.stringify(refusal)).not.toMatch(/other|member|each node/);
-});
+])(
+  'the advice for a single node %s does not mention other members',
+  (_, stored, peerUrl, remedy) => {
+    const refusal = start(stored, peerUrl);
+    expect(refusal).toMatchObject({ remedy: expect.stringMatching(remedy) });
+    expect(JSON.stringify(refusal)).not.toMatch(/other|member|each node/);
+  },
+);

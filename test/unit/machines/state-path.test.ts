@@ -18,6 +18,6 @@ test.each([
     ['active.running.etcd.up.a', 'active.running.etcd.up.b', 'active.running.quorum.held'],
   ],
   ['a.(b.(c d) e.f)', ['a.b.c', 'a.b.d', 'a.e.f']],
-])('%s has one leaf for each region, however deep', (path, leaves) => {
+])('%s has one leaf for each region, at any depth', (path, leaves) => {
   expect(leavesOf(path)).toEqual(leaves);
 });

@@ -12,7 +12,7 @@ import { freePort } from '../../support/free-port.ts';
 import { degraded } from '../cli/status-example.ts';
 import { load } from '../config/machine.ts';
 
-test('a node answers while it waits for what it needs to run, and takes the ways over', async () => {
+test('a node answers while it waits to start, and then keeps the same socket and port', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const port = await freePort();
@@ -49,7 +49,7 @@ test('a node answers while it waits for what it needs to run, and takes the ways
   expect(await get('/startupz')).toEqual([200, `${degraded.next}\n`]);
 });
 
-test('S1: nothing is put where a disk is missing, and commands and HTTP tell of it', async () => {
+test('S1: writes nothing where a disk is missing, and commands and HTTP still answer', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const port = await freePort();
@@ -72,7 +72,7 @@ test('S1: nothing is put where a disk is missing, and commands and HTTP tell of 
   });
 });
 
-test('whoever asks a node that has ended is told why, until it is started again', async () => {
+test('commands report why a node exited, until it is started again', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const ask = () => askNode(controlSocketOf(folder), { method: 'status' }, { timeoutMs: 1 });
@@ -93,7 +93,7 @@ test('whoever asks a node that has ended is told why, until it is started again'
   await ending(null);
   await expect(ask()).rejects.toMatchObject({
     message: expect.stringMatching(/: it was told to stop, \ds ago\.$/),
-    // A later start may have failed before it had the state dir.
+    // A later start may have failed before it locked the state directory.
     remedy: expect.stringMatching(/ If somebody has tried since, the log of e2d says why /),
   });
   await writeFile(join(folder, 'last-end.json'), '{"at":');

@@ -3,7 +3,7 @@ import { failureOf } from '../../../src/node/failure.ts';
 import { hostSurvey } from '../../support/builders.ts';
 import { ChartRun, prepared } from '../../support/chart-run.ts';
 
-test('S22: a node whose machine has lost its address says so when it ends', () => {
+test('S22: a node whose machine has lost its address reports that when it exits', () => {
   const run = new ChartRun().done('prepare', prepared());
   run.looks(hostSurvey({ lostAddress: 'no 10.0.0.4' })).elapse('contradictionHeld');
   expect(run.state).toBe('failed');

@@ -25,18 +25,18 @@ async function answers(
   return Promise.all(asked);
 }
 
-test('clients are sent to no learner', async () => {
+test('a learner fails the readiness and member checks', async () => {
   const members = [{ ...own, learner: true }, other];
   expect(await answers({ members }, ['/readyz', '/member', '/startupz'])).toEqual([503, 503, 200]);
 });
 
-test('who leads is told by our own etcd, not by what the members said a minute ago', async () => {
+test('/leader uses the local etcd’s view, not the cached member list', async () => {
   expect(await answers({ leader: 'm1' }, ['/leader'])).toEqual([200]);
   const members = [{ ...own, leader: true }, other];
   expect(await answers({ leader: 'm2', members }, ['/leader'])).toEqual([503]);
 });
 
-test('S24: a load balancer is told yes only if etcd confirms it at that moment', async () => {
+test('S24: a load balancer check passes only if etcd confirms it at that moment', async () => {
   const asked: Standing[] = [];
   const deny = async (standing: Standing) => {
     asked.push(standing);
@@ -47,7 +47,7 @@ test('S24: a load balancer is told yes only if etcd confirms it at that moment',
   expect(asked.sort()).toEqual(['has quorum', 'leads']);
 });
 
-test('a member counts once its etcd has had quorum, and then without one', async () => {
+test('/member passes once this etcd process has had quorum, even if it loses it later', async () => {
   const truths: Standing[] = ['answers'];
   const report = { ...degraded, etcd: { ...etcd, pid: 7 } };
   const node = { status: () => report, standsNow: async (one: Standing) => truths.includes(one) };
@@ -63,7 +63,7 @@ test('a member counts once its etcd has had quorum, and then without one', async
   expect(await ask()).toBe(503);
 });
 
-/** Sends a line that no HTTP client would send, and returns all that comes back. */
+/** Sends a request line that no HTTP client would send, and returns the whole response. */
 async function sendRaw(line: string, status: () => StatusReport): Promise<string> {
   const node = { status, standsNow: async () => true };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node);
@@ -74,20 +74,20 @@ async function sendRaw(line: string, status: () => StatusReport): Promise<string
   return text(socket);
 }
 
-test('a path that every object of JavaScript has is no question', async () => {
+test('a path named after an Object.prototype property returns 404', async () => {
   for (const path of ['constructor', '__proto__', 'toString']) {
     expect(await sendRaw(`GET ${path} HTTP/1.1`, () => degraded)).toMatch(/^HTTP\/1.1 404 /);
   }
 });
 
-test('a question that cannot be answered ends its connection, and nothing else', async () => {
+test('a handler that throws only closes its connection', async () => {
   const fail = () => {
     throw new Error('a fault of our own');
   };
   expect(await sendRaw('GET /livez HTTP/1.1', fail)).toBe('');
 });
 
-test('connections that cannot be taken up end nothing, however many they are', async () => {
+test('repeated accept errors do not crash the process', async () => {
   const servers: Server[] = [];
   const channel = 'tracing:net.server.listen:asyncStart';
   const note = (message: unknown) => void servers.push((message as { server: Server }).server);

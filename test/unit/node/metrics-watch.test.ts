@@ -52,7 +52,7 @@ async function watched(counters: Partial<typeof fresh> = {}) {
   return { etcd, watch, run, note, pass, lines };
 }
 
-test('a calm cluster is polled once a minute, and trouble within seconds', async () => {
+test('polls a healthy cluster once a minute, and within seconds after a failure', async () => {
   const { etcd, run, note, pass } = await watched();
   etcd.polls = 0;
   await pass(600_000);
@@ -79,7 +79,7 @@ test('slow syncs count even among many fast ones, are logged once, and expire', 
   expect(lines.map((line) => JSON.parse(line).news)).toEqual(['disk.slow']);
 });
 
-test('what happened before e2d started, or before etcd restarted, does not count', async () => {
+test('ignores what happened before e2d started or before etcd restarted', async () => {
   const { etcd, watch, pass } = await watched({ slow: 100, leaderChanges: 50 });
   expect(watch.reports()).toMatchObject([{ slowDisk: false, leaderChanges: 0 }]);
   Object.assign(etcd, fresh);

@@ -5,7 +5,7 @@ import { settingsOf } from '../../../src/node/node-settings.ts';
 import { settledVoter } from '../../support/chart-run.ts';
 import { load } from '../config/machine.ts';
 
-test('S23: the others hear of an etcd that an operator has named', async () => {
+test('S23: announces to peers that an operator has pinned the etcd version', async () => {
   const told = async (flags: Record<string, string>, more: Partial<Identity> = {}) => {
     const config = await load({ flags });
     const run = settledVoter(settingsOf(config, { nonce: 'n', jitter: 0 }), more);
@@ -13,7 +13,7 @@ test('S23: the others hear of an etcd that an operator has named', async () => {
   };
   expect(await told({ 'etcd-version': '3.5' })).toBe(true);
   expect(await told({ 'etcd-bin-dir': '/opt/etcd' })).toBe(true);
-  // An order for the cluster goes before a version, and finds no other programs in a folder.
+  // A cluster-wide version overrides `--etcd-version`, but not the binaries in `--etcd-bin-dir`.
   const ordered = { settings: { flags: {}, version: '3.6.14' } };
   expect(await told({ 'etcd-version': '3.5' }, ordered)).toBeUndefined();
   expect(await told({ 'etcd-bin-dir': '/opt/etcd' }, ordered)).toBe(true);

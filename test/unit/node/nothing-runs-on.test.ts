@@ -6,7 +6,7 @@ import { type HostScript, nodeOn, runningEtcd } from './scripted-host.ts';
 
 const reason = { rule: 'S16', sentence: 'an orderly stop ends etcd too' } as const;
 
-/** What is stopped on such a host when e2d is told to stop before it has read it, or as it does. */
+/** Stops e2d before or while it inspects the host. Returns the grace period of each etcd stop. */
 async function stopOn(script: HostScript, { isReading }: { readonly isReading: boolean }) {
   const stopped: number[] = [];
   const etcd: EtcdProcess = {
@@ -31,6 +31,6 @@ test.each([true, false])(
   },
 );
 
-test('where e2d never was, it looks for no etcd', async () => {
+test('does not look for an etcd on a host where e2d never ran', async () => {
   expect(await stopOn({}, { isReading: false })).toEqual([]);
 });

@@ -4,7 +4,7 @@ import type { NodeEvent } from '../../../machines/node/events.ts';
 import { createObservers } from '../../../src/node/observers.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 
-/** Watches a loop for ten seconds, in which it stands still after the fifth for this long. */
+/** Observes an event loop for ten seconds. After five, the loop stalls for `standstillMs`. */
 function observeStandstill(standstillMs: number) {
   const scheduler = new VirtualTimeScheduler(undefined, 10_000);
   const lateMs = () => (scheduler.frame > 5_000 ? standstillMs : 0);
@@ -36,7 +36,7 @@ describe('the event loop (S17)', () => {
     ]);
   });
 
-  test('a loop that is a little late is only busy', () => {
+  test('a short delay is not reported as a stall', () => {
     expect(observeStandstill(1_000).events).toEqual([]);
   });
 

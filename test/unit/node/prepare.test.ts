@@ -16,7 +16,7 @@ function restoring(stage: PinnedPlan['stage']): PinnedPlan {
   return { stage, plan: { id: 'p1', coordinator: 'id-a', members: [], snapshot } };
 }
 
-/** An identity that fits the configuration, but for what is said otherwise. */
+/** An identity that matches the configuration, except for `changes`. */
 async function remembered(changes: Partial<Identity> = {}): Promise<Identity> {
   const { config } = await nodeOn({});
   const { urls, requiredSize } = config;
@@ -28,14 +28,14 @@ async function prepare(script: HostScript) {
   return { prepared: await prepareNode(resources, new AbortController().signal), written };
 }
 
-test('S16: an etcd that runs is adopted though its program is gone', async () => {
+test('S16: a running etcd is adopted even if its binary is gone', async () => {
   const withoutEtcd = new Error('it is neither here nor to be had');
   const { prepared } = await prepare({ etcd: runningEtcd, withoutEtcd });
   expect(prepared).toMatchObject({ adoptedPid: runningEtcd.pid, lastEtcdVersion: null });
   await expect(prepare({ withoutEtcd })).rejects.toThrow(withoutEtcd.message);
 });
 
-test('S2: an adopted etcd that has not compared its data has yet to do so', async () => {
+test('S2: an adopted etcd that skipped the data comparison still has to do it', async () => {
   for (const isUncompared of [true, false]) {
     const etcd = isUncompared ? { ...runningEtcd, isUncompared } : runningEtcd;
     const { resources } = await nodeOn({ etcd });
@@ -44,7 +44,7 @@ test('S2: an adopted etcd that has not compared its data has yet to do so', asyn
   }
 });
 
-test('S22: keys of gossip that change while etcd is installed are taken up all the same', async () => {
+test('S22: gossip keys that change while etcd is being installed are still picked up', async () => {
   const { resources } = await nodeOn({});
   const steps: string[] = [];
   const gossipKeys = {
@@ -63,8 +63,8 @@ test('S22: keys of gossip that change while etcd is installed are taken up all t
   expect(steps).toEqual(['followed', 'etcd is here', 'left to the chart']);
 });
 
-describe('who a node is', () => {
-  test('a node that was never here is new, and remembers that it was', async () => {
+describe('a node’s identity', () => {
+  test('is created and saved on the first start', async () => {
     const { prepared, written } = await prepare({});
     expect(prepared.identity).toMatchObject({ nodeId: '00000000000a', memberId: null, plan: null });
     expect(written).toEqual([prepared.identity]);
@@ -94,14 +94,14 @@ describe('who a node is', () => {
     expect(await at(elsewhere), 'nobody can be asked').not.toHaveProperty('movedFrom');
   });
 
-  test('S2: a node that nobody counts on still knows the cluster that it waited beside', async () => {
+  test('S2: a spare node gets a new ID but remembers the cluster that it stood by for', async () => {
     const standsBy = { clusterId: 'c1', names: ['x'] };
     const spare = await remembered({ nodeId: 'before', standsBy });
     const { prepared } = await prepare({ identity: spare });
     expect(prepared.identity).toMatchObject({ nodeId: '00000000000a', standsBy });
   });
 
-  test('what was restored by hand for another node is to be restored again', async () => {
+  test('data that was manually restored for another node must be restored again', async () => {
     const { plan } = restoring('launched');
     const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, isByHand: true } as const;
     const byHand = { stage: 'launched', plan: { ...plan, snapshot } } as const;
@@ -112,7 +112,7 @@ describe('who a node is', () => {
     });
   });
 
-  test('a node that nobody counts on may change its name', async () => {
+  test('a node that is not a member and has no plan can change its name', async () => {
     const { prepared } = await prepare({ identity: await remembered(), name: 'other' });
     expect(prepared.identity.name).toBe('other');
   });
@@ -126,7 +126,7 @@ describe('who a node is', () => {
   });
 
   test.each([true, false])(
-    'S22: a member alone may have another address, unless its data may be a copy: %s',
+    'S22: a single member can change address, and is marked as a possible copy unless it stopped: %s',
     async (hasEnded) => {
       const known = await remembered({ memberId: 'ma', peerUrl: 'http://elsewhere:2380' });
       const { prepared } = await prepare({ identity: known, survey: readable, hasEnded });
@@ -135,7 +135,7 @@ describe('who a node is', () => {
     },
   );
 
-  test('S22: a member among others that has another address is not taken for what is there', async () => {
+  test('S22: a member of a larger cluster that changed address remembers the old one until it returns', async () => {
     const changes = { memberId: 'ma', clusterId: 'c1', requiredSize: 3 };
     const known = await remembered({ ...changes, peerUrl: 'http://elsewhere:2380' });
     const flags = { 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.9' };
@@ -149,7 +149,7 @@ describe('who a node is', () => {
     expect(returned.prepared.identity).toEqual({ ...known, peerUrl: copy.peerUrl });
   });
 
-  test('S22: what may be a copied disk is known for one from then on', async () => {
+  test('S22: a disk that may be a copy is marked as such in the saved identity', async () => {
     const changes = { memberId: 'ma', clusterId: 'c1', requiredSize: 3 };
     const known = await remembered({ ...changes, peerUrl: 'http://elsewhere:2380' });
     const flags = { 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.9' };
@@ -159,7 +159,7 @@ describe('who a node is', () => {
     expect(written).toEqual([prepared.identity]);
   });
 
-  test('a member whose peer URL has another scheme stays who it is: a step towards TLS', async () => {
+  test('a member keeps its identity when only its peer URL scheme changes, as in a TLS migration', async () => {
     const known = await remembered({ memberId: 'ma', clusterId: 'c1' });
     const secure = { ...known, peerUrl: known.peerUrl.replace('http:', 'https:') };
     const { prepared, written } = await prepare({ identity: secure });
@@ -172,7 +172,7 @@ describe('who a node is', () => {
     });
   });
 
-  test('S22: a member whose cluster was just born may have another address too', async () => {
+  test('S22: a member of a just-bootstrapped cluster can also change address', async () => {
     const plan = pinned('launched');
     const born = await remembered({ plan, requiredSize: 3, peerUrl: 'http://elsewhere:2380' });
     const member = { memberId: 'ma', clusterId: 'c1' };
@@ -183,26 +183,26 @@ describe('who a node is', () => {
     expect(prepared.identity).toMatchObject({ ...member, movedFrom, lineage: 'p1', plan: null });
   });
 
-  test('a member without data joins where it is now, and knows that it was one', async () => {
+  test('a member without data uses its new address and remembers its membership', async () => {
     const known = await remembered({ memberId: 'ma', clusterId: 'c1' });
     const elsewhere = { ...known, peerUrl: 'http://elsewhere:2380' };
     const { identity: now } = (await prepare({ identity: elsewhere })).prepared;
     expect(now).toEqual({ ...known, movedFrom: elsewhere.peerUrl });
   });
 
-  test('a node whose etcd has data of a plan is refused another name', async () => {
+  test('a node with data from a launched plan cannot change its name', async () => {
     const known = await remembered({ plan: pinned('launched') });
     const script = { identity: known, survey: readable, name: 'other' };
     await expect(prepare(script)).rejects.toMatchObject({ code: 'E2D_IDENTITY_CHANGED' });
   });
 
-  test('a member that is started for another size keeps the one that its cluster has', async () => {
+  test('a member that is started with another size keeps its cluster’s size', async () => {
     const known = await remembered({ memberId: 'ma', clusterId: 'c1', requiredSize: 3 });
     const { prepared } = await prepare({ identity: known, survey: readable });
     expect(prepared.identity.requiredSize).toBe(3);
   });
 
-  test('S4: a restore goes on though the cluster had outgrown -n', async () => {
+  test('S4: a restore continues even if the cluster had grown beyond -n', async () => {
     for (const stage of ['acknowledged', 'committed', 'launched'] as const) {
       const known = await remembered({ plan: restoring(stage), requiredSize: 5 });
       const { prepared } = await prepare({ identity: known });
@@ -216,7 +216,7 @@ describe('who a node is', () => {
     ['address', { peerUrl: 'http://typo:2380' }],
     ['size', { requiredSize: 3 }],
     ['name', { name: 'typo' }],
-  ])('a plan whose etcd never wrote binds nobody to a wrong %s', async (_, typo) => {
+  ])('a plan whose etcd never wrote data does not bind the node to a wrong %s', async (_, typo) => {
     for (const stage of ['acknowledged', 'committed', 'launched'] as const) {
       const known = await remembered({ plan: pinned(stage), ...typo });
       const { prepared } = await prepare({ identity: known, name: 'a' });
@@ -224,7 +224,7 @@ describe('who a node is', () => {
     }
   });
 
-  test('a coordinator lets go of its plan under the id by which the others wait for it', async () => {
+  test('a coordinator drops its plan but keeps the node ID that the others are waiting for', async () => {
     const { stage, plan } = pinned('acknowledged');
     const members = ['a', 'b'].map((name) => ({ nodeId: `id-${name}`, name, peerUrl: name }));
     const known = await remembered({ plan: { stage, plan: { ...plan, members } } });
@@ -233,21 +233,21 @@ describe('who a node is', () => {
   });
 });
 
-describe('what a node finds', () => {
+describe('what a node finds at startup', () => {
   test('the data of an etcd that runs is readable, whatever its files look like', async () => {
     const survey = hostSurvey({ data: { kind: 'unreadable', problem: 'torn' } });
     const { prepared } = await prepare({ survey, etcd: runningEtcd });
     expect(prepared).toMatchObject({ adoptedPid: 7, data: { kind: 'readable', member: null } });
   });
 
-  test('S1: data that may not be looked at is waited for, with what helps', async () => {
+  test('S1: waits for data that it is not allowed to read, and gives a remedy', async () => {
     const data = { kind: 'unknown', problem: 'it is of user 0', remedy: 'chown' } as const;
     const identity = await remembered({ memberId: 'ma' });
     const { prepared } = await prepare({ identity, survey: hostSurvey({ data }) });
     expect(prepared).toMatchObject({ data, identity });
   });
 
-  test('S4: a restore that was cut short does not go on before its disk is seen', async () => {
+  test('S4: an interrupted restore does not continue until its disk is available', async () => {
     const data = { kind: 'unknown', problem: 'its disk is not mounted' } as const;
     const identity = await remembered({ plan: restoring('launched') });
     await expect(prepare({ identity, survey: hostSurvey({ data }) })).rejects.toMatchObject({
@@ -268,7 +268,7 @@ describe('what a node finds', () => {
     expect((await prepare(script)).prepared.identity.plan?.stage).toBe('launched');
   });
 
-  test('a launch that has left data stands', async () => {
+  test('a launch that left data stays launched', async () => {
     const known = await remembered({ plan: pinned('launched') });
     const { prepared, written } = await prepare({ identity: known, survey: readable });
     expect(prepared.identity.plan?.stage).toBe('launched');
@@ -276,8 +276,8 @@ describe('what a node finds', () => {
   });
 });
 
-describe('a restore that was under way', () => {
-  test.each(['acknowledged', 'committed'] as const)('%s: is gone on with', async (stage) => {
+describe('an interrupted restore', () => {
+  test.each(['acknowledged', 'committed'] as const)('in stage %s is resumed', async (stage) => {
     const known = await remembered({ plan: restoring(stage) });
     const { prepared, written } = await prepare({ identity: known, isStaged: true });
     expect(prepared.identity).toEqual(known);
@@ -304,7 +304,7 @@ describe('a restore that was under way', () => {
     expect(written).toEqual([prepared.identity]);
   });
 
-  test('S2: acknowledged, to leave a lineage, is off: its cluster may have served since', async () => {
+  test('S2: that was only acknowledged and replaces a lineage is cancelled, as the cluster may have served since', async () => {
     const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, replaces: 'l1' };
     const plan = { id: 'p1', coordinator: 'id-b', members: [], snapshot };
     const bound = { memberId: 'ma', clusterId: 'c1', lineage: 'l1' };
@@ -331,7 +331,7 @@ describe('a restore that was under way', () => {
     },
   );
 
-  test('whose data is in place stands as launched', async () => {
+  test('whose data is in place stays launched', async () => {
     const known = await remembered({ plan: restoring('launched') });
     const { prepared } = await prepare({ identity: known, isStaged: false, survey: readable });
     expect(prepared.identity.plan?.stage).toBe('launched');

@@ -31,7 +31,7 @@ function gossip(...peers: Peer[]): NodeEvent {
 const mate = (name: string, changes: Partial<Peer> = {}) =>
   peer(name, { status: 'running', data: 'readable', lineage: 'l1', clusterId: 'c1', ...changes });
 
-/** A peer with its vote on the plan that this run holds, or on the step that it takes. */
+/** Returns the peer as it announces the given stage of a plan. */
 function voting(of: Peer, stage: PinnedPlan['stage'], pinned: PinnedPlan['plan']): Peer {
   const vote = { id: pinned.id, stage };
   return {
@@ -57,14 +57,16 @@ function seeing(origin: SnapshotOrigin, presumeLostAfterMs: number | null): Char
     .send({ type: 'store.read', atMs: 0, reading: { fact: 'snapshot', sentence: 's', origin } });
 }
 
-/** Three nodes without data; this one, `a`, coordinates, and is about to choose. */
+/**
+ * Three nodes without data. This one, `a`, is the coordinator and is about to choose a snapshot.
+ */
 function choosing(own: NodeSettings = settings()): ChartRun {
   return new ChartRun(own)
     .done('prepare', prepared({ store: 'snapshot' }))
     .send(gossip(peer('b'), peer('c')));
 }
 
-/** It has pinned what it proposes, and restores it while the others do. */
+/** The coordinator has persisted its proposal and is staging it in parallel with the others. */
 function staging(): ChartRun {
   return pin(choosing().done('chooseSnapshot', { choice, passedOver: [] }));
 }
@@ -78,19 +80,19 @@ function pin(run: ChartRun): ChartRun {
   return run.done('writeIdentity', run.input('writeIdentity', id).identity, id);
 }
 
-/** All have acknowledged, and the coordinator looks once more for the lost cluster. */
+/** All nodes have acknowledged, and the coordinator checks once more for the lost cluster. */
 function confirming(run = staging()): ChartRun {
   const plan = planIn(staged(run));
   return run.send(gossip(...['b', 'c'].map((name) => voting(peer(name), 'acknowledged', plan))));
 }
 
-/** The commit and the launch are pinned. */
+/** The commit and the launch have been persisted. */
 function installing(): ChartRun {
   return pin(pin(confirming().done('confirmLoss', null)));
 }
 
 describe('the coordinator of a restore', () => {
-  test('S4: is told what the others found to be sound, where there are others', () => {
+  test('S4: is told which snapshots its peers found intact, if it has peers', () => {
     const run = new ChartRun()
       .done('prepare', prepared({ store: 'snapshot' }))
       .send(gossip(peer('b', { fit: 's1' }), peer('c')));
@@ -102,7 +104,7 @@ describe('the coordinator of a restore', () => {
     expect(lone.input('chooseSnapshot').foundFit).toBeNull();
   });
 
-  test('chooses, proposes, stages, commits, launches and installs, in this order', () => {
+  test('chooses, proposes, stages, commits, launches and installs, in that order', () => {
     const run = choosing();
     expect(run.state).toBe(restoring('choosing'));
     run.done('chooseSnapshot', { choice, passedOver: [] });
@@ -140,7 +142,7 @@ describe('the coordinator of a restore', () => {
     expect(run.input('launchEtcd').launch.clusterState).toBe('existing');
   });
 
-  test('begins with the settings of before, and without them where etcd takes them no more', () => {
+  test('starts with the previous etcd settings, and drops them if etcd rejects them', () => {
     const shared = { flags: { 'max-txn-ops': '9' } };
     const voters = [{ name: 'a', peerUrls: ['http://a:2380'] }];
     const origin = { requiredSize: 1, voters, settings: shared };
@@ -188,7 +190,7 @@ describe('the coordinator of a restore', () => {
     expect(run.input('takeSnapshot')).toMatchObject({ trigger: 'after-restore', lineage: id });
   });
 
-  test('S2: commits nothing once a node with data was seen, however long the staging took', () => {
+  test('S2: does not commit after seeing a node with data, however long staging took', () => {
     const run = staging();
     const acknowledged = ['b', 'c'].map((name) => voting(peer(name), 'acknowledged', planIn(run)));
     run.send(gossip(...acknowledged, peer('d', { data: 'readable' })));
@@ -208,7 +210,7 @@ describe('the coordinator of a restore', () => {
     expect(run.input('writeIdentity', 'pinRestore').identity.plan?.stage).toBe('committed');
   });
 
-  /** Members `a` and `x` had the lost cluster; nobody is here for `x`. */
+  /** The lost cluster had members `a` and `x`. No node is present for `x`. */
   const missing = () => {
     const voters = ['a', 'x'].map((name) => {
       return { id: `m${name}`, name, peerUrls: [`http://${name}:2380`] };
@@ -231,7 +233,7 @@ describe('the coordinator of a restore', () => {
     expect(run.context.membersPresumedLost).toBeNull();
   });
 
-  test('looks for those whom an operator gave up only once they have a successor', () => {
+  test('skips that check after an operator’s approval, and records the former members at launch', () => {
     const order = { kind: 'approve', snapshotId: 's1', lineage: null } as const;
     const run = missing()
       .send({ type: 'operator.restore.requested', order })
@@ -242,7 +244,7 @@ describe('the coordinator of a restore', () => {
     expect(pin(run).context.identity).toMatchObject({ formerMembers });
   });
 
-  test('lets the others go when it cannot stage what it proposed', () => {
+  test('withdraws its proposal when it cannot stage it', () => {
     const run = staging().fails('stageSnapshot', 'E2D_DISK_FULL');
     expect(run.state).toBe(restoring('withdrawing'));
     expect(announcementOf(run.snapshot).plan).not.toBeNull();
@@ -254,7 +256,7 @@ describe('the coordinator of a restore', () => {
     expect(run.state).toBe(restoring('faltering'));
   });
 
-  test('stays bound while it cannot withdraw, and then sees to the staging anew', () => {
+  test('stays bound if it cannot withdraw, and then stages again', () => {
     const run = staging().fails('stageSnapshot').fails('withdrawProposal');
     expect(run.state).toBe(restoring('faltering'));
     expect(run.context.identity.plan?.stage).toBe('acknowledged');
@@ -262,7 +264,7 @@ describe('the coordinator of a restore', () => {
     expect(run.state).toBe(restoring('staging'));
   });
 
-  test('S1: lets go, and chooses anew, when one that has to begin anew finds the store changed', () => {
+  test('S1: drops its plan and chooses again when a peer finds the backup store changed', () => {
     const reads = (content: string): NodeEvent => ({
       type: 'store.read',
       atMs: 0,
@@ -285,7 +287,7 @@ describe('the coordinator of a restore', () => {
     expect(run.state).toBe(restoring('choosing'));
   });
 
-  test('calls its plan off when a node with data shows up, and decides anew', () => {
+  test('cancels its plan and decides again when a node with data appears', () => {
     const run = staged(staging());
     run.send(gossip(peer('b'), peer('c'), peer('d', { data: 'readable' })));
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
@@ -308,7 +310,7 @@ describe('a participant in a restore', () => {
       .send(gossip(voting(peer('a'), 'acknowledged', plan()), peer('c')));
   }
 
-  test('fetches what is likely to be chosen while the coordinator chooses', () => {
+  test('prefetches the likely snapshot while the coordinator is choosing', () => {
     const run = fetching();
     expect(run.state).toBe(restoring('fetchingAhead'));
     expect(run.input('fetchAhead')).toMatchObject({ lineages: [], reason: { rule: 'S4' } });
@@ -322,7 +324,7 @@ describe('a participant in a restore', () => {
     expect(run.input('stageSnapshot').plan).toEqual(plan());
   });
 
-  test('takes part though it could not fetch ahead, and tells why it could not', () => {
+  test('still takes part if the prefetch fails, and reports the error', () => {
     const run = fetching().fails('fetchAhead', 'E2D_STORE_UNREACHABLE');
     expect(run.state).toBe(restoring('agreeing'));
     expect(run.context.fault?.code).toBe('E2D_STORE_UNREACHABLE');
@@ -351,7 +353,7 @@ describe('a participant in a restore', () => {
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S2' });
   });
 
-  test('installs on the coordinator’s word, and not before', () => {
+  test('installs only after the coordinator has committed', () => {
     const run = pin(staged(joined()));
     const c = voting(peer('c'), 'acknowledged', plan());
     run.send(gossip(voting(peer('a'), 'acknowledged', plan()), c));
@@ -360,14 +362,14 @@ describe('a participant in a restore', () => {
     expect(pin(run).input('installSnapshot').plan).toEqual(plan());
   });
 
-  test('is free again when the coordinator has called it off', () => {
+  test('is released when the coordinator cancels the plan', () => {
     const run = pin(staged(joined()));
     run.send(gossip(peer('a', { data: 'none' }), peer('c')));
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
   });
 });
 
-describe('a step of a restore that fails', () => {
+describe('a failed restore step', () => {
   const secured = () =>
     settledVoter()
       .send(gossip(mate('b'), mate('c')))
@@ -377,7 +379,7 @@ describe('a step of a restore that fails', () => {
     ['chooseSnapshot', choosing],
     ['pinRestore', () => choosing().done('chooseSnapshot', { choice, passedOver: [] })],
     ['secureBeforeRestore', secured],
-  ])('%s: has changed nothing, and all is looked at anew', (id, reach) => {
+  ])('%s: changes nothing, and the node decides again', (id, reach) => {
     const run = reach();
     const { identity: before } = run.context;
     run.fails(id);
@@ -390,7 +392,7 @@ describe('a step of a restore that fails', () => {
     expect(run.state).toMatch(/active\.(deciding|running)/);
   });
 
-  test('is tried again less and less often', () => {
+  test('is retried with backoff', () => {
     const run = choosing();
     const pauses = [1, 2, 3].map(() => {
       run.fails('chooseSnapshot');
@@ -403,7 +405,7 @@ describe('a step of a restore that fails', () => {
     expect(pauses).toEqual([pauses[0], 2 * (pauses[0] ?? 0), 4 * (pauses[0] ?? 0)]);
   });
 
-  test('S4: an installation that failed is made again, by the plan and by nothing else', () => {
+  test('S4: a failed installation is retried with the same plan', () => {
     const run = installing();
     const plan = planIn(run);
     run.fails('installSnapshot', 'E2D_DISK_FULL').elapse('restoreRetry');
@@ -414,13 +416,13 @@ describe('a step of a restore that fails', () => {
   });
 });
 
-describe('a node that starts again amid a restore', () => {
+describe('a node that restarts during a restore', () => {
   const bound = (stage: PinnedPlan['stage'], changes: Partial<Identity> = {}) => {
     const run = staged(staging());
     return identity('a', { ...changes, plan: { stage, plan: planIn(run) } });
   };
 
-  test('that had acknowledged is bound, and asks no store', () => {
+  test('after acknowledging stays bound and does not read the backup store', () => {
     const { plan } = bound('acknowledged').plan as PinnedPlan;
     const own = identity('b', { plan: { stage: 'acknowledged', plan } });
     const run = new ChartRun(settings('b')).done(
@@ -433,12 +435,12 @@ describe('a node that starts again amid a restore', () => {
     expect(run.state).toBe(restoring('staging'));
   });
 
-  test('that coordinates, and had not committed, calls its plan off: it sees nobody yet', () => {
+  test('as the coordinator before committing cancels its plan, because it sees no peers yet', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: bound('acknowledged') }));
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
   });
 
-  test('that had committed sees to it that the snapshot is ready before it launches', () => {
+  test('after committing stages the snapshot before it launches', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: bound('committed') }));
     expect(run.state).toBe(restoring('staging'));
     staged(run);
@@ -446,7 +448,7 @@ describe('a node that starts again amid a restore', () => {
     expect(pin(run).state).toBe(restoring('installing'));
   });
 
-  test('that had launched, with its data in place, restarts from it and records the restore', () => {
+  test('after launching, with its data in place, starts from that data and records the restore', () => {
     const own = bound('launched');
     const run = new ChartRun().done(
       'prepare',
@@ -459,7 +461,7 @@ describe('a node that starts again amid a restore', () => {
     });
   });
 
-  test('that had launched, and lost the data since, forgets the plan and begins another', () => {
+  test('after launching, with its data lost, drops the plan and starts a new one', () => {
     const run = new ChartRun()
       .done('prepare', prepared({ identity: bound('launched'), store: 'snapshot' }))
       .send(gossip(peer('b', { data: 'lost' }), peer('c', { data: 'lost' })));
@@ -467,14 +469,14 @@ describe('a node that starts again amid a restore', () => {
     expect(pin(run).state).toBe(restoring('choosing'));
   });
 
-  test('that cannot be forgotten is tried again', () => {
+  test('and cannot drop its plan waits to retry', () => {
     const run = new ChartRun()
       .done('prepare', prepared({ identity: bound('launched'), store: 'snapshot' }))
       .send(gossip(peer('b', { data: 'lost' }), peer('c', { data: 'lost' })));
     expect(run.fails('forgetPlan').state).toBe(restoring('faltering'));
   });
 
-  test('that was to go back, and had not committed, lets go: the order is not remembered', () => {
+  test('before committing a rollback drops the plan, because the request is not persisted', () => {
     const step: PlanStep = planStep({
       identity: identity('a', { lineage: 'l1' }),
       peers: [mate('b'), mate('c')],
@@ -500,7 +502,7 @@ describe('a node that starts again amid a restore', () => {
   });
 });
 
-describe('a running cluster that goes back', () => {
+describe('a rollback of a running cluster', () => {
   const ordered = (own?: NodeSettings) =>
     settledVoter(own)
       .send(gossip(mate('b'), mate('c')))
@@ -514,7 +516,7 @@ describe('a running cluster that goes back', () => {
   const confirmed = (run: ChartRun) =>
     run.done('vouchForOrder', { planId: run.input('vouchForOrder').plan.id });
 
-  /** All have acknowledged and the launch is pinned: etcd is about to be stopped. */
+  /** All nodes have acknowledged and the launch is persisted, so etcd is about to be stopped. */
   function shuttingOut(): ChartRun {
     const run = staged(pin(confirmed(vouching())));
     const plan = planIn(run);
@@ -522,7 +524,7 @@ describe('a running cluster that goes back', () => {
     return pin(pin(run.done('takeSnapshot', taken, 'secureBeforeRestore')));
   }
 
-  test('is secured first, and does not go back without', () => {
+  test('takes a safety snapshot first, and does not proceed without one', () => {
     const run = ordered();
     expect(run.state).toBe(restoring('securing'));
     expect(run.input('takeSnapshot', 'secureBeforeRestore')).toMatchObject({
@@ -542,7 +544,7 @@ describe('a running cluster that goes back', () => {
         .send(gossip(mate('b', able), mate('c', able)))
         .send({ type: 'operator.restore.requested', order });
 
-    test('S2: shuts no client out before every node has that version', () => {
+    test('S2: blocks no clients until every node has that version', () => {
       const run = equipping();
       expect(run.state).toBe(restoring('equipping'));
       const asked = run.input('fetchEtcd', 'fetchForCopy');
@@ -569,7 +571,7 @@ describe('a running cluster that goes back', () => {
       expect(run.state).toBe(restoring('securing'));
     });
 
-    test('S2: ends where a node cannot get it', () => {
+    test('S2: is cancelled if a node cannot get that version', () => {
       const run = equipping().done('fetchEtcd', '3.4.23', 'fetchForCopy');
       run.send(gossip(mate('b', { ...able, etcdFetched: '3.4.23' }), mate('c', able)));
       expect(run.elapse('equippingDeadline').context.fault?.message).toContain('c cannot get etcd');
@@ -577,7 +579,7 @@ describe('a running cluster that goes back', () => {
     });
   });
 
-  test('S4: does without its proposer no longer than any other cluster: its etcd is restarted', () => {
+  test('S4: withdraws the proposal and restarts etcd if the coordinator’s etcd dies', () => {
     const run = staged(pin(confirmed(vouching())));
     expect(run.state).toBe(restoring('agreeing'));
     const reason = { kind: 'killed', sentence: 'it was killed' } as const;
@@ -598,7 +600,7 @@ describe('a running cluster that goes back', () => {
     expect(run.elapse('restoreRetry').running).toContain('launchEtcd');
   });
 
-  /** Another node that the cluster has told that it is to go back. */
+  /** Another node, to which the cluster has confirmed the rollback request. */
   function told(): ChartRun {
     const plan = planIn(staged(pin(confirmed(vouching()))));
     const own = identity('b', { memberId: 'mb', clusterId: 'c1', lineage: 'l1' });
@@ -625,7 +627,7 @@ describe('a running cluster that goes back', () => {
     expect(run.elapse('restoreRetry').running).toContain('launchEtcd');
   });
 
-  test('is secured once more when all are ready, which may be hours after the order', () => {
+  test('takes another safety snapshot when all nodes are ready, which may be hours after the request', () => {
     const run = staged(pin(confirmed(vouching())));
     const plan = planIn(run);
     const ready = gossip(...['b', 'c'].map((name) => voting(mate(name), 'acknowledged', plan)));
@@ -671,7 +673,7 @@ describe('a running cluster that goes back', () => {
     expect(run.input('launchEtcd').launch.settings).toMatchObject(settings);
   });
 
-  test('S2: keeps its data where clients wrote on after it was copied', () => {
+  test('S2: keeps the old data if clients wrote after it was copied', () => {
     const copy = { etcdVersion: '3.4.23', ofRevision: 90 };
     const run = ordered()
       .done('takeSnapshot', taken, 'secureBeforeRestore')
@@ -693,7 +695,7 @@ describe('a running cluster that goes back', () => {
     expect(pin(confirmed(run)).state).toBe(restoring('staging'));
   });
 
-  test('S4: shuts out an etcd that was being launched on what is to make way', () => {
+  test('S4: stops an etcd that was being launched on the data that is to be replaced', () => {
     const plan = planIn(staged(pin(confirmed(vouching()))));
     const bound = identity('b', {
       memberId: 'mb',
@@ -711,7 +713,7 @@ describe('a running cluster that goes back', () => {
     expect(pin(run).running).toContain('stopReplacedEtcd');
   });
 
-  test('is told so by another node, and believes the cluster, not gossip', () => {
+  test('announced by another node is followed only if the cluster confirms it', () => {
     const plan = planIn(staged(pin(confirmed(vouching()))));
     const own = identity('b', { memberId: 'mb', clusterId: 'c1', lineage: 'l1' });
     const run = new ChartRun(settings('b'))
@@ -755,7 +757,7 @@ describe('a running cluster that goes back', () => {
     expect(run.running).not.toContain('askForOrder');
   });
 
-  test('forgets what it did not believe once nobody says it any more', () => {
+  test('forgets an unconfirmed request once no peer announces it', () => {
     const plan = planIn(staged(pin(confirmed(vouching()))));
     const run = settledVoter().send(
       gossip(voting(mate('b'), 'acknowledged', { ...plan, coordinator: 'id-b' }), mate('c')),
@@ -765,7 +767,7 @@ describe('a running cluster that goes back', () => {
     expect(run.context.refusedClaims).toEqual([]);
   });
 
-  test('a node that has done its part tends its etcd until the plan asks more of it', () => {
+  test('a node that has acknowledged keeps managing its etcd until the plan is committed', () => {
     const run = bound({});
     expect(run.state).toContain('active.running');
     run.send(probed()).send({
@@ -782,7 +784,7 @@ describe('a running cluster that goes back', () => {
     const committed = { id: boundPlan.id, stage: 'committed' } as const;
     run.send({ type: 'gossip.changed', atMs: 0, peers: [b, { ...c, plan: committed }] });
     expect(run.state).toBe(restoring('staging'));
-    // From here on it makes way, whether it still runs or not.
+    // From here on etcd is being replaced, so it does not matter whether it still runs.
     run.send({ type: 'etcd.exited', atMs: 0, reason: { kind: 'killed', sentence: 'it was' } });
     expect(run.state).toBe(restoring('staging'));
   });
@@ -807,7 +809,7 @@ describe('a running cluster that goes back', () => {
     expect(pin(staged(run)).state).toBe(restoring('shuttingOut'));
   });
 
-  test('keeps its etcd when it is called off', () => {
+  test('keeps etcd running when it is cancelled', () => {
     const run = staged(pin(confirmed(vouching())));
     run.elapse('orderDeadline').elapse('planRetry');
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
@@ -817,7 +819,7 @@ describe('a running cluster that goes back', () => {
     expect(run.context).toMatchObject({ pid: 7, order: null, choice: null });
   });
 
-  test('S2: a cluster of one does not go back by an order that has run out', () => {
+  test('S2: is not carried out in a single-member cluster after the request has expired', () => {
     const own = identity('a', {
       memberId: 'ma',
       clusterId: 'c1',
@@ -854,7 +856,7 @@ describe('a running cluster that goes back', () => {
     expect(run.context.order).toBeNull();
   });
 
-  test('is refused for another lineage than the order names', () => {
+  test('is refused if the request names another lineage', () => {
     const order = { ...goBack, lineage: 'l2' };
     const run = settledVoter()
       .send(gossip(mate('b'), mate('c')))
@@ -866,7 +868,7 @@ describe('a running cluster that goes back', () => {
 describe('a cluster that is rebuilt from one node', () => {
   const survivor = () => settledVoter().send(probed({ linearizable: silent }));
 
-  test('takes what this node has, alone, and stops its etcd before it moves', () => {
+  test('uses this node’s data in a single-member cluster, and stops etcd before moving the data', () => {
     const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
     expect(run.input('chooseSnapshot')).toMatchObject({ order: rebuild, reason: { rule: 'S15' } });
     pin(run.done('chooseSnapshot', { choice, passedOver: [] }));
@@ -877,13 +879,13 @@ describe('a cluster that is rebuilt from one node', () => {
       members: [{ name: 'a' }],
       snapshot: { replaces: 'l1' },
     });
-    // The machines that were taken for lost may have come back while the snapshot was got ready.
+    // The machines that were presumed lost may have returned while the snapshot was being staged.
     pin(pin(staged(run).done('confirmLoss', null)));
     run.done('stopEtcd', null, 'stopReplacedEtcd').done('installSnapshot', { movedTo: 'member.x' });
     expect(run.input('launchEtcd').launch.initialCluster).toBe('a=http://a:2380');
   });
 
-  test('S15: is so also where it was lost before this node had written down what it is', () => {
+  test('S15: also works if quorum was lost before this node had recorded its identity', () => {
     const owner = { memberId: 'ma', clusterId: 'c1' };
     const plan = { id: 'p1', coordinator: 'b', members: [], snapshot: choice };
     const restored = identity('a', { plan: { stage: 'launched', plan } });
@@ -902,7 +904,7 @@ describe('a cluster that is rebuilt from one node', () => {
     expect(planIn(run).snapshot).toMatchObject({ replaces: 'p1', isRebuild: true });
   });
 
-  test('is not, where that turns out to have quorum after all', () => {
+  test('is cancelled if the old cluster turns out to have quorum', () => {
     const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
     pin(run.done('chooseSnapshot', { choice, passedOver: [] }));
     run.elapse('hearsay').fails('confirmLoss', 'it has quorum again');
@@ -910,7 +912,7 @@ describe('a cluster that is rebuilt from one node', () => {
     expect(run.context.pid).toBe(7);
   });
 
-  test('S2: is given up where the cluster has written on since, and the old data runs again', () => {
+  test('S2: is abandoned if the cluster has accepted writes since, and the old data is started again', () => {
     const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
     pin(run.done('chooseSnapshot', { choice, passedOver: [] }));
     run.elapse('hearsay').done('confirmLoss', null);
@@ -923,7 +925,7 @@ describe('a cluster that is rebuilt from one node', () => {
     expect(run.input('launchEtcd')).toMatchObject({ premise: 'data' });
   });
 
-  test('gives way to another one that was ordered at the same time', () => {
+  test('yields to another rebuild that was requested at the same time', () => {
     const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
     pin(run.done('chooseSnapshot', { choice, passedOver: [] }));
     const { plan } = run.context.identity;
@@ -943,7 +945,7 @@ describe('a cluster that is rebuilt from one node', () => {
   });
 });
 
-describe('facts of the store', () => {
+describe('facts about the backup store', () => {
   const reading = (fact: 'empty' | 'snapshot' | 'ambiguous' | 'unreadable'): NodeEvent => ({
     type: 'store.read',
     atMs: 0,
@@ -964,7 +966,7 @@ describe('facts of the store', () => {
     expect(read(fact).state).toBe(state);
   });
 
-  test('S2: members who are missed hold new machines back, for as long as was chosen', () => {
+  test('S2: missing members block new machines for the configured time', () => {
     const origin = {
       requiredSize: 3,
       voters: ['x', 'y', 'z'].map((name) => ({ name, peerUrls: [`http://${name}:2380`] })),
@@ -979,7 +981,7 @@ describe('facts of the store', () => {
     expect(bounded.elapse('presumeLost').state).toBe(restoring('choosing'));
   });
 
-  test('are not asked for by a node that has its data (S9)', () => {
+  test('are not read by a node that has its data (S9)', () => {
     const run = new ChartRun().done(
       'prepare',
       prepared({ data: { kind: 'unreadable', problem: 'torn' }, store: 'unread' }),
@@ -988,7 +990,7 @@ describe('facts of the store', () => {
     expect(settledVoter().running).not.toContain('observeStore');
   });
 
-  test('an approval decides among several lineages', () => {
+  test('an approval chooses between several lineages', () => {
     const run = read('ambiguous').send({
       type: 'operator.restore.requested',
       order: { kind: 'approve', snapshotId: 's1', lineage: null },

@@ -4,7 +4,7 @@ import { plan, plannedMember } from '../../../support/bound-to-go-back.ts';
 import { hostSurvey, identity, peer } from '../../../support/builders.ts';
 import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 
-/** `a` has carried out an order to leave `l1`, and then the power failed. */
+/** `a` has carried out a request to leave `l1`, and then lost power. */
 const departed = identity('a', { plan: { stage: 'launched', plan } });
 const dropped = peer('b', { data: 'readable', lineage: 'l1', clusterId: 'c1', status: 'starting' });
 const emptied = peer('c', { data: 'none' });
@@ -16,7 +16,7 @@ function restarted(...peers: readonly Peer[]): ChartRun {
   return run.done('launchEtcd', { pid: 7 }).send({ type: 'gossip.changed', atMs: 0, peers });
 }
 
-test('S18: a node that was ordered away alone takes its data back, for the others need it', () => {
+test('S18: a node that restored alone reverts to its old data, because the others need it', () => {
   const run = restarted(dropped, emptied);
   expect(run.state).toBe('active.takingBack.ending');
   expect(run.done('stopEtcd', null, 'endUnfollowedEtcd').state).toBe('active.takingBack.moving');
@@ -25,7 +25,7 @@ test('S18: a node that was ordered away alone takes its data back, for the other
   expect(run.running).toContain('launchEtcd');
 });
 
-test('it does so, too, once others are heard after its etcd has missed a quorum', () => {
+test('it also reverts if the others appear after its etcd has failed to reach quorum', () => {
   const silent = { code: 'deadline', message: 'no answer' };
   const run = restarted(emptied).send(probed({ status: silent, linearizable: silent }));
   expect(run.state).toContain('quorum.lost');
@@ -49,7 +49,7 @@ describe('a restored cluster that lost all other disks before it served', () => 
     return run.done('launchEtcd', { pid: 7 }).send({ type: 'gossip.changed', atMs: 0, peers });
   }
 
-  test('S2: is restored anew: what the last one has is in the snapshot', () => {
+  test('S2: is restored again, because the snapshot has everything that the last node has', () => {
     const run = left(own, b, c).done('stopEtcd', null, 'endUnfollowedEtcd');
     run.host = hostSurvey();
     run.done('takeDataBack', own);
@@ -59,7 +59,7 @@ describe('a restored cluster that lost all other disks before it served', () => 
     expect(run.input('writeIdentity', 'forgetPlan').identity.plan).toBeNull();
   });
 
-  test('S2: so it is where two of five have data, which elect nobody', () => {
+  test('S2: is also restored again if two of five have data, which is too few to elect a leader', () => {
     const members = ['a', 'b', 'c', 'd', 'e'].map((name) => plannedMember(name));
     const five = {
       ...own,
@@ -83,7 +83,7 @@ describe('a restored cluster that lost all other disks before it served', () => 
   });
 });
 
-test('an etcd that does not end keeps its data', () => {
+test('keeps the data in place if etcd cannot be stopped', () => {
   const run = restarted(dropped, emptied).fails('endUnfollowedEtcd');
   expect(run.context.adoptedPid).toBe(7);
   expect(run.running).not.toContain('takeDataBack');
@@ -95,11 +95,11 @@ test.each<[string, readonly Peer[]]>([
   ['nobody has data of the old cluster', [emptied, peer('b', { data: 'lost' })]],
   ['the one that has was removed from it', [{ ...dropped, wasRemoved: true }, emptied]],
   ['the one that has is gone', [{ ...dropped, liveness: 'failed' }, emptied]],
-])('it does not where %s', (_, peers) => {
+])('does not revert if %s', (_, peers) => {
   expect(restarted(...peers).state).toContain('active.running');
 });
 
-test('where the way back is gone it goes on as it is, and does not try for ever', () => {
+test('continues with the restored data if reverting fails, and does not retry forever', () => {
   const run = restarted(dropped, emptied).done('stopEtcd', null, 'endUnfollowedEtcd');
   run.fails('takeDataBack', 'E2D_RESTORE_FAILED').done('launchEtcd', { pid: 8 });
   expect(run.state).toContain('active.running');

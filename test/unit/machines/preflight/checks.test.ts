@@ -18,13 +18,13 @@ import { member, status } from '../../../support/builders.ts';
 
 const severities = (findings: readonly Finding[]) => findings.map((one) => one.severity).join();
 
-/** Each letter is one member. */
+/** Each letter stands for one member. */
 function sight(all: string, healthy = all, version = '3.5.30') {
   const answers = [...healthy].map((name) => [member(name).id, status(name, { version })] as const);
   return { members: [...all].map((name) => member(name)), statuses: Object.fromEntries(answers) };
 }
 
-describe('S27: the preflight', () => {
+describe('S27: preflight checks', () => {
   test.each([
     ['abc', 'abc', ''],
     ['abc', 'ab', 'blocker'],
@@ -42,7 +42,7 @@ describe('S27: the preflight', () => {
     expect(marginDuringRestart([unhealthy, healthy], seen)).toBe(-1);
   });
 
-  test('asks for a tenth more disk space than is written, and the reserve', () => {
+  test('requires 10% more disk space than will be written, plus the reserve', () => {
     const demand = { directory: '/data', bytes: 500, reserveBytes: 50, operation: 'the restore' };
     expect(checkDiskSpace(demand, 601)).toEqual([]);
     expect(checkDiskSpace(demand, 599)).toMatchObject([{ code: 'E2D_DISK_FULL' }]);
@@ -59,7 +59,7 @@ describe('S27: the preflight', () => {
     expect(severities(checkDataVersion(to, { ran, inData, mayDowngrade: down }))).toBe(expected);
   });
 
-  test('looks for v2 data only on the way from 3.5 to 3.6', () => {
+  test('checks for v2 data only when upgrading from 3.5 to 3.6', () => {
     expect(dropsV2('3.5.30', '3.6.14')).toBe(true);
     expect(dropsV2('3.4.23', '3.5.30') || dropsV2('3.6.14', '3.7.4')).toBe(false);
   });
@@ -71,7 +71,7 @@ describe('S27: the preflight', () => {
     expect(severities(checkV2Data({ hasKeys: true, request: 'QGET' }, args))).toBe('blocker');
   });
 
-  test('checks each version that is still ahead, with the flags that it will get', () => {
+  test('checks each remaining version with the flags that it will get', () => {
     const settings = { flags: { old: '1' }, version: '3.5.30' };
     const wantedSettings = { flags: {}, version: '3.7.4', via: ['3.5.30', '3.6.14'] };
     expect(launchSteps({ settings, wantedSettings })).toEqual([
@@ -86,7 +86,7 @@ describe('S27: the preflight', () => {
     expect(checkHazards('3.7.4')).toEqual([]);
   });
 
-  test('blocks growth only where etcd cannot add a member', () => {
+  test('blocks growth only if etcd cannot add a member', () => {
     expect(severities(checkResize(5, sight('abc', 'ab', '3.5.16')))).toBe('blocker');
     expect(checkResize(5, sight('abc', 'ab', '3.5.30'))).toEqual([]);
     expect(checkResize(3, sight('abcde', 'abcd', '3.5.16'))).toEqual([]);

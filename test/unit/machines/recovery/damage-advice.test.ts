@@ -127,7 +127,7 @@ describe('S28: advice on damaged data', () => {
     );
   });
 
-  test('the intact member is told to recover, without reading the store', () => {
+  test('the intact member is advised to recover, without reading the backup store', () => {
     const facts = factsOf({
       data: { kind: 'readable', member: null },
       peers: all,

@@ -61,8 +61,8 @@ const unknown = (text: string): StoredSource => {
   throw new Error(`${text} is not looked up here`);
 };
 
-describe('the most complete source', () => {
-  test('is of the present history, whatever the revisions of one that was left', () => {
+describe('the best recovery source', () => {
+  test('belongs to the current history, even if an abandoned one has higher revisions', () => {
     const left = snapshot('left', { revision: 5_000 });
     const since = snapshot('since', { revision: 700, ordinal: 1 });
     const ranked = rank([], [since, left]);
@@ -71,13 +71,13 @@ describe('the most complete source', () => {
     expect(ranked.sources[1]?.unfit).toBe('the cluster was rolled back after it was taken');
   });
 
-  test('loses what only a snapshot had that is missed', () => {
+  test('reports as lost the revisions that only a missing snapshot had', () => {
     const remains = { survivors: [], snapshots: [snapshot('s1')], clusterId: 'c1', lineage: 'l1' };
     expect(rankSources({ ...remains, reached: 870 }).best?.lost).toEqual({ from: 851, to: 870 });
     expect(rankSources(remains).best?.lost).toBeNull();
   });
 
-  test('has the highest revision, and each says what it would lose', () => {
+  test('has the highest revision, and every source reports what it would lose', () => {
     const ranked = rank([survivor('a', { revision: 890 }), survivor('b')], [snapshot('s')]);
     expect(namesOf(ranked)).toEqual(['b', 'a', 's']);
     expect(ranked.best?.source).toMatchObject({ survivor: { name: 'b' } });
@@ -88,13 +88,13 @@ describe('the most complete source', () => {
     ]);
   });
 
-  test('may be a snapshot that is ahead of every survivor, whatever their terms', () => {
+  test('can be a snapshot that is ahead of every survivor, regardless of their terms', () => {
     const ranked = rank([survivor('a', { raftTerm: 9, revision: 700 })], [snapshot('s')]);
     expect(namesOf(ranked)).toEqual(['s', 'a']);
     expect(ranked.sources[1]?.lost).toEqual({ from: 701, to: 850 });
   });
 
-  test('of equals is this node, then a survivor, the later by term and index first', () => {
+  test('in a tie is this node, then other survivors by term and index, then a snapshot', () => {
     const same = { revision: 850 };
     const ranked = rank(
       [
@@ -109,7 +109,7 @@ describe('the most complete source', () => {
     expect(ranked.sources.every(({ lost }) => lost === null)).toBe(true);
   });
 
-  test('of those at rest has the latest entry in its log, as raft counts them', () => {
+  test('among stopped members is the one with the most up-to-date Raft log', () => {
     const rests = (name: string, over: Partial<Status>) =>
       survivor(name, { isAtRest: true, ...over });
     const ranked = rank(
@@ -125,21 +125,21 @@ describe('the most complete source', () => {
     expect(ranked.best?.lost).toBeNull();
   });
 
-  test('is a backup whose changes go further than the log of a member at rest', () => {
+  test('is a backup whose change log is ahead of a stopped member’s log', () => {
     const behind = survivor('a', { isAtRest: true, index: 1_000, revision: 900 });
     const ranked = rank([behind], [snapshot('s', { raftIndex: 950, revision: 2_000 })]);
     expect(namesOf(ranked)).toEqual(['s', 'a']);
     expect(ranked.sources[1]?.lost).toEqual({ from: 901, to: 2_000 });
   });
 
-  test('is never data that etcd cannot open, and such data does not hold up the backup', () => {
+  test('is never data that etcd cannot open, and such data does not block using the backup', () => {
     const broken = { ...silent('a'), damage: 'total' } as const;
     const rejected = { ...survivor('b', { isAtRest: true }), damage: 'unexplained' } as const;
     expect(rank([broken, rejected], [snapshot('s')]).best?.source.kind).toBe('snapshot');
   });
 
   test.each([4, 0])(
-    'is a database with a damaged WAL only if it has more (term %i)',
+    'is a database with a damaged WAL only if it has a higher revision (term %i)',
     (raftTerm) => {
       const salvaged = { ...survivor('a', { isAtRest: true, raftTerm }), damage: 'wal' } as const;
       expect(namesOf(rank([salvaged], [snapshot('s', { revision: 899 })]))).toEqual(['a', 's']);
@@ -147,7 +147,7 @@ describe('the most complete source', () => {
     },
   );
 
-  test('S15: is no learner that had only begun to join, but a snapshot of the lineage before', () => {
+  test('S15: is a snapshot of the parent lineage rather than a learner that had just begun to join', () => {
     const begun = [
       survivor('a', { revision: 1, isAtRest: true }),
       survivor('b', { revision: 800, isLearner: true }),
@@ -166,7 +166,7 @@ describe('the most complete source', () => {
     expect(saved.best?.source).toMatchObject({ snapshot: { id: 'own' } });
   });
 
-  test('is none of those that are of something else, or cannot be used', () => {
+  test('never belongs to another cluster or lineage, and is never unusable', () => {
     const ranked = rank(
       [survivor('b', { clusterId: 'c9', revision: 9_999 }), blank('c')],
       [
@@ -189,7 +189,7 @@ describe('the most complete source', () => {
     ]);
   });
 
-  test('is nothing where nothing is left', () => {
+  test('is null if nothing is left', () => {
     expect(rank([blank('a')], [])).toMatchObject({ best: null, highest: 0, unfathomed: [] });
   });
 
@@ -204,7 +204,7 @@ describe('the most complete source', () => {
     expect(rank([survivor('a'), ofAnother], []).best?.revision).toBe(900);
   });
 
-  test('never is one that another one surpasses', () => {
+  test('always has the highest revision of all sources', () => {
     const status = fc.record({
       revision: fc.integer({ min: 2, max: 50 }),
       raftTerm: fc.nat(5),
@@ -241,21 +241,21 @@ describe('the operator', () => {
     throw new Error('it was not refused');
   }
 
-  test('is sent to the node that has the most', () => {
+  test('is directed to the node with the most data', () => {
     const { code, message, remedy } = refusal(() => chosenSource(ranked, null, unknown, call));
     expect(code).toBe('E2D_RESTORE_REFUSED');
     expect(message).toBe('The most complete source is the data of b, and not here.');
     expect(remedy).toContain('Run "e2d recover" on b');
   });
 
-  test('gets the best source without naming one, where it can be had here', () => {
+  test('gets the best source by default if it is available here', () => {
     const own = rank([survivor('a')], [snapshot('s')]);
     expect(chosenSource(own, null, unknown, call)).toBe(own.best);
     const stored = rank([blank('a')], [snapshot('s')]);
     expect(chosenSource(stored, null, unknown, call)).toBe(stored.best);
   });
 
-  test('S1: has to name a source while a survivor may have more', () => {
+  test('S1: must name a source while a survivor may have more data', () => {
     const inDoubt = rank([survivor('a'), silent('b')], [snapshot('s')]);
     const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unknown, call));
     expect(message).toMatch(/^How much data b has is not known/);
@@ -265,13 +265,13 @@ describe('the operator', () => {
     expect(chosenSource(inDoubt, 'this-node', unknown, call)).toMatchObject({ revision: 900 });
   });
 
-  test('may take less, and is told what that loses', () => {
+  test('can choose an older source, and is told what will be lost', () => {
     expect(chosenSource(ranked, 'this-node', unknown, call).lost).toEqual({ from: 891, to: 900 });
     const named = chosenSource(ranked, 's-7', (text) => snapshot(text, { revision: 700 }), call);
     expect(named).toMatchObject({ revision: 700, lost: { from: 701, to: 900 } });
   });
 
-  test('may name what is never proposed, but for what cannot be restored', () => {
+  test('can name a source that would never be proposed, unless it cannot be restored', () => {
     const of = (over: Partial<StoredSource>) =>
       chosenSource(ranked, 's', () => snapshot('s', over), call);
     expect(of({ lineage: 'l9', revision: 10 })).toMatchObject({ revision: 10, lost: null });
@@ -279,7 +279,7 @@ describe('the operator', () => {
     expect(refusal(() => of({ obstacle: 'It is encrypted.' })).message).toContain('encrypted');
   });
 
-  test('is refused what is not there', () => {
+  test('cannot choose a source that does not exist', () => {
     const nothing = rank([blank('a')], []);
     expect(refusal(() => chosenSource(nothing, null, unknown, call)).message).toMatch(
       /^Nothing is left/,

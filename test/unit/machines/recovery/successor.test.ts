@@ -11,7 +11,7 @@ const former: OwnData = { ...data, ranLast: since };
 const heir = peer('b', { clusterId: 'c2', lineage: 'l2', parentLineage: 'l1' });
 const successor = { clusterId: 'c2', lineage: 'l2' };
 
-describe('S15: the cluster that took the place of ours', () => {
+describe('S15: the cluster that replaced ours', () => {
   test.each([
     ['is not there where nobody knows of one', data, [peer('b', { clusterId: 'c1' })], null],
     ['is told by the machine', former, [], { clusterId: 'c2', lineage: null }],
@@ -23,13 +23,13 @@ describe('S15: the cluster that took the place of ours', () => {
     expect(successorKnown({ identity: ours, data: own, peers })).toEqual(expected);
   });
 
-  test('is remembered where nobody else tells of it', () => {
+  test('is remembered even if no peer announces it', () => {
     expect(
       successorKnown({ identity: { ...ours, supersededBy: successor }, data, peers: [] }),
     ).toEqual(successor);
   });
 
-  test('is none that ours stood up to', () => {
+  test('is not one that our cluster refused to step down for', () => {
     const steadfast = { ...ours, withstood: ['l2'] };
     expect(successorKnown({ identity: steadfast, data, peers: [heir] })).toBeNull();
   });

@@ -6,8 +6,8 @@ import { bound, boundToBegin, callOff, plan } from '../../../support/bound-to-go
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared } from '../../../support/chart-run.ts';
 
-describe('a plan to go back whose coordinator is gone', () => {
-  test('is called off by an operator: the node lets go of it, and its etcd runs on', () => {
+describe('a rollback plan whose coordinator is gone', () => {
+  test('can be cancelled by an operator: the node drops it and etcd keeps running', () => {
     const run = bound({ liveness: 'failed' });
     expect(run.state).toContain('active.running');
     run.send({ type: 'operator.restore.requested', order: callOff });
@@ -19,7 +19,7 @@ describe('a plan to go back whose coordinator is gone', () => {
     expect(run.running).not.toContain('stopReplacedEtcd');
   });
 
-  test('stays called off when its coordinator comes back, and knows nothing of it', () => {
+  test('stays cancelled when its coordinator returns, unaware of the cancellation', () => {
     const run = bound({ liveness: 'failed' });
     const frozen = run.context.peers;
     run.send({ type: 'operator.restore.requested', order: callOff });
@@ -48,7 +48,7 @@ describe('a plan to go back whose coordinator is gone', () => {
     expect(run.context).toMatchObject({ path: 'restart-existing', pid: 7, order: null });
   });
 
-  test('S2: stands for as long as its coordinator is there, or nobody can tell of a quorum', () => {
+  test('S2: is kept while its coordinator is present, or while quorum cannot be confirmed', () => {
     const seen = { members: [member('a'), member('b'), member('c')], statuses: statuses('a', 'b') };
     const run = bound({}).send(observed(0, seen)).send(observed(60_000, seen));
     expect(run.context.identity.plan).not.toBeNull();
@@ -76,26 +76,26 @@ describe('a plan to go back whose coordinator is gone', () => {
   test.each<[string, Partial<Peer>, string]>([
     ['its coordinator is here', {}, 'the coordinator of the plan is here'],
     ['it was carried out', { liveness: 'failed', lineage: plan.id }, 'carried the plan out'],
-  ])('is not called off while %s', (_, coordinator, refusal) => {
+  ])('cannot be cancelled while %s', (_, coordinator, refusal) => {
     const run = bound(coordinator);
     expect(refuseOrder(run.context, callOff)).toContain(refusal);
     run.send({ type: 'operator.restore.requested', order: callOff });
     expect(run.context.identity.plan).not.toBeNull();
   });
 
-  test('is called off for its own lineage only', () => {
+  test('can be cancelled only for its own lineage', () => {
     const run = bound({ liveness: 'failed' });
     expect(refuseOrder(run.context, { ...callOff, lineage: 'l2' })).toContain('lineage l1');
   });
 });
 
-describe('a plan for a cluster that does not run yet, and whose coordinator is gone', () => {
+describe('a plan for a cluster that is not running yet, whose coordinator is gone', () => {
   const order = { ...callOff, lineage: null };
   const snapshot = { id: 's1', sha256: 'f'.repeat(64), revision: 7 };
   test.each([
     ['a new cluster', undefined, 'bootstrappingNew'],
     ['a lost one that is restored', snapshot, 'restoringFromSnapshot'],
-  ])('is called off: %s', (_, pinned, state) => {
+  ])('can be cancelled: %s', (_, pinned, state) => {
     const run = boundToBegin(pinned);
     expect(run.state).toBe(`active.${state}.agreeing`);
     expect(waitingFor(run.snapshot)?.command).toContain('e2d restore --call-off');
@@ -110,7 +110,7 @@ describe('a plan for a cluster that does not run yet, and whose coordinator is g
   });
 });
 
-test('S2: an approval lasts for an hour from the order, while the node waits for others, too', () => {
+test('S2: an approval expires one hour after the request, even while the node waits for peers', () => {
   const run = new ChartRun(settings('a', { restorePolicy: 'manual' }))
     .done('prepare', prepared({ store: 'snapshot' }))
     .send({ type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } });
@@ -125,7 +125,7 @@ test('S2: an approval lasts for an hour from the order, while the node waits for
   }
 });
 
-test('S4: a person may name another snapshot while the one that is chosen fails again and again', () => {
+test('S4: an operator can name another snapshot while the chosen one keeps failing', () => {
   const peers = [peer('b', { data: 'lost' }), peer('c', { data: 'lost' })];
   const run = new ChartRun()
     .done('prepare', prepared({ store: 'snapshot' }))

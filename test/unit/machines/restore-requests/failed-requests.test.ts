@@ -14,7 +14,7 @@ import {
 } from '../../../support/bound-to-go-back.ts';
 import { type ChartRun, settledVoter } from '../../../support/chart-run.ts';
 
-/** Its etcd ran on all the time, nothing of the order is left, and nothing comes of it later. */
+/** Asserts that etcd kept running, and that no part of the request remains to take effect later. */
 function expectAsBefore(run: ChartRun): void {
   expect(run.state).toContain('active.running');
   expect(run.context).toMatchObject({ pid: 7, order: null, choice: null, failedRestores: 0 });
@@ -23,7 +23,7 @@ function expectAsBefore(run: ChartRun): void {
   expect(run.done('discardStaged', null).state).toContain('orders.heeding');
 }
 
-describe('an order to go back that a node cannot follow', () => {
+describe('a rollback request that a node cannot carry out', () => {
   test('S2: ends, with the name of the node: the cluster does not go back hours later', () => {
     const run = coordinating().send(mates({ cannotGoBack: true }));
     expect(run.input('writeIdentity', 'withdrawProposal').identity.plan).toBeNull();
@@ -36,12 +36,12 @@ describe('an order to go back that a node cannot follow', () => {
     expectAsBefore(run);
   });
 
-  test('is waited for by its coordinator while it has only failed now and then', () => {
+  test('stays pending at its coordinator after only occasional failures', () => {
     const run = coordinating().send(mates());
     expect(run.state).toBe('active.restoringFromSnapshot.agreeing');
   });
 
-  test('is told of by that node once it has failed repeatedly, and until the order ends', () => {
+  test('is reported by that node after repeated failures, until the request ends', () => {
     expect(announcementOf(failing(4).snapshot)).not.toHaveProperty('cannotGoBack');
     const run = failing(5);
     expect(announcementOf(run.snapshot)).toHaveProperty('cannotGoBack', true);
@@ -58,10 +58,10 @@ describe('an order to go back that a node cannot follow', () => {
   });
 });
 
-describe('an order to go back', () => {
+describe('a rollback request', () => {
   const calledOff = { type: 'operator.restore.requested', order: callOff } as const;
 
-  test('is called off by the node that got it, though it has told the others', () => {
+  test('can be cancelled on the node that received it, even after it was announced', () => {
     const run = coordinating();
     expect(refuseOrder(run.context, callOff)).toBeNull();
     run.send(calledOff);
@@ -69,13 +69,13 @@ describe('an order to go back', () => {
     expectAsBefore(run.writes('pinRestore'));
   });
 
-  test('is called off before anything was proposed', () => {
+  test('can be cancelled before anything was proposed', () => {
     const run = ordered();
     expect(run.state).toBe('active.restoringFromSnapshot.choosing');
     expectAsBefore(run.send(calledOff));
   });
 
-  test('is not called off once all were ready', () => {
+  test('cannot be cancelled once all nodes are ready', () => {
     const run = coordinating();
     const vote = { id: run.context.identity.plan?.plan.id ?? '', stage: 'acknowledged' } as const;
     run.send(mates({ plan: vote }, { plan: vote }));
@@ -88,11 +88,11 @@ describe('an order to go back', () => {
   test.each([
     ['has agreed to it', () => bound({})],
     ['has not', () => settledVoter().send(asked())],
-  ])('is called off where it was given, as a node says that %s', (_, reach) => {
+  ])('must be cancelled on the node that received it, according to a node that %s', (_, reach) => {
     expect(refuseOrder(reach().context, callOff)).toContain('run "e2d restore --call-off" on c');
   });
 
-  test('that was called off leaves nothing on the disks of those that had agreed', () => {
+  test('that was cancelled leaves no staged data on the nodes that had agreed', () => {
     const run = settledVoter().send(asked());
     run.done('vouchForOrder', { planId: plan.id }, 'askForOrder');
     run.done('stageSnapshot', { planId: plan.id }).writes('pinRestore');

@@ -5,7 +5,7 @@ import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const order = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
 
-/** One of three voters, which sees these others run. */
+/** One of three voters, which sees the named peers running. */
 function seeing(...others: readonly string[]) {
   return running(...others).context;
 }
@@ -19,17 +19,17 @@ function running(...others: readonly string[]) {
     .send(observed(0, seen));
 }
 
-test('a cluster goes back only with every one of its nodes', () => {
+test('a rollback requires every node of the cluster', () => {
   expect(refuseOrder(seeing('b', 'c'), order)).toBeNull();
   expect(refuseOrder(seeing('b'), order)).toContain('2 of 3 nodes run (missing: c)');
 });
 
-test('an order for another lineage is not for this cluster', () => {
+test('refuses a request for another lineage', () => {
   const foreign = { ...order, lineage: 'l9' };
   expect(refuseOrder(seeing('b', 'c'), foreign)).toContain('the cluster here is of lineage l1');
 });
 
-test('S2: keys are copied only where every node can go on with them, and there is room', () => {
+test('S2: keys are copied only if every node supports it and the database is not full', () => {
   const copying = { ...order, snapshotId: null, etcdVersion: '3.4.23' };
   expect(refuseOrder(seeing('b', 'c'), copying)).toBeNull();
   const older = peer('c', { status: 'running', lineage: 'l1' });

@@ -8,7 +8,9 @@ const before = { flags: {}, version: '3.6.14' };
 const wanted = { flags: {}, version: '3.5.30' };
 const orders: Partial<ClusterOrders> = { settings: before, wantedSettings: wanted };
 
-/** The leader of three, as the last that still has the newer version of before the order. */
+/**
+ * The leader of three, and the last member still on the newer version after a downgrade request.
+ */
 function last(): ChartRun {
   const size = { lineage: 'l1', requiredSize: 3, ...orders };
   const told = { settingsMark: markOf(wanted, null), etcdFetched: wanted.version };
@@ -25,7 +27,7 @@ function last(): ChartRun {
     .done('fetchEtcd', wanted.version);
 }
 
-/** Ends etcd for a turn that begins once its data is that of the older version. */
+/** Downgrades the storage version, takes the restart lock and stops etcd. */
 function inItsTurn(): ChartRun {
   return last()
     .done('lowerStorage', null)
@@ -41,32 +43,32 @@ test('S23: an earlier minor version starts only after etcd has taken its data th
   expect(inItsTurn().input('launchEtcd').launch.settings).toMatchObject(wanted);
 });
 
-test('S23: what etcd has against it is told, and nothing restarts', () => {
+test('S23: reports a failed storage downgrade and restarts nothing', () => {
   const run = last().fails('lowerStorage');
   expect(run.running).not.toContain('takeTurn');
   expect(run.context.restart.fault).toMatchObject({ work: 'order' });
   expect(run.elapse('certificateRetry').running).toContain('lowerStorage');
 });
 
-test('S23: an etcd that ends before its turn starts again with the version of before', () => {
+test('S23: an etcd that exits before its planned restart starts again with the previous version', () => {
   const reason = { kind: 'killed', sentence: 'it was killed' } as const;
   const run = last().send({ type: 'etcd.exited', atMs: 0, reason }).elapse('restartBackoff');
   expect(run.input('launchEtcd').launch.settings).toMatchObject(before);
 });
 
-test('S23: where the data has gone on meanwhile, the version of before starts at once', () => {
+test('S23: starts the previous version immediately if the data is too new for the older one', () => {
   const run = inItsTurn().fails('launchEtcd', 'E2D_ETCD_VERSION');
   expect(run.input('launchEtcd').launch.settings).toMatchObject(before);
 });
 
-test('S23: an order that is taken back has nobody take the data down any more', () => {
+test('S23: withdrawing the request stops the storage downgrade', () => {
   const run = last();
   const size = { lineage: 'l1', requiredSize: 3, settings: before, wantedSettings: before };
   run.send(probed({ size })).done('recordCluster', size).writes('rememberIdentity');
   expect(run.running).not.toContain('lowerStorage');
 });
 
-test('S23: a renewal that fails holds up no way down', () => {
+test('S23: a failed certificate renewal does not block a downgrade', () => {
   const reading = { due: ['peer'], rotation: null, inFiles: 'x', inEtcd: 'x' };
   const run = last().fails('lowerStorage').send({ type: 'certificates.read', atMs: 0, reading });
   run.elapse('certificateRetry').fails('renewCertificates');

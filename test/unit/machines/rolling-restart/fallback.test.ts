@@ -16,7 +16,7 @@ const restart: EtcdSettings = { ...previous, restarts: { ma: 1 } };
 const alone = settings('a', { requiredSize: 1 });
 const onlyMember = observed(0, { members: [member('a')], statuses: statuses('a') });
 
-/** A cluster of one whose e2d has just started, and has adopted its etcd. */
+/** A single-member cluster whose e2d has just started and adopted its etcd. */
 function adopted(wantedSettings: EtcdSettings, more: Parameters<typeof prepared>[0] = {}) {
   const ids = { memberId: 'ma', clusterId: 'c1', lineage: 'l1', requiredSize: 1 };
   const facts = prepared({
@@ -30,7 +30,7 @@ function adopted(wantedSettings: EtcdSettings, more: Parameters<typeof prepared>
   return run.running.includes('fetchEtcd') ? run.done('fetchEtcd', '3.6.15') : run;
 }
 
-/** Its etcd has been stopped for the request, so there is no quorum. */
+/** The node has stopped etcd to apply the request, so there is no quorum. */
 function stoppedFor(wantedSettings: EtcdSettings): ChartRun {
   return adopted(wantedSettings)
     .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
@@ -72,17 +72,23 @@ describe.each([
     },
   );
 
-  test.each(['bad-flags', 'newer-data', 'corrupt-data'] as const)('at once after %s', (kind) => {
-    const run = exits(stoppedFor(wanted), kind);
-    expect(launched(run)).toBe(before);
-    expect(run.context.condemned).toBeNull();
-  });
+  test.each(['bad-flags', 'newer-data', 'corrupt-data'] as const)(
+    'immediately after %s',
+    (kind) => {
+      const run = exits(stoppedFor(wanted), kind);
+      expect(launched(run)).toBe(before);
+      expect(run.context.condemned).toBeNull();
+    },
+  );
 
-  test.each(['crashed', 'killed', 'port-taken', 'disk-full'] as const)('twice %s', (kind) => {
-    const run = afterPause(exits(stoppedFor(wanted), kind));
-    expect(launched(run)).toBe(after);
-    expect(launched(exits(run, kind))).toBe(before);
-  });
+  test.each(['crashed', 'killed', 'port-taken', 'disk-full'] as const)(
+    'after exiting twice as %s',
+    (kind) => {
+      const run = afterPause(exits(stoppedFor(wanted), kind));
+      expect(launched(run)).toBe(after);
+      expect(launched(exits(run, kind))).toBe(before);
+    },
+  );
 
   test('if it never serves', () => {
     const run = stoppedFor(wanted).done('launchEtcd', { pid: 8 }).elapse('trialDeadline');
@@ -109,7 +115,7 @@ describe.each([
   });
 });
 
-test('S27: if the fallback fails too, both causes are reported and both are retried', () => {
+test('S27: if the fallback also fails, both causes are reported and both are retried', () => {
   const run = exits(stoppedFor(newVersion), 'bad-flags').fails('launchEtcd', 'E2D_ETCD_VERSION');
   expect(restartsUnderWay(run.context)).toMatchObject({
     refusedBy: ['a'],
@@ -127,7 +133,7 @@ test('S27: a fallback that has served stays in place after a crash', () => {
 });
 
 test('a request that replaces a failed upgrade is applied in one restart', () => {
-  // After the first crash, the node has last seen the binary of the new version.
+  // After the first crash, the last binary that the node saw is the new version.
   const run = adopted(restart, { etcdVersion: '3.7.4' })
     .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
     .done('handOverLeadership', { moved: false }, 'handOverBeforeRestart')
@@ -135,7 +141,7 @@ test('a request that replaces a failed upgrade is applied in one restart', () =>
   expect(launched(run)).toBe(markOf(restart, 'ma'));
 });
 
-test('S2: data that the previous binary rejects too counts as damaged', () => {
+test('S2: data counts as damaged if the previous binary also rejects it', () => {
   const run = exits(exits(stoppedFor(newVersion), 'corrupt-data'), 'corrupt-data');
   expect(run.context.condemned).not.toBeNull();
 });

@@ -14,33 +14,33 @@ const raft = (heartbeat: number, election: number): EtcdSettings => ({
   flags: { 'election-timeout': String(election), 'heartbeat-interval': String(heartbeat) },
 });
 
-/** All settings that the members have on the way, one after the other. */
+/** Returns each set of settings that the members pass through, in order. */
 function wayTo(wantedSettings: EtcdSettings, settings?: EtcdSettings): readonly EtcdSettings[] {
   const next = nextSettings({ ...(settings && { settings }), wantedSettings });
   const isEnd = JSON.stringify(next) === JSON.stringify(wantedSettings);
   return isEnd ? [next] : [next, ...wayTo(wantedSettings, next)];
 }
 
-describe('the settings that members have next', () => {
-  test('are those that were reached while nothing is ordered', () => {
+describe('the members’ next settings', () => {
+  test('are the current ones while nothing is requested', () => {
     expect(nextSettings({})).toEqual({ flags: {} });
     expect(nextSettings({ settings: raft(200, 2_000) })).toEqual(raft(200, 2_000));
   });
 
-  test('are those that are wanted, at once, where no time-out is in the way', () => {
+  test('are the desired ones immediately if the Raft timeouts allow it', () => {
     const quota = { flags: { 'quota-backend-bytes': '1' } };
     expect(wayTo(quota)).toEqual([quota]);
     expect(wayTo(raft(100, 3_000))).toEqual([raft(100, 3_000)]);
     expect(wayTo(raft(50, 1_000))).toEqual([raft(50, 1_000)]);
   });
 
-  test('raise election time-outs before heartbeats, and lower them after', () => {
+  test('raise the election timeout before the heartbeat interval, and lower it afterwards', () => {
     expect(wayTo(raft(500, 5_000))).toEqual([raft(100, 5_000), raft(500, 5_000)]);
     expect(wayTo(raft(100, 1_000), raft(500, 5_000))).toEqual([raft(100, 5_000), raft(100, 1_000)]);
     expect(wayTo({ flags: {} }, raft(500, 5_000))).toEqual([raft(100, 5_000), { flags: {} }]);
   });
 
-  test('pass through the versions on the way, and change nothing else before the last one', () => {
+  test('step through the intermediate versions, and change nothing else until the last one', () => {
     const wanted = { ...raft(100, 3_000), version: '3.6.14', via: ['3.5.33'] };
     const settings = { flags: { 'max-txn-ops': '9' }, version: '3.4.23' };
     const first = { ...settings, version: '3.5.33' };
@@ -49,7 +49,7 @@ describe('the settings that members have next', () => {
     expect(nextSettings({ settings: first, wantedSettings: wanted })).toEqual(last);
   });
 
-  test('keep what else is wanted on the way', () => {
+  test('include the other desired settings in an intermediate step', () => {
     const wanted = {
       flags: { ...raft(500, 5_000).flags, 'max-txn-ops': '9' },
       restarts: { ma: 3 },
@@ -61,8 +61,8 @@ describe('the settings that members have next', () => {
   });
 });
 
-describe('the mark of settings', () => {
-  test('differs for other flags, and for a member that is to restart', () => {
+describe('the settings fingerprint', () => {
+  test('differs for different flags, and for a member that is due to restart', () => {
     const flags = { 'max-txn-ops': '9' };
     const marks = [
       markOf({ flags: {} }, 'ma'),
@@ -89,7 +89,7 @@ describe('settings are refused', () => {
     expect(refuseSettings(flags)).toContain(why);
   });
 
-  test('not where etcd takes them', () => {
+  test('but not if etcd accepts them', () => {
     expect(refuseSettings(raft(500, 2_500).flags)).toBeNull();
     expect(refuseSettings({ 'quota-backend-bytes': '1' })).toBeNull();
   });
@@ -99,6 +99,6 @@ test.each([
   ['400000', false],
   ['600000', true],
   ['20MB', false],
-])('a quota of %s beside a database of 458752 bytes is taken: %s', (quota, isTaken) => {
+])('a quota of %s for a database of 458752 bytes is accepted: %s', (quota, isTaken) => {
   expect(refuseQuota(quota, 458_752) === null).toBe(isTaken);
 });

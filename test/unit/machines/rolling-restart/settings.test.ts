@@ -15,7 +15,7 @@ const mark = markOf(wantedSettings, null);
 
 type Told = Partial<Pick<Peer, 'settingsMark' | 'refusedSettings' | 'etcdFetched'>>;
 
-/** The leader of three, whose etcd was started before the order. */
+/** The leader of three, whose etcd was started before the request. */
 function leader(
   others: Told,
   orders: Partial<ClusterOrders> = { wantedSettings },
@@ -32,7 +32,7 @@ function request(run: ChartRun, orders: Partial<ClusterOrders>): ChartRun {
 const upgrade: EtcdSettings = { flags: {}, version: '3.6.15' };
 const taken = { kind: 'taken', id: 's1', revision: 9, storedBytes: 1, atMs: 0 } as const;
 
-/** The first member to get a new version. It is taking the snapshot that goes before. */
+/** The first member to get a new version. It is taking the pre-upgrade snapshot. */
 function upgrading(): ChartRun {
   const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
   const run = leader({}, { wantedSettings: upgrade }, { snapshots }).done('fetchEtcd', '3.6.15');
@@ -50,20 +50,20 @@ function seen(run: ChartRun, others: Told, answering = names): ChartRun {
     .send({ type: 'gossip.changed', atMs: 0, peers });
 }
 
-describe('S25: settings for every member', () => {
-  test('cost a restart, for which a member asks for its turn', () => {
+describe('S25: cluster-wide etcd settings', () => {
+  test('need a restart, for which a member requests the restart lock', () => {
     const run = leader({ settingsMark: mark });
     expect(run.input('takeTurn').reason.sentence).toContain('by an operator’s order');
   });
 
-  test('have the leader wait for the others', () => {
+  test('are applied on the leader last', () => {
     const run = leader({ settingsMark: '0' });
     expect(run.running).not.toContain('takeTurn');
     seen(run, { settingsMark: mark });
     expect(run.running).toContain('takeTurn');
   });
 
-  test('wait for a member that is away, and go on as soon as it is back', () => {
+  test('wait for an unreachable member, and continue as soon as it is back', () => {
     const run = leader({ settingsMark: '0' });
     seen(run, { settingsMark: mark }, ['a', 'b']);
     expect(run.running).not.toContain('takeTurn');
@@ -93,7 +93,7 @@ describe('S25: settings for every member', () => {
     expect(first.fails('secureBeforeUpgrade').running).not.toContain('takeTurn');
   });
 
-  test('of another version get a new snapshot when they are requested again', () => {
+  test('with a new version get a new snapshot when they are requested again', () => {
     const run = upgrading().done('takeSnapshot', taken, 'secureBeforeUpgrade');
     expect(run.running).toContain('takeTurn');
     run.done('takeTurn', { kind: 'busy', holder: 'b' });
@@ -112,7 +112,7 @@ describe('S25: settings for every member', () => {
     expect(run.done('takeSnapshot', taken, 'secureBeforeUpgrade').running).toContain('takeTurn');
   });
 
-  test('of another version are watched for a while, unless nobody comes after this member', () => {
+  test('with a new version get a trial period, except in the last restart', () => {
     const wanted = { flags: {}, version: '3.6.15' };
     const restarted = (wantedSettings: EtcdSettings) => {
       const others = { settingsMark: markOf(wanted, null), etcdFetched: '3.6.15' };
@@ -133,12 +133,12 @@ describe('S25: settings for every member', () => {
     expect(lost.state, 'the new one stops serving').toContain('certificates.restarting');
   });
 
-  test('of an earlier minor version end no etcd: it could not go on with its data', () => {
+  test('with an earlier minor version do not stop etcd, which could not start on its data', () => {
     const run = leader({}, { settings: { flags: {}, version: '3.5.30' } });
     expect(run.running).not.toContain('takeTurn');
   });
 
-  test('are heard of from others while the own etcd does not start with them', () => {
+  test('are learned from other members while the local etcd is down', () => {
     const run = leader({ settingsMark: mark });
     run.send({
       type: 'etcd.exited',
@@ -152,7 +152,7 @@ describe('S25: settings for every member', () => {
     expect(run.context.identity).not.toHaveProperty('wantedSettings');
   });
 
-  test('name a version that never serves, and the one before is started again', () => {
+  test('fall back to the previous version if the new one never serves', () => {
     const wanted = { flags: {}, version: '3.6.15' };
     const others = { settingsMark: markOf(wanted, null), etcdFetched: '3.6.15' };
     const run = leader(others, {
@@ -169,7 +169,7 @@ describe('S25: settings for every member', () => {
     expect(run.input('launchEtcd').launch.settings).toMatchObject({ version: '3.6.14' });
   });
 
-  test('of a version whose very patch level is gone are taken up by another one, once', () => {
+  test('are applied with another patch version if the recorded one is not installed', () => {
     const settings = { flags: {}, version: '3.6.13' };
     const run = leader({ settingsMark: '0' }, { settings });
     const wanted = { flags: { 'max-txn-ops': '99' }, version: '3.6.13' };
@@ -183,12 +183,12 @@ describe('S25: settings for every member', () => {
     expect(run.input('launchEtcd').launch.settings?.flags).toEqual(wanted.flags);
   });
 
-  test('that a member missed when it came cost it a restart, whoever else is there', () => {
+  test('that a member missed when it joined need a restart, regardless of the other members', () => {
     const run = leader({}, { settings: wantedSettings });
     expect(run.running).toContain('takeTurn');
   });
 
-  test('are told to the next member only once the turn is over', () => {
+  test('are announced to the next member only after the restart lock is released', () => {
     const run = leader({ settingsMark: '0' });
     run.send(probed({ status: status('a', { leaderId: 'mb' }) }));
     expect(announcementOf(run.snapshot)).toHaveProperty('settingsMark');
@@ -196,20 +196,20 @@ describe('S25: settings for every member', () => {
     expect(announcementOf(run.snapshot)).not.toHaveProperty('settingsMark');
   });
 
-  test('say which members lack the programs of the version ordered', () => {
+  test('report which members lack the binaries of the requested version', () => {
     const wanted = { flags: {}, version: '3.6.15' };
     const run = leader({ settingsMark: '0' }, { wantedSettings: wanted });
     run.done('fetchEtcd', '3.6.15');
     expect(restartsUnderWay(run.context)?.obstacle).toContain('waiting for b, c to prepare');
   });
 
-  test('are told to the others only meanwhile', () => {
+  test('are announced in gossip only during the rollout', () => {
     expect(announcementOf(leader({}).snapshot)).toMatchObject({ settingsMark: '0' });
     const done = leader({}, { settings: wantedSettings });
     expect(announcementOf(done.snapshot)).not.toHaveProperty('settingsMark');
   });
 
-  test('that etcd refuses are not tried again: those of before must do', () => {
+  test('that etcd rejects are not retried, and the previous settings are used', () => {
     const run = leader({ settingsMark: mark });
     const untilMs = 15_000;
     run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs });
@@ -224,7 +224,7 @@ describe('S25: settings for every member', () => {
   });
 });
 
-describe('S27: a blocker in the preflight of a node', () => {
+describe('S27: a blocker in a node’s preflight checks', () => {
   test('leaves its etcd running, and is reported to the other nodes', () => {
     const run = leader({ settingsMark: mark });
     expect(run.input('takeTurn').settings).toEqual({ flags: wantedSettings.flags, mark });
@@ -241,7 +241,7 @@ describe('S27: a blocker in the preflight of a node', () => {
     });
   });
 
-  test('outlasts a restart for certificates, and ends with the next request', () => {
+  test('survives a restart for certificates, and is cleared by the next request', () => {
     const run = leader({ settingsMark: mark });
     expect(run.context.settingsBlocker).toBeNull();
     run.done('takeTurn', { kind: 'blocked', mark, cause: 'Bad flag.' }).elapse('certificateRetry');
@@ -255,7 +255,7 @@ describe('S27: a blocker in the preflight of a node', () => {
     expect(run.context.settingsBlocker).toBeNull();
   });
 
-  test('is a download that fails three times, and ends when it succeeds', () => {
+  test('is raised after three failed downloads, and is cleared by a successful one', () => {
     const run = leader({}, { wantedSettings: { flags: {}, version: '3.6.15' } });
     const refusedBy = () => restartsUnderWay(run.context)?.refusedBy;
     for (const expected of [[], [], ['a']]) {

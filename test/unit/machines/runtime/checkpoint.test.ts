@@ -18,7 +18,7 @@ function inFormat1(snapshot: NodeSnapshot): Checkpoint {
   const { turn, lastTurn, deniedRestarts } = restart;
   const lock = { turn, lastTurn, vainTurns: deniedRestarts };
   const kept = Object.values(actors ?? {}).flatMap((actor) => Object.entries(actor.context));
-  // Of the charts that have a field of the same name, the one that has used it counts.
+  // If several charts have a field with the same name, the one that has set it wins.
   const fields = kept.toSorted(([, a], [, b]) => Number(Boolean(a)) - Number(Boolean(b)));
   const { reading, fault } = certificates;
   const own = Object.fromEntries(fields);

@@ -25,7 +25,7 @@ const askingForLock = () => settledVoter().send(certificatesRead({ inFiles: 'y' 
 const deciding = () => new ChartRun().done('prepare', prepared());
 const isRequest = ({ kind }: StepEffect) => kind === 'start' || kind === 'schedule';
 
-test('the effects of a step are plain data, with the reason they are asked for', () => {
+test('the effects of a step are plain data and carry their reason', () => {
   const first = firstStep(settings());
   const [start] = first.effects;
   expect(start).toMatchObject({ kind: 'start', id: 'prepare', src: 'prepare' });
@@ -36,7 +36,7 @@ test('the effects of a step are plain data, with the reason they are asked for',
   expect(effects.map(({ kind }) => kind)).toContain('schedule');
 });
 
-test('a chart pauses after a message, and its next guard sees the facts that result', () => {
+test('a chart pauses after sending a message, so its next guard sees the resulting facts', () => {
   // The path reports each written identity to the supervisor, and reads it back in the same step.
   const alone = { requiredSize: 1 };
   const run = new ChartRun(settings('a', alone));
@@ -50,7 +50,7 @@ test('a chart pauses after a message, and its next guard sees the facts that res
   expect(run.running).toContain('launchEtcd');
 });
 
-test('an effect or a timer that is cancelled in the step that requested it never begins', () => {
+test('an effect or timer that is cancelled in the step that requested it never starts', () => {
   const dropped: string[] = [];
   for (const walk of Object.values(chartWalks)) {
     const run = walk();
@@ -125,7 +125,7 @@ describe('a late input changes nothing', () => {
   });
 });
 
-describe('each chart has its own back-off', () => {
+describe('each chart has its own backoff', () => {
   test('failed joins do not delay a rejoin', () => {
     const run = deciding();
     const delays = [1, 2, 3].map(() => {

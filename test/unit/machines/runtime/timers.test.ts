@@ -4,7 +4,9 @@ import { charts } from '../../../../machines/index.ts';
 import { nextStep } from '../../../../machines/runtime/step.ts';
 import { settledVoter } from '../../../support/chart-run.ts';
 
-/** Returns the delays in a state and below it, and collects those that can run twice at once. */
+/**
+ * Returns the delays of a state and its descendants, and collects any that can run twice at once.
+ */
 function delaysIn(state: AnyStateNode, clashes: string[]): readonly string[] {
   const below = Object.values(state.states).flatMap((child) => delaysIn(child, clashes));
   const together = [
@@ -15,7 +17,7 @@ function delaysIn(state: AnyStateNode, clashes: string[]): readonly string[] {
   return [...new Set(together)];
 }
 
-test('states that can be active together do not share the name of a delay', () => {
+test('states that can be active together do not share a delay name', () => {
   const clashes: string[] = [];
   const names = Object.values(charts).flatMap(({ root }) => delaysIn(root, clashes));
   expect(names).toContain('restartBackoff');

@@ -16,7 +16,7 @@ interface Others {
   readonly own?: Partial<NodeSettings>;
 }
 
-/** The node `a`, among others as they are given. */
+/** The node `a` in a cluster with the given other members. */
 function among({ members = ['a', 'b', 'c'], healthy, stopping = [], own }: Others): ChartRun {
   const others = members.filter((name) => name !== 'a');
   const peers = others.map(
@@ -34,7 +34,7 @@ function among({ members = ['a', 'b', 'c'], healthy, stopping = [], own }: Other
 
 const alone = () => among({ members: ['a'], healthy: ['a'] });
 
-describe('a last snapshot is taken before the stop', () => {
+describe('a final snapshot is taken before the shutdown', () => {
   test.each<[string, Others]>([
     ['of the only voter', { members: ['a'], healthy: ['a'] }],
     ['of one of two that are left of three', { healthy: ['a', 'b'] }],
@@ -51,14 +51,14 @@ describe('a last snapshot is taken before the stop', () => {
     expect(run.context.backup.last).toEqual(taken);
   });
 
-  test('also while another one is being uploaded, which makes way for it', () => {
+  test('even during another snapshot upload, which is cancelled', () => {
     const run = alone().elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
     expect(run.send(stop).running).toEqual(['takeLastSnapshot']);
   });
 });
 
-describe('the stop does not wait for a snapshot', () => {
+describe('the shutdown does not wait for a snapshot', () => {
   test.each<[string, Others]>([
     ['where quorum stays', { healthy: ['a', 'b', 'c'] }],
     ['where there is no store', { healthy: ['a'], own: { snapshots: null } }],
@@ -66,12 +66,12 @@ describe('the stop does not wait for a snapshot', () => {
     expect(among(others).send(stop).running).toEqual(['handOverLeadership']);
   });
 
-  test('where etcd goes on', () => {
+  test('if etcd keeps running', () => {
     const run = among({ healthy: ['a'], own: { keepEtcdOnExit: true } });
     expect(run.send(stop).running).toEqual(['leaveGossip']);
   });
 
-  test('where quorum is gone already, or this member has no vote', () => {
+  test('if quorum is already lost or this member is a learner', () => {
     const silent = { code: 'deadline', message: 'no answer' };
     const without = among({ healthy: ['a'] }).send(probed({ linearizable: silent }));
     expect(without.send(stop).running).toEqual(['handOverLeadership']);
@@ -86,23 +86,26 @@ test.each<[string, (run: ChartRun) => ChartRun, string]>([
   ['a failure', (run) => run.fails('takeLastSnapshot'), 'handOverLeadership'],
   ['the time limit', (run) => run.elapse('lastSnapshotDeadline'), 'handOverLeadership'],
   ['a second signal', (run) => run.send({ type: 'operator.hurry.requested' }), 'killEtcd'],
-])('S19: %s ends it, and the log says what is in no snapshot', (_, end, next) => {
-  const run = alone().elapse('snapshotPause').done('takeSnapshot', taken);
-  const tell = lastSnapshotNews();
-  const told = () => tell({ snapshot: run.snapshot, event: run.events.at(-1) ?? { type: '' } });
-  expect(told()).toEqual([]);
-  run.send(stop);
-  expect(told()).toMatchObject([{ level: 'info', news: 'snapshot.last' }]);
-  end(run);
-  expect(run.running).toEqual([next]);
-  expect(told()).toMatchObject([
-    {
-      level: 'warn',
-      sentence: expect.stringContaining('what was written after the newest one in the store'),
-    },
-  ]);
-  expect(told()).toEqual([]);
-});
+])(
+  'S19: %s aborts the final snapshot, and the log says which writes are not backed up',
+  (_, end, next) => {
+    const run = alone().elapse('snapshotPause').done('takeSnapshot', taken);
+    const tell = lastSnapshotNews();
+    const told = () => tell({ snapshot: run.snapshot, event: run.events.at(-1) ?? { type: '' } });
+    expect(told()).toEqual([]);
+    run.send(stop);
+    expect(told()).toMatchObject([{ level: 'info', news: 'snapshot.last' }]);
+    end(run);
+    expect(run.running).toEqual([next]);
+    expect(told()).toMatchObject([
+      {
+        level: 'warn',
+        sentence: expect.stringContaining('what was written after the newest one in the store'),
+      },
+    ]);
+    expect(told()).toEqual([]);
+  },
+);
 
 test('the log names the snapshot that was taken', () => {
   const tell = lastSnapshotNews();

@@ -21,7 +21,7 @@ test.each(Object.entries(shutdownWalks))('S29: %s', (_, [walk, state]) => {
   expect(walk().state).toMatch(state);
 });
 
-test('S29: new machines wait for the health-check timeout, and do not ask for an operator', () => {
+test('S29: new machines wait for the health-check timeout and do not need an operator', () => {
   const run = newMachine().send(storeRead(recorded));
   expect(run.input('awaitSilence')).toMatchObject({
     members: [{ id: 'm1', peerUrl: 'http://old:2380' }],
@@ -31,7 +31,7 @@ test('S29: new machines wait for the health-check timeout, and do not ask for an
   expect(refuseOrder(run.context, { kind: 'approve', snapshotId: null, lineage: 'l1' })).toBeNull();
 });
 
-test('S29: the claim is pinned with the plan, and made before the commit', () => {
+test('S29: the claim is persisted with the plan and made before the commit', () => {
   const choice = { id: 's1', sha256: '1'.repeat(64), revision: 90 };
   const run = newMachine()
     .send(storeRead(recorded))
@@ -58,7 +58,7 @@ test('S29: no stop is reported while a peer does not know this rule', () => {
   expect(stoppedMember({}).state).toBe('stopping.leavingGossip');
 });
 
-test('S29: a stopping member still announces that it knows this rule', () => {
+test('S29: a stopping member still announces that it supports this rule', () => {
   const bytes = encodeAnnouncement(announcementOf(stoppedMember().snapshot));
   expect(bytes && decodeAnnouncement(bytes)).toMatchObject({ claimsShutdown: true });
 });

@@ -12,14 +12,14 @@ function listed(peerUrls: readonly string[], at = 1_000) {
   return observed(at, { members, statuses: statuses('a', 'b', 'c') });
 }
 
-/** The file is written first, whatever comes of the change. */
+/** Completes the write of the listing file, which always comes before the membership change. */
 function remembering(run: ChartRun): ChartRun {
   const { tlsListing } = run.input('rememberListing');
   return run.done('rememberListing', { tlsListing });
 }
 
-describe('on the way from plain HTTP to TLS', () => {
-  test('S10: the others are told to look for the member by both schemes', () => {
+describe('during the migration from plain HTTP to TLS', () => {
+  test('S10: the member is listed with both schemes', () => {
     const run = settledVoter(inMigration).send(listed([plain]));
     expect(run.running).not.toContain('relist');
     expect(run.input('rememberListing').tlsListing).toEqual({
@@ -35,7 +35,7 @@ describe('on the way from plain HTTP to TLS', () => {
     });
   });
 
-  test('what the next start must know is written down before anything is changed', () => {
+  test('the listing for the next start is saved before anything is changed', () => {
     const run = settledVoter(inMigration)
       .send(listed([plain]))
       .fails('rememberListing', 'EIO');
@@ -44,19 +44,19 @@ describe('on the way from plain HTTP to TLS', () => {
     expect(run.running).toContain('rememberListing');
   });
 
-  test('only that counts as known where the others look before and after a change', () => {
+  test('only peer URLs that are listed both before and after a change are saved', () => {
     const run = settledVoter({ ...settings(), peerUrl: secure }).send(listed(both));
     expect(run.input('rememberListing').tlsListing?.ownPeerUrls).toEqual([secure]);
   });
 
-  test('a change that was refused is asked for again', () => {
+  test('a refused change is retried', () => {
     const run = remembering(settledVoter(inMigration).send(listed([plain])));
     run.done('changeMembership', { kind: 'busy', holder: 'b' }, 'relist');
     expect(run.running).not.toContain('relist');
     expect(run.elapse('relistRetry').running).toContain('relist');
   });
 
-  test('an etcd of an earlier step is adopted, and stays listed where it listens', () => {
+  test('an etcd from an earlier step is adopted and keeps the peer URLs that it listens on', () => {
     const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
     const run = new ChartRun(inMigration)
       .done('prepare', { ...prepared({ identity: known, adoptedPid: 7 }), outdatedFlags: 'old' })
@@ -66,13 +66,13 @@ describe('on the way from plain HTTP to TLS', () => {
   });
 });
 
-test('nothing is written or changed where nobody migrates', () => {
+test('nothing is written or changed if there is no migration', () => {
   const run = settledVoter().send(listed([plain]));
   expect(run.running).not.toContain('rememberListing');
   expect(run.running).not.toContain('relist');
 });
 
-test('what was remembered is forgotten once every member has arrived', () => {
+test('the saved listing is deleted once every member has migrated', () => {
   const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const tlsListing = { ownPeerUrls: [plain], others: [] };
   const run = new ChartRun()

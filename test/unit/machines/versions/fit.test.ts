@@ -10,7 +10,7 @@ import {
 } from '../../../../machines/versions/fit.ts';
 import { hazards } from '../../../../machines/versions/hazards.ts';
 
-describe('etcd on data (S23)', () => {
+describe('starting etcd on existing data (S23)', () => {
   test.each([
     ['3.5.16', '3.5.16'],
     ['3.5.16', '3.5.30'],
@@ -18,7 +18,7 @@ describe('etcd on data (S23)', () => {
     ['3.5.26', '3.6.14'],
     ['3.4.31', '3.5.30'],
     ['3.6.14', '3.7.0'],
-  ])('that %s last used: %s starts', (last, own) => {
+  ])('last used by %s: %s starts', (last, own) => {
     expect(misfitOnData(own, last)).toBeNull();
   });
 
@@ -27,7 +27,7 @@ describe('etcd on data (S23)', () => {
     ['3.5.25', '3.6.0', /3\.5\.26/],
     ['3.6.14', '3.5.30', /--etcd-version 3\.6/],
     ['3.4.31', '3.6.14', /3\.5 first/],
-  ])('that %s last used: %s does not', (last, own, why) => {
+  ])('last used by %s: %s is refused', (last, own, why) => {
     const misfit = misfitOnData(own, last);
     expect(`${misfit?.sentence}; ${misfit?.remedy}`).toMatch(why);
   });
@@ -42,16 +42,16 @@ test.each([
   ['3.5.30', { ran: '3.7.0', inData: '3.6.0' }, '3.7.0'],
   ['3.4.31', { ran: '3.5.30', inData: '3.4.0' }, '3.5.30'],
   ['3.5.30', { ran: '3.6.14', inData: null }, '3.6.14'],
-])('S23: for etcd %s, data of %j counts as of %s', (own, versions, expected) => {
+])('S23: for etcd %s, data with versions %j counts as version %s', (own, versions, expected) => {
   expect(versionOfData(own, versions)).toBe(expected);
 });
 
-test('a cluster that has not heard from every member yet works by those who answer', () => {
+test('derives the cluster version from the responding members until etcd has determined it', () => {
   expect(clusterVersionOf(['3.6.14', '3.5.30'], '3.0.0')).toBe('3.5.30');
   expect(clusterVersionOf(['3.6.14', '3.5.30'], '3.5.0')).toBe('3.5.0');
 });
 
-describe('etcd beside members (S23)', () => {
+describe('joining members of other etcd versions (S23)', () => {
   const beside = (cluster: string, ...members: string[]) => ({ cluster, members });
 
   test.each([
@@ -71,7 +71,7 @@ describe('etcd beside members (S23)', () => {
     expect(`${misfit?.sentence}; ${misfit?.remedy}`).toMatch(why);
   });
 
-  test('one that is a member already is held back by hazards alone', () => {
+  test('an existing member is blocked only by known hazards', () => {
     expect(hazardBeside('3.6.14', ['3.5.30', '3.6.14'])).toBeNull();
     expect(hazardBeside('3.6.14', ['3.5.30', '3.5.16'])).not.toBeNull();
   });
@@ -83,7 +83,7 @@ test.each([
   ['3.7.0', '3.5.30', false],
   ['3.5.30', '3.4.44', false],
   ['3.6.14', '3.6.1', false],
-])('etcd takes its data from %s to %s: %s', (from, to, has) => {
+])('etcd supports a downgrade from %s to %s: %s', (from, to, has) => {
   expect(hasDowngrade(from, to)).toBe(has);
 });
 
@@ -100,6 +100,6 @@ test.each([
   ['3.4.23', '3.5.30', ['3.4.23', '3.5.30'], false],
   ['3.6.14', '3.5.30', ['3.5.30', '3.5.30'], true],
   ['3.6.14', '3.5.16', ['3.5.16', '3.5.16'], false],
-])('S23: etcd %s in the place of %s, beside %j: %s', (own, running, members, isFit) => {
+])('S23: etcd %s can replace %s alongside %j: %s', (own, running, members, isFit) => {
   expect(misfitOfMember(own, running, members) === null).toBe(isFit);
 });

@@ -4,17 +4,17 @@ import { hazards } from '../../../../machines/versions/hazards.ts';
 import { blockedBy, knownAgainst, soundVersionAfter } from '../../../../machines/versions/known.ts';
 import { readFiles } from '../../../architecture/project-files.ts';
 
-/** The newest patch levels that e2d could install when the tables were written. */
+/** The newest patch versions that e2d could install when the tables were written. */
 const newestOf = (minor: string) => ({ '3.5': '3.5.33', '3.6': '3.6.14' })[minor] ?? null;
 
-describe('what is known against a version of etcd', () => {
+describe('known problems of an etcd version', () => {
   test.each([
     ['3.5.16', 'CVE-2026-33413', '3.5.28'],
     ['3.5.32', 'CVE-2026-73499', '3.5.33'],
     ['3.6.13', 'CVE-2026-73500', '3.6.14'],
     ['3.7.0', 'CVE-2026-73499', '3.7.1'],
     ['3.4.43', 'CVE-2026-44283', '3.4.44'],
-  ])('%s has %s, which %s mends', (version, id, mendedIn) => {
+  ])('%s has %s, which is fixed in %s', (version, id, mendedIn) => {
     expect(knownAgainst(version)).toContainEqual(expect.objectContaining({ id, mendedIn }));
     const later = knownAgainst(mendedIn).map((finding) => finding.id);
     expect(later).not.toContain(id);
@@ -35,12 +35,12 @@ describe('what is known against a version of etcd', () => {
     ['3.5.15', /compacts at the revision/],
     ['3.5.17', /starts at the compaction revision/],
     ['3.4.45', /no more fixes.* since 2026-06-01/],
-  ])('of %s: %s', (version, sentence) => {
+  ])('in %s: %s', (version, sentence) => {
     const told = knownAgainst(version).map((finding) => finding.sentence);
     expect(told).toContainEqual(expect.stringMatching(sentence));
   });
 
-  test('is nothing where e2d goes another way by itself', () => {
+  test('exclude those that e2d works around automatically', () => {
     const detours = hazards.filter(({ answer }) => answer === 'detours');
     expect(detours.length).toBeGreaterThan(0);
     expect(knownAgainst('3.5.33')).toEqual([]);
@@ -52,7 +52,7 @@ describe('what is known against a version of etcd', () => {
     ['3.6.4', '3.6.14'],
     ['3.4.45', '3.5.33'],
     ['3.7.0', null],
-  ])('%s is mended by ordering %s', (version, expected) => {
+  ])('in %s are fixed by upgrading to %s', (version, expected) => {
     expect(soundVersionAfter(version, newestOf)).toBe(expected);
   });
 });
@@ -72,15 +72,15 @@ test.each([
   expect(blockedBy(operation, versions)?.version ?? null).toBe(expected);
 });
 
-test('S23: no etcd is ever started to force a new cluster of its data', () => {
+test('S23: etcd is never started with --force-new-cluster', () => {
   const naming = readFiles(/^src\/.*\.ts$/).filter(({ text }) =>
     text.includes('force-new-cluster'),
   );
-  // There, it is refused where an operator gives it.
+  // That file only rejects the flag when an operator passes it.
   expect(naming.map(({ path }) => path)).toEqual(['src/etcd/flags/extra-arguments.ts']);
 });
 
-test('everything known names its sources', () => {
+test('every known problem names its sources', () => {
   const sources = [
     ...hazards.flatMap((hazard) => hazard.sources),
     ...[...advisories, ...endsOfLife].map(({ source }) => source),

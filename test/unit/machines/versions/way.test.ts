@@ -9,7 +9,7 @@ const newest: Readonly<Record<string, string>> = {
 };
 const newestOf = (minor: string) => newest[minor] ?? null;
 
-describe('the way to another version of etcd', () => {
+describe('the upgrade or downgrade path between etcd versions', () => {
   test.each([
     ['3.5.30', '3.5.30', []],
     ['3.5.30', '3.5.33', ['3.5.33']],
@@ -28,14 +28,14 @@ describe('the way to another version of etcd', () => {
     ['3.5.33', '3.4.44', 'which has no way down'],
     ['3.6.14', '3.4.44', 'no etcd 3.5 is known'],
     ['3.4.23', '3.6.14', 'no etcd 3.5 is known'],
-  ])('is none from %s to %s', (from, to, why) => {
+  ])('does not exist from %s to %s', (from, to, why) => {
     const known = (minor: string) => (minor === '3.5' ? null : newestOf(minor));
     expect(wayBetween(from, to, known)).toMatchObject({
       refusal: { rule: 'S23', sentence: expect.stringContaining(why) },
     });
   });
 
-  test('is none where no patch level mends what is known to go wrong', () => {
+  test('does not exist if no available patch version fixes a known problem', () => {
     const old = (minor: string) => (minor === '3.5' ? '3.5.20' : newestOf(minor));
     expect(wayBetween('3.5.16', '3.6.14', old)).toHaveProperty('refusal');
   });

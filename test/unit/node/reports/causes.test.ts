@@ -43,7 +43,7 @@ describe('an etcd that serves briefly after each crash', () => {
     return delayMs;
   }
 
-  test('is restarted with a growing delay, until it has run for a while', () => {
+  test('is restarted with backoff until it has run for a while', () => {
     const run = voter();
     const times = [0, 2, 5, 9, 15, 25, 45, 85, 125, 300];
     const delaysMs = times.map((seconds) => crash(run, seconds * 1_000));
@@ -73,7 +73,7 @@ describe('an etcd that serves briefly after each crash', () => {
   });
 });
 
-describe('the metrics of the members', () => {
+describe('member metrics', () => {
   const fast = { count: 40, slow: 0, meanMs: 2, slowestAboveMs: 4 };
   const metricsOf = (slowName: string, names = ['a', 'b', 'c'], leaderChanges = 0) =>
     names.map((name) => ({
@@ -87,7 +87,7 @@ describe('the metrics of the members', () => {
     }));
   const timedOut = probed({ linearizable: { code: 'deadline', message: 'too slow' } });
 
-  test('name a slow disk on another member, and change no exit code', () => {
+  test('report a slow disk on another member without changing the exit code', () => {
     const report = reportOf(voter(), 0, metricsOf('b'));
     expect(report.warnings).toEqual([
       'the disk of b is slow: within 20s, 8 of 9 WAL fsyncs took over 256 ms (mean 712 ms, slowest over 512 ms). Stop other I/O on that disk, or move etcd to a faster one',
@@ -96,7 +96,7 @@ describe('the metrics of the members', () => {
     expect(metricsText(report)).toMatch(/^e2d_etcd_slow_disk\S* 0$/m);
   });
 
-  test('blame the slow disk of this node for failed reads, and not the network', () => {
+  test('attribute failed reads to this node’s slow disk, not to the network', () => {
     const report = reportOf(voter().send(timedOut), 0, metricsOf('a'));
     expect(report.waitingFor?.sentence).toContain('because of the slow disk of a');
     expect(metricsText(report)).toMatch(/^e2d_etcd_slow_disk\S* 1$/m);
@@ -121,7 +121,7 @@ describe('the metrics of the members', () => {
 });
 
 describe('rejected credentials', () => {
-  test('are named where etcd rejects status requests too', () => {
+  test('are reported when etcd also rejects status requests', () => {
     const fault = { code: 'unauthenticated', message: 'user name is empty' };
     const run = voter().send(probed({ status: fault, serializable: fault, pauseIsHidden: true }));
     const text = renderStatus(reportOf(run));
@@ -130,7 +130,7 @@ describe('rejected credentials', () => {
     expect(text).not.toMatch(/unhealthy|get etcd to serve/);
   });
 
-  test('change no exit code where etcd tells its status to anybody', () => {
+  test('do not change the exit code if etcd answers status requests without authentication', () => {
     const run = voter(settings('a', { clientUrl: 'https://a:2379' }));
     const report = reportOf(run.send(probed({ pauseIsHidden: true })));
     expect(report.warnings).toEqual([expect.stringContaining('e2d etcd auth enable --ca-key')]);

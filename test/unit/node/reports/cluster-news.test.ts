@@ -9,7 +9,7 @@ const serving = { status: 'running', data: 'readable', clusterId: 'c1' } as cons
 const hung = { code: 'timeout', message: 'no answer' } as const;
 const silence = probed({ status: hung, serializable: hung, linearizable: hung });
 
-/** What is told of each step of a run, a step every ten seconds. */
+/** Returns a function that gives the log events of each step. Steps are ten seconds apart. */
 function teller(): (run: ChartRun) => readonly News[] {
   const tell = newsTeller();
   let atMs = 0;
@@ -27,7 +27,7 @@ function leading(): ChartRun {
     .send(observed(0, { members, statuses: statuses('a', 'b', 'c') }));
 }
 
-test('one etcd that hangs is no loss of quorum while the other nodes have it', () => {
+test('one hung etcd is not logged as quorum loss while the other nodes have quorum', () => {
   const peers = ['b', 'c'].map((name) => peer(name, serving));
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers });
   const tell = teller();
@@ -45,7 +45,7 @@ test('one etcd that hangs is no loss of quorum while the other nodes have it', (
   ]);
 });
 
-test('quorum is lost as soon as nobody else says that it is held', () => {
+test('logs quorum loss as soon as no peer announces quorum', () => {
   const peers = ['b', 'c'].map((name) => peer(name, serving));
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers });
   const tell = teller();
@@ -55,7 +55,7 @@ test('quorum is lost as soon as nobody else says that it is held', () => {
   expect(tell(run.send(probed()))).toMatchObject([{ news: 'quorum.back' }]);
 });
 
-test('a new node is promised the place of a dead one only while the cluster keeps quorum', () => {
+test('says that a new node can replace a dead one only while the cluster has quorum', () => {
   const run = leading();
   const tell = teller();
   tell(run);
@@ -69,7 +69,7 @@ test('a new node is promised the place of a dead one only while the cluster keep
   expect(toldWith('b', 'c')).toMatch(/^c at .* or the network to it is down$/);
 });
 
-test('a quorum that only a person brings back is an error of its own, once, with the command', () => {
+test('logs permanent quorum loss once, as a separate error with the recovery command', () => {
   const members = ['a', 'b', 'c'].map((name) => member(name));
   const leaderless = status('a', { leaderId: null });
   const run = leading()
@@ -90,7 +90,7 @@ test('a quorum that only a person brings back is an error of its own, once, with
   ]);
 });
 
-test('an e2d that is started after its voters lost their data asks for a person, too', () => {
+test('an e2d that starts after the other voters lost their data also advises recovery', () => {
   const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const members = ['a', 'b', 'c'].map((name) => member(name));
   const run = new ChartRun()
@@ -110,7 +110,7 @@ test('an e2d that is started after its voters lost their data asks for a person,
   expect(helps(peer('b'), peer('c'))).toEqual([expect.stringContaining('e2d recover')]);
 });
 
-test('an e2d that was started without quorum knows who is here, and not how long it was lost', () => {
+test('an e2d that starts without quorum logs which nodes are present, and only its own wait time', () => {
   const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const peers = [peer('b', { ...serving, status: 'starting' }), peer('c', { liveness: 'failed' })];
   const unresponsive = { code: 'deadline', message: 'no answer' } as const;
@@ -134,7 +134,7 @@ test('an e2d that was started without quorum knows who is here, and not how long
   ]);
 });
 
-test('a loss of all data is an error as soon as it is recognised, whoever decides', () => {
+test('logs total data loss as an error immediately, and not again when a restore is approved', () => {
   const run = new ChartRun(settings('a', { requiredSize: 1, restorePolicy: 'manual' }));
   const alone = identity('a', { requiredSize: 1 });
   run.done('prepare', prepared({ identity: alone, store: 'snapshot' }));
@@ -149,7 +149,7 @@ test('a loss of all data is an error as soon as it is recognised, whoever decide
   expect(run.state).toContain('restoringFromSnapshot');
 });
 
-test('a store that cannot be read, or can be again, is told of once', () => {
+test('logs once when the backup store becomes unreadable, and once when it recovers', () => {
   const run = new ChartRun(settings('a', { requiredSize: 1, restorePolicy: 'manual' }));
   const alone = identity('a', { requiredSize: 1 });
   run.done('prepare', prepared({ identity: alone, store: 'unreadable' }));
@@ -170,7 +170,7 @@ test('a store that cannot be read, or can be again, is told of once', () => {
   expect(tell(run.send({ type: 'store.read', atMs: 0, reading }))).toEqual([]);
 });
 
-test('members whose data differs are told of once, and again when it is known whose', () => {
+test('logs a data mismatch once, and again when the member is identified', () => {
   const run = settledVoter();
   const tell = teller();
   const [told] = tell(run.send(probed({ alarms: ['corrupt'] })));
@@ -183,11 +183,11 @@ test('members whose data differs are told of once, and again when it is known wh
   expect(tell(run.send(probed({ alarms: ['corrupt'], dataVerdict })))).toEqual([]);
 });
 
-describe('a database that is full', () => {
+describe('a full database', () => {
   const full = probed({ alarms: ['nospace', 'nospace', 'nospace'] });
   const refused = { level: 'error', news: 'database.full' };
 
-  test('is told when it begins and when it ends, not while freed space is counted', () => {
+  test('is logged when it begins and ends, but not while the alarm flaps', () => {
     const run = settledVoter();
     const tell = teller();
     expect(tell(run)).toEqual([]);
@@ -202,7 +202,7 @@ describe('a database that is full', () => {
     expect(tell(run.send(probed()))).toEqual([]);
   });
 
-  test('lasted for longer than an e2d knows that was started during it', () => {
+  test('is logged without a duration if it was already full when e2d started', () => {
     const run = settledVoter().send(full);
     const tell = teller();
     tell(run);
@@ -214,7 +214,7 @@ describe('a database that is full', () => {
     ]);
   });
 
-  test('is told with what e2d gave up for it', () => {
+  test('is logged with the history that e2d compacted to free space', () => {
     const run = leading().send(full);
     const tell = teller();
     tell(run);
@@ -229,7 +229,7 @@ describe('a database that is full', () => {
     ]);
   });
 
-  test('is an error while live data takes up most of the quota: it is soon full again', () => {
+  test('is logged as an error if live data uses most of the quota, because it will soon recur', () => {
     const run = leading().send(full);
     const tell = teller();
     tell(run);
@@ -245,7 +245,7 @@ describe('a database that is full', () => {
     ]);
   });
 
-  test('is told once with what only a person can do', () => {
+  test('is logged once with the action that an operator must take', () => {
     const outcome = { kind: 'full', inUseBytes: 19_000_000, quotaBytes: 20_000_000 } as const;
     const run = leading().send(full);
     const tell = teller();
@@ -263,7 +263,7 @@ describe('a database that is full', () => {
   });
 });
 
-test('a restored cluster tells of the last change that came back', () => {
+test('a restored cluster logs the last revision that was restored', () => {
   const { snapshot } = settledVoter();
   const told = (revision: number) => {
     const id = '2026-11-21T10:00:00Z-000000000012-a1b2c3';

@@ -26,7 +26,7 @@ test.each<[string, Partial<StatusReport>, string]>([
   ['there is no quorum', { quorum: { state: 'lost', sinceMs: 5, witnesses: [] } }, 'down'],
   ['etcd does not serve', { etcd: { ...well.etcd, state: 'starting' } }, 'down'],
   ['no writes are taken', { etcd: { ...well.etcd, alarms: ['nospace'] } }, 'down'],
-])('where %s', (_, changes, health) => {
+])('health when %s', (_, changes, health) => {
   for (const warnings of [[], ['any warning']]) {
     const report = { ...well, ...changes, warnings };
     expect(healthOf(report)).toBe(health);
@@ -34,7 +34,7 @@ test.each<[string, Partial<StatusReport>, string]>([
   }
 });
 
-test('members that differ are told by name', () => {
+test('names the members that differ', () => {
   const view: MemberView = {
     name: 'a',
     clientUrl: 'http://a:2379',

@@ -11,7 +11,7 @@ const shortly = ({ event, times, from, to }: InspectedStep) =>
   `${event} ${times}${from === to ? '' : ' moved'}`;
 
 describe('the report', () => {
-  test('of a node that is doing well but suspects another', () => {
+  test('of a healthy node that suspects another member', () => {
     const report = suspectingRun().report();
     expect(report).toMatchObject({
       node: { name: 'a', pid: 4242 },
@@ -29,7 +29,7 @@ describe('the report', () => {
     expect(JSON.parse(JSON.stringify(report))).toEqual(report);
   });
 
-  test('names every active state, and since when', () => {
+  test('lists every active state and how long it has been active', () => {
     expect(sinceOf(suspectingRun())).toEqual({
       node: 3_607_100,
       'node.active': 3_606_980,
@@ -103,7 +103,7 @@ describe('the report', () => {
     ]);
   });
 
-  test('knows the actors that run, and why', () => {
+  test('lists the running actors and their reasons', () => {
     const run = new InspectedRun().after(50);
     expect(run.report().actors).toEqual([
       {
@@ -168,7 +168,7 @@ describe('the report', () => {
     ]);
   });
 
-  test('ends all actors with the chart', () => {
+  test('lists no actors once the chart has stopped', () => {
     const run = new InspectedRun()
       .send({ type: 'operator.stop.requested' })
       .done('stopEtcd', null)
@@ -178,7 +178,7 @@ describe('the report', () => {
 });
 
 describe('the recent steps', () => {
-  test('tell what moved, what began and what was decided', () => {
+  test('show the transitions, the effects started and the decisions', () => {
     const { recent } = suspectingRun().report();
     expect(recent.map(shortly)).toEqual([
       'xstate.init 1',
@@ -209,7 +209,7 @@ describe('the recent steps', () => {
   const members = [member('a'), member('b'), member('c')];
   const sweep = observed(0, { members, statuses: statuses('a', 'b', 'c') });
 
-  test('of a quiet node stay few, however long it is watched', () => {
+  test('of an idle node stay few, however long it runs', () => {
     const run = suspectingRun();
     const before = run.report().recent.length;
     run.send(sweep);
@@ -224,7 +224,7 @@ describe('the recent steps', () => {
     expect(recent.at(-2)?.lastAtMs).toBe((recent.at(-2)?.atMs ?? 0) + 999 * 500);
   });
 
-  test('after a number are those that ended later, folded ones too', () => {
+  test('after a sequence number are those that ended later, including merged ones', () => {
     const run = suspectingRun().send(sweep).send(probed()).send(sweep);
     const last = run.report().recent.at(-1)?.lastSeq ?? 0;
     expect(run.report(last).recent).toEqual([]);
@@ -232,7 +232,7 @@ describe('the recent steps', () => {
     expect(run.report(last).recent.map(shortly)).toEqual(['etcd.probed 2']);
   });
 
-  test('are bounded, and what changed nothing goes first', () => {
+  test('are bounded, and steps that changed nothing are dropped first', () => {
     const run = new InspectedRun({ steps: 12, quiet: 3 });
     run.done('prepare', prepared());
     const gossip = (name: string) => run.send({ type: 'gossip.changed', peers: [peer(name)] });
@@ -247,7 +247,7 @@ describe('the recent steps', () => {
     expect(run.report().recent.length).toBeLessThanOrEqual(12);
   });
 
-  test('are found under the state they led to', () => {
+  test('record the state that they led to', () => {
     const report = suspectingRun().report();
     expect(report.recent.at(-1)?.to).toBe(statePath(report.state));
   });

@@ -7,7 +7,7 @@ import { ChartRun, observed, prepared, probed, settledVoter } from '../../../sup
 
 const ignore = () => undefined;
 
-/** The lines of each step that is noted, with their levels. */
+/** Collects the log lines, with their levels, of each step passed to `note`. */
 function logged() {
   const lines: string[] = [];
   const say = (level: string) => (_: object, text: string) => void lines.push(`${level} ${text}`);
@@ -26,7 +26,7 @@ function logged() {
 test.each([
   ['b', 'The member list stays for now: b changes something.'],
   ['a', 'The lock of an earlier attempt of this node still stands, and runs out by itself.'],
-])('a change that comes too early for the lock of %s', (holder, sentence) => {
+])('logs a change that has to wait for the lock held by %s', (holder, sentence) => {
   const lines: string[] = [];
   const info = (_: object, text: string) => void lines.push(text);
   const log = { debug: ignore, info, warn: ignore };
@@ -36,7 +36,7 @@ test.each([
   expect(lines.at(-1)).toBe(sentence);
 });
 
-test('a full database in which no room can be made yet is no change of members', () => {
+test('a postponed attempt to free database space is not logged as a membership change', () => {
   const { lines, note } = logged();
   const run = settledVoter()
     .send(observed(0, { members: [member('a')], statuses: statuses('a') }))
@@ -48,7 +48,7 @@ test('a full database in which no room can be made yet is no change of members',
   );
 });
 
-test('a change that is not made for the rest of the hour is a warning, once', () => {
+test('a change blocked by the hourly cap is logged as a warning only once', () => {
   const { lines, note } = logged();
   const refusal = { rule: 'S14', sentence: '3 members were removed in the last hour' } as const;
   const event = { type: 'xstate.done.actor.remove', output: { kind: 'refused', refusal } };
@@ -57,7 +57,7 @@ test('a change that is not made for the rest of the hour is a warning, once', ()
   expect(lines.filter((line) => line.endsWith(said))).toEqual([`warn ${said}`, `info ${said}`]);
 });
 
-test('what failed is the message, and what ends the node is left to the last error', () => {
+test('logs a failure as a warning, but leaves a fatal one to the final error', () => {
   const { lines, note } = logged();
   note(settledVoter().fails('keepRecord'));
   expect(lines.at(-1)).toBe('warn KeepRecord failed.');
@@ -66,7 +66,7 @@ test('what failed is the message, and what ends the node is left to the last err
   expect(lines.slice(before).filter((line) => line.startsWith('warn'))).toEqual([]);
 });
 
-test('a failure that repeats is a warning again after an hour, or after a success', () => {
+test('a repeated failure is a warning again after an hour, or after a success', () => {
   const { lines, note } = logged();
   const warnings = () => lines.filter((line) => line === 'warn The store is away.').length;
   const { snapshot } = settledVoter();
@@ -86,7 +86,7 @@ test('a failure that repeats is a warning again after an hour, or after a succes
   expect(lines.at(-1)).toBe('warn The store is full.');
 });
 
-test('a member that was removed is still called by its name', () => {
+test('a removed member is still logged by name', () => {
   const { lines, note } = logged();
   const members = ['a', 'b', 'n3'].map((name) => member(name));
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [peer('b')] });
@@ -95,7 +95,7 @@ test('a member that was removed is still called by its name', () => {
   expect(lines).toContain('warn n3 (member mn3) was removed from the cluster.');
 });
 
-test('a member that leaves by an order is no accident, in its own log and in that of the others', () => {
+test('a requested removal is logged as intended, both on that member and on the others', () => {
   const { lines, note } = logged();
   const reason = { kind: 'removed-from-cluster', sentence: 'it was removed' } as const;
   const size = { requiredSize: 4, wantedSize: 3 };
@@ -108,7 +108,7 @@ test('a member that leaves by an order is no accident, in its own log and in tha
   expect(lines).toContain('warn n3 (member mn3) left the cluster by an operator’s order.');
 });
 
-test('who waits for an operator says in the log what helps', () => {
+test('a node that waits for an operator logs the remedy', () => {
   const told: object[] = [];
   const log = { debug: ignore, info: ignore, warn: (fields: object) => void told.push(fields) };
   const { snapshot } = settledVoter();
@@ -125,7 +125,7 @@ test('who waits for an operator says in the log what helps', () => {
   expect(told).toContainEqual(expect.objectContaining({ whatHelps: 'do that' }));
 });
 
-test('an etcd that does not start for its flags is told as down, with what helps', () => {
+test('an etcd that rejects its flags is logged as down, with the remedy', () => {
   const told: unknown[] = [];
   const warn = (fields: object, text: string) => void told.push([fields, text]);
   const reason = { kind: 'bad-flags', sentence: 'This etcd has no flag -x.' } as const;
@@ -139,7 +139,7 @@ test('an etcd that does not start for its flags is told as down, with what helps
   ]);
 });
 
-test('an order that etcd does not start with is told as stopped there', () => {
+test('logs the fallback when etcd does not start with the requested version', () => {
   const { lines, note } = logged();
   const wantedSettings = { flags: {}, version: '3.7.4' };
   const settled = { memberId: 'ma', clusterId: 'c1', lineage: 'l1', wantedSettings };
@@ -152,7 +152,7 @@ test('an order that etcd does not start with is told as stopped there', () => {
   expect(lines.at(-1)).toMatch(/etcd on a failed with the request for 3\.7\.4, and falls back/);
 });
 
-test('a cluster at work has a line for where etcd serves, who leads and who joins', () => {
+test('logs where etcd serves, which member leads and which members join', () => {
   const { lines, note } = logged();
   const seen = (atMs: number, ...members: ReturnType<typeof member>[]) =>
     observed(atMs, { members, statuses: statuses('a') });
@@ -161,7 +161,7 @@ test('a cluster at work has a line for where etcd serves, who leads and who join
   note(run.send(seen(1, member('a'), { ...member('n4'), learner: true })));
   note(run.send(seen(2, member('a'), member('n4'))));
   note(run.send(seen(3, member('a'), member('n4'), { ...member('n5'), name: '' })));
-  // Its removal is seen, and then a list that was asked for before it.
+  // The removal is observed first, and then a stale list that was requested before it.
   note(run.send(seen(4, member('a'))));
   note(run.send(seen(5, member('a'), member('n4'))));
   expect(lines.filter((line) => /serves|leads|joined/.test(line))).toEqual([
@@ -172,7 +172,7 @@ test('a cluster at work has a line for where etcd serves, who leads and who join
   ]);
 });
 
-test('S14: an etcd that is restarted without a turn, for nobody can grant one, is told of', () => {
+test('S14: logs that etcd is restarted without the restart lock when there is no quorum', () => {
   const { lines, note } = logged();
   const reading = { due: [], rotation: null, inFiles: 'new', inEtcd: 'old' };
   const run = settledVoter()

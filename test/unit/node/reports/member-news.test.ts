@@ -7,17 +7,17 @@ const members = ['a', 'b', 'c'].map((name) => member(name));
 const serving = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
 
 interface Scene {
-  /** The members whose etcd answers, beside our own. */
+  /** The other members whose etcd responds. */
   readonly answering: readonly string[];
-  /** The other nodes whose e2d is heard. */
+  /** The other nodes whose e2d is visible in gossip. */
   readonly heard: readonly string[];
-  /** Those of them that need a person. */
+  /** Those visible nodes that need an operator. */
   readonly stuck?: readonly string[];
 }
 
 const whole: Scene = { answering: ['b', 'c'], heard: ['b', 'c'] };
 
-/** Returns what is told while these scenes follow one another, ten seconds each. */
+/** Plays the scenes in order, ten seconds each, and returns the logged messages. */
 function told(...scenes: readonly Scene[]): readonly string[] {
   const run: ChartRun = settledVoter();
   const tell = memberNews();
@@ -32,7 +32,7 @@ function told(...scenes: readonly Scene[]): readonly string[] {
   });
 }
 
-test('an etcd that hangs elsewhere is told once it has lasted, and when it is over', () => {
+test('logs a hung etcd on another node after a delay, and again when it recovers', () => {
   const hung = { ...whole, answering: ['c'] };
   expect(told(whole, hung, whole)).toEqual([]);
   expect(told(whole, hung, hung, hung, whole)).toEqual([
@@ -41,7 +41,7 @@ test('an etcd that hangs elsewhere is told once it has lasted, and when it is ov
   ]);
 });
 
-test('an etcd that only a person starts again is told as such, once', () => {
+test('logs once that an etcd needs an operator to start it', () => {
   const hung = { ...whole, answering: ['c'] };
   const stuck = { ...hung, stuck: ['b'] };
   expect(told(whole, stuck, stuck, hung, stuck, hung, whole)).toEqual([
@@ -50,7 +50,7 @@ test('an etcd that only a person starts again is told as such, once', () => {
   ]);
 });
 
-test('an e2d that is missing beside its etcd is told', () => {
+test('logs a running etcd whose e2d is missing', () => {
   const alone = { ...whole, heard: ['b'] };
   expect(told(whole, alone, alone, whole)).toEqual([
     expect.stringMatching(
@@ -60,14 +60,14 @@ test('an e2d that is missing beside its etcd is told', () => {
   ]);
 });
 
-test('an etcd that hung on a machine which then dies does not answer again', () => {
+test('does not log a recovery for a hung etcd whose machine then dies', () => {
   const hung = { ...whole, answering: ['c'] };
   const gone = { answering: ['c'], heard: ['c'] };
   expect(told(whole, hung, hung, gone, gone)).toHaveLength(1);
   expect(told(whole, hung, hung, gone, whole)).toHaveLength(1);
 });
 
-test('a machine that is gone as a whole is told by others', () => {
+test('leaves it to other code to log a machine that is completely down', () => {
   const gone = { answering: ['c'], heard: ['c'] };
   expect(told(whole, gone, gone, gone)).toEqual([]);
 });

@@ -3,7 +3,7 @@ import type { SnapshotReport, StatusReport } from '../../../../machines/status-r
 import { metricsText, metricsWhileWaiting } from '../../../../src/node/reports/metrics-text.ts';
 import { degraded, surveying } from '../../cli/status-example.ts';
 
-/** The samples alone, by name with labels; the last label of each is the cluster. */
+/** Returns the samples keyed by name and labels, without the trailing cluster label. */
 function samples(report: StatusReport | null): Readonly<Record<string, number>> {
   const lines = metricsText(report)
     .split('\n')
@@ -28,11 +28,11 @@ describe('the metrics', () => {
     );
   });
 
-  test('of a node that still waits for what it needs to run', () => {
+  test('of a node that is still waiting to start', () => {
     expect(metricsWhileWaiting().match(/^e2d.*/gm)).toEqual(['e2d_up 1', 'e2d_waiting 1']);
   });
 
-  test('of how the node sees the others, and what it decided', () => {
+  test('of the node’s view of its peers, and of its decision', () => {
     const members = degraded.members.map((one, index) => ({ ...one, silentMs: index * 1_500 }));
     const node = { ...degraded.node, loopDelayMs: 2_500 };
     expect(samples({ ...degraded, node, members, needsOperator: true })).toMatchObject({
@@ -49,14 +49,14 @@ describe('the metrics', () => {
     expect(samples({ ...degraded, quorum: lost })).not.toHaveProperty('e2d_quorum_margin');
   });
 
-  test('of a pause, where the node can tell', () => {
+  test('of a cluster pause, if the node knows the pause state', () => {
     const pause = { by: 'ann@db1', why: 'moving racks', leftMs: 1_000 };
     expect(samples({ ...degraded, pause })).toMatchObject({ e2d_paused: 1 });
     expect(samples({ ...degraded, pause: null })).toMatchObject({ e2d_paused: 0 });
     expect(samples(degraded)).not.toHaveProperty('e2d_paused');
   });
 
-  test('of a node that leads no snapshots, and has no store', () => {
+  test('of a node that takes no snapshots and has no backup store', () => {
     const found = samples(surveying);
     expect(found).toMatchObject({ e2d_up: 1, e2d_waiting: 1, e2d_warnings: 0 });
     expect(found['e2d_quorum{state="unknown"}']).toBe(1);
@@ -82,14 +82,14 @@ describe('the metrics', () => {
     });
   });
 
-  test('name the cluster in each sample, once it is known', () => {
+  test('label each sample with the cluster once it is known', () => {
     const lines = (report: StatusReport) => metricsText(report).match(/^e2d_(?!up ).*/gm) ?? [];
     const isNamed = (line: string) => line.includes('cluster="cdf818194e3a8c32"');
     expect(lines(degraded).filter((line) => !isNamed(line))).toEqual([]);
     expect(lines(surveying)).toContain('e2d_quorum{state="unknown"} 1');
   });
 
-  test('of a database, its quota and the alarm at it', () => {
+  test('of the database, its quota and its alarms', () => {
     const etcd = { ...degraded.etcd, alarms: ['nospace'] };
     expect(samples({ ...degraded, etcd })).toMatchObject({
       'e2d_etcd_alarm{alarm="nospace"}': 1,
@@ -101,7 +101,7 @@ describe('the metrics', () => {
     expect(Object.keys(samples(surveying)).join()).not.toMatch(/alarm|database/);
   });
 
-  test('of changes as they are stored', () => {
+  test('of continuous backup', () => {
     const changes = {
       revision: 905,
       behindMs: 4_000,
@@ -120,7 +120,7 @@ describe('the metrics', () => {
     });
   });
 
-  test('of snapshots and their proofs', () => {
+  test('of snapshots and restore tests', () => {
     const own = degraded.members[0]?.id ?? null;
     const snapshots = { ...known, intervalMs: 60_000 };
     const report = { ...degraded, snapshots, etcd: { ...degraded.etcd, memberId: own } };
@@ -141,21 +141,21 @@ describe('the metrics', () => {
     });
   });
 
-  test('tell no age of a proof that failed', () => {
+  test('omit the age of a failed restore test', () => {
     const proof = known.proof && { ...known.proof, outcome: 'failed' as const };
     const found = withSnapshots({ proof, proofOverdue: true });
     expect(found).toMatchObject({ e2d_snapshot_proof_failed: 1, e2d_snapshot_proof_overdue: 1 });
     expect(Object.keys(found).filter((name) => name.includes('proven'))).toEqual([]);
   });
 
-  test('tell the state alone where another node takes the snapshots', () => {
+  test('report only the snapshot state if another node takes the snapshots', () => {
     const found = withSnapshots({ state: 'idle' });
     const names = Object.keys(found).filter((name) => name.includes('snapshot'));
     expect(names.every((name) => name.startsWith('e2d_snapshot_state{'))).toBe(true);
     expect(found['e2d_snapshot_state{state="idle"}']).toBe(1);
   });
 
-  test('keep to the format, whatever a node is called', () => {
+  test('stay valid for any node name', () => {
     const node = { ...degraded.node, name: 'a"b\\c\nd' };
     const text = metricsText({ ...degraded, node });
     expect(text).toContain('node="a\\"b\\\\c\\nd"');

@@ -27,7 +27,7 @@ interface Scene {
   readonly known?: Partial<Identity>;
 }
 
-/** A voter of three that are well, but for what a test changes. */
+/** A voter in a healthy three-member cluster, except for what the test overrides. */
 function voter({
   members = ['a', 'b', 'c'].map((name) => member(name)),
   answering = ['a', 'b', 'c'],
@@ -39,15 +39,15 @@ function voter({
     .send(observed(0, { members, statuses: statuses(...answering) }));
 }
 
-describe('what comes next', () => {
-  test('is nothing where all is well', () => {
+describe('the next action in the status', () => {
+  test('is nothing when the cluster is healthy', () => {
     expect(statusReport(voter().snapshot, inputs)).toMatchObject({
       next: well,
       warnings: [],
     });
   });
 
-  test('is a look at the members before there was any', () => {
+  test('is to check the members if they have not been checked yet', () => {
     const { next } = statusReport(settledVoter().snapshot, inputs);
     expect(next).toMatch(/^look at the members of the cluster, which is not done yet/);
   });
@@ -102,7 +102,7 @@ describe('what comes next', () => {
     expect(statusReport(voter(scene).snapshot, inputs).next).toMatch(expected);
   });
 
-  test('waits for no node that was told to leave, unless it was set up anew', () => {
+  test('does not wait for a node that was asked to leave, unless it was set up again', () => {
     const leaving = [{ id: 'mc', name: 'c' }];
     const nextBeside = (...others: readonly Peer[]) => {
       const { snapshot } = voter({
@@ -120,7 +120,7 @@ describe('what comes next', () => {
     expect(nextBeside(peer('c'))).toMatch(/^wait for c to join/);
   });
 
-  test('is nothing by itself where a member is gone, and nobody is there for its place', () => {
+  test('is left to the operator if a member is gone and no node can replace it', () => {
     const run = voter({ peers: [peer('b', { ...serving, unreachable: ['mc'] })] });
     const members = ['a', 'b', 'c'].map((name) => member(name));
     for (let atMs = 0; atMs <= 60_000; atMs += 1_000) {
@@ -131,7 +131,7 @@ describe('what comes next', () => {
     );
   });
 
-  test('is the next step of a restore while there is one', () => {
+  test('is the next step of a restore in progress', () => {
     const mates = ['b', 'c'].map((name) => peer(name, { ...serving, lineage: 'l1' }));
     const run = voter({ peers: mates }).send({
       type: 'operator.restore.requested',
@@ -143,7 +143,7 @@ describe('what comes next', () => {
     );
   });
 
-  test('is the end of etcd while e2d ends it, or of e2d alone (S16)', () => {
+  test('during a shutdown is to stop etcd, or only e2d (S16)', () => {
     const stop = { type: 'operator.stop.requested' } as const;
     expect(statusReport(voter().send(stop).snapshot, inputs).next).toMatch(/^end etcd, and then/);
     const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
@@ -177,12 +177,12 @@ describe('what comes next', () => {
       (run) => run.send(probed({ alarms: ['corrupt'] })),
       /^nothing by itself, but look at this: the data of one member differs from that of the others/,
     ],
-  ])('is the gravest warning: %s', (_, warnings, happen, expected) => {
+  ])('is the most serious warning: %s', (_, warnings, happen, expected) => {
     const { snapshot } = happen(voter());
     expect(statusReport(snapshot, { ...inputs, warnings }).next).toMatch(expected);
   });
 
-  test('is not nothing where the database is about to be full', () => {
+  test('warns when the database is almost full', () => {
     const room = { sizeBytes: 0, inUseBytes: 0, quotaBytes: 20_000_000 };
     const run = voter().send(probed({ status: status('a', { dbSizeBytes: 19_100_000 }) }));
     const { next, warnings } = statusReport(run.snapshot, { ...inputs, room });
@@ -192,7 +192,7 @@ describe('what comes next', () => {
     ]);
   });
 
-  test('is not nothing where the database of another member is about to be full', () => {
+  test('warns when another member’s database is almost full', () => {
     const room = { sizeBytes: 0, inUseBytes: 0, quotaBytes: 20_000_000 };
     const members = ['a', 'b', 'c'].map((name) => member(name));
     const sizes = { mb: status('b', { dbSizeBytes: 19_100_000 }) };
@@ -204,7 +204,7 @@ describe('what comes next', () => {
     );
   });
 
-  test('is a person where most of the quota is in use, whoever made room, until it is not', () => {
+  test('asks the operator to delete keys while most of the quota is in use', () => {
     const room = { sizeBytes: 17e6, inUseBytes: 17e6, quotaBytes: 20e6 };
     const run = voter();
     expect(statusReport(run.snapshot, { ...inputs, room }).warnings).toEqual([
@@ -214,7 +214,7 @@ describe('what comes next', () => {
     expect(statusReport(run.snapshot, { ...inputs, room: later }).next).toBe(well);
   });
 
-  test('is room in a full database, of which one warning tells', () => {
+  test('is to free space in a full database, which is reported in one warning', () => {
     const run = voter().send(probed({ alarms: ['nospace', 'nospace', 'nospace'] }));
     const room = { sizeBytes: 20, inUseBytes: 20, quotaBytes: 20 };
     expect(statusReport(run.snapshot, { ...inputs, room })).toMatchObject({
@@ -230,7 +230,7 @@ describe('what comes next', () => {
     expect(statusReport(run.snapshot, inputs).next).toContain('a person is needed at c');
   });
 
-  test('is another attempt where the own snapshots fail', () => {
+  test('is a retry when this node’s snapshots fail', () => {
     const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
     const run = settledVoter(settings('a', { snapshots }))
       .send({
@@ -254,27 +254,27 @@ describe('what comes next', () => {
   });
 });
 
-describe('a node that waits for others', () => {
+describe('a node that waits for peers', () => {
   const waiting = () => new ChartRun().done('prepare', prepared());
   const warningsWith = (run: ChartRun, silent: readonly string[], seeksNobody = false) => {
     const search = { own: 'a:7980', silent, seeksNobody };
     return statusReport(run.snapshot, { ...inputs, search }).warnings;
   };
 
-  test('names the addresses that do not answer, and its own', () => {
+  test('lists the unreachable addresses and its own', () => {
     expect(warningsWith(waiting(), ['x:7980', 'y:7980'])).toEqual([
       'no peer is heard at x:7980 and y:7980; this one is to be found at a:7980',
     ]);
   });
 
-  test('tells where the others find it, where it gossips', () => {
+  test('reports its gossip address if it has one', () => {
     const search = { own: 'a:7980', silent: [], seeksNobody: false };
     const { snapshot } = waiting();
     expect(statusReport(snapshot, { ...inputs, search }).node.address).toBe('a:7980');
     expect(statusReport(snapshot, inputs).node).not.toHaveProperty('address');
   });
 
-  test('says so where it was told of no other node', () => {
+  test('warns if no other node is configured or discovered', () => {
     expect(warningsWith(waiting(), [], true)).toEqual([
       'no other node is named or found, only this one: a:7980',
     ]);
@@ -282,11 +282,11 @@ describe('a node that waits for others', () => {
     expect(warningsWith(found, [], true)).toEqual([]);
   });
 
-  test('does not say so of a node that answers, and has not told who it is', () => {
+  test('does not warn about a node that responds but has not identified itself', () => {
     expect(warningsWith(waiting(), [])).toEqual([]);
   });
 
-  test('does so too while its etcd waits for a majority', () => {
+  test('also lists unreachable addresses while its etcd waits for a majority', () => {
     const silent = { code: 'deadline', message: 'no answer' };
     const run = settledVoter().send(
       probed({ status: silent, linearizable: silent, serializable: silent }),
@@ -294,7 +294,7 @@ describe('a node that waits for others', () => {
     expect(warningsWith(run, ['x:7980']).join()).toContain('no peer is heard at x:7980');
   });
 
-  test('has nothing to say of old addresses once it runs', () => {
+  test('does not warn about old addresses once it is running', () => {
     expect(warningsWith(voter(), ['x:7980'])).toEqual([]);
   });
 });

@@ -7,7 +7,7 @@ const pause: SeenPause = { by: 'ann@db1', why: 'moving racks', untilMs: 7_200_00
 const silent = { code: 'deadline', message: 'no answer' } as const;
 const minuteMs = 60_000;
 
-test('a pause is told when it begins, every hour, and when it is over', () => {
+test('logs a pause when it begins, every hour, and when it ends', () => {
   const run = settledVoter();
   const tell = pauseNews();
   const told = (atMs: number, probe: Parameters<typeof probed>[0]) =>
@@ -16,14 +16,14 @@ test('a pause is told when it begins, every hour, and when it is over', () => {
   expect(told(1, { pause })).toEqual(['cluster.paused']);
   expect(told(59 * minuteMs, { pause })).toEqual([]);
   expect(told(61 * minuteMs, { pause })).toEqual(['cluster.paused']);
-  // Another one took its place.
+  // A different pause has replaced the first one.
   expect(told(62 * minuteMs, { pause: { ...pause, by: 'bob@db2' } })).toEqual(['cluster.paused']);
   expect(told(63 * minuteMs, { linearizable: silent })).toEqual([]);
   expect(told(64 * minuteMs, {})).toEqual(['cluster.resumed']);
   expect(told(65 * minuteMs, {})).toEqual([]);
 });
 
-test('the sentence says for how long, by whom and what for', () => {
+test('the message gives the remaining time, the operator and the reason', () => {
   const { snapshot } = settledVoter().send(probed({ pause }));
   expect(pauseNews()({ atMs: 0, snapshot })).toMatchObject([
     {
@@ -35,7 +35,7 @@ test('the sentence says for how long, by whom and what for', () => {
   ]);
 });
 
-test('the sentence says that a pause has no end, and when it was ordered', () => {
+test('the message says that a pause is indefinite, and when it was requested', () => {
   const at = '2026-12-20T09:00:00.000Z';
   const endless = { ...pause, at, untilMs: null, isEndless: true } as const;
   const { snapshot } = settledVoter().send(probed({ pause: endless }));
@@ -45,7 +45,7 @@ test('the sentence says that a pause has no end, and when it was ordered', () =>
   );
 });
 
-test('a node that reads nothing through the quorum says nothing of a pause', () => {
+test('a node without quorum reads does not report the pause state', () => {
   const report = (probe: Parameters<typeof probed>[0]) =>
     pauseReport(settledVoter().send(probed(probe)).context, minuteMs);
   const { by, why } = pause;

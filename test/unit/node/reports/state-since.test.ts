@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { StateSince } from '../../../../src/node/reports/state-since.ts';
 import { probed, settledVoter } from '../../../support/chart-run.ts';
 
-test('a node runs for as long as it runs, whatever goes on inside', () => {
+test('the time in the running state is not reset by changes within that state', () => {
   let nowMs = 0;
   const since = new StateSince(() => nowMs);
   const run = settledVoter();

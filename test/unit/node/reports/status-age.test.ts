@@ -37,13 +37,13 @@ test('S24: members that died with the quorum are not shown as healthy any more',
   expect(waitingFor?.sentence).toContain('1 of 3 voters answer');
 });
 
-test('S24: a member whose quorum is lost is not healthy by what it answered before', () => {
+test('S24: a member that has lost quorum is not shown as healthy from an earlier response', () => {
   const run = healthyThree().send(probed({ linearizable: fault }));
   const { members } = reportOf(run);
   expect(members.map(({ health }) => health)).toEqual(['leaderless', 'healthy', 'healthy']);
 });
 
-test('S24: a member that was removed is not waited for, though no list came through quorum', () => {
+test('S24: a removed member is not waited for, even if the member list was read without quorum', () => {
   const run = healthyThree().send(probed({ linearizable: fault }));
   const members = ['a', 'b'].map((name) => member(name));
   run.send({ type: 'members.unlisted', atMs: 58_000, fault, members, statuses: statuses('a') });
@@ -54,7 +54,7 @@ test('S24: a member that was removed is not waited for, though no list came thro
 test.each([
   ['goes on after a slow answer', 16_000, 12_000],
   ['begins anew after a longer silence', 19_000, 19_000],
-])('S1: what is held against a member %s, which is no evidence itself', (_, atMs, sinceMs) => {
+])('S1: a suspicion %s, and the gap itself is not evidence', (_, atMs, sinceMs) => {
   const run = healthyThree();
   const members = ['a', 'b', 'c'].map((name) => member(name));
   run.send({ type: 'gossip.changed', atMs: 11_000, peers: [] });
@@ -68,7 +68,7 @@ test.each([
   expect(look(atMs)).toMatchObject([{ memberId: 'mc', sinceMs }]);
 });
 
-test('S24: a failure of before is told with its age', () => {
+test('S24: an earlier failure is reported with its age', () => {
   const run = settledVoter().send({ type: 'operator.stop.requested' }).fails('handOverLeadership');
   expect(reportOf(run).warnings).toEqual(['last failure, 1m30s ago: handOverLeadership failed']);
 });
