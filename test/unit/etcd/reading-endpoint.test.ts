@@ -6,7 +6,7 @@ import { readingEndpoint } from '../../../src/etcd/client/reading-endpoint.ts';
 const names = Object.keys(createEtcdEndpoint('http://127.0.0.1:1')).filter(
   (name) => !['url', 'close', 'transact'].includes(name),
 );
-/** The only methods that a shadow may have. */
+/** The only methods that an observer may call. */
 const asking = [
   ...['memberList', 'status', 'raftProgress', 'linearizableRead', 'serializableRead', 'get'],
   ...['keySizes', 'countKeys', 'timeToLive', 'room', 'transfers', 'versions', 'roles', 'hashKv'],
@@ -23,7 +23,7 @@ function reading() {
   return { reached, endpoint: endpoint as unknown as Record<string, () => Promise<unknown>> };
 }
 
-test.each(names)('%s reaches etcd only if it asks', async (name) => {
+test.each(names)('%s reaches etcd only if it is read-only', async (name) => {
   const { reached, endpoint } = reading();
   const called = endpoint[name]?.().then(
     () => 'asked',
@@ -34,7 +34,7 @@ test.each(names)('%s reaches etcd only if it asks', async (name) => {
   expect(reached).toEqual(isAsking ? [name] : []);
 });
 
-test('whoever lends it out hears of a try, though its failure is ignored', async () => {
+test('an attempted write is reported, even if the caller ignores the error', async () => {
   let tries = 0;
   const etcd = createEtcdEndpoint('http://127.0.0.1:1');
   const { revokeLease } = readingEndpoint(etcd, () => {

@@ -2,7 +2,7 @@ import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 
-/** An endpoint that answers what it is told to, and refuses everything else as unavailable. */
+/** An endpoint with the given methods. Every other call fails as unavailable. */
 export function scriptedEndpoint(
   url: string,
   answers: Partial<Omit<EtcdEndpoint, 'close'>> & { close?: () => unknown },

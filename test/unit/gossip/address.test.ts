@@ -25,7 +25,7 @@ describe('IP addresses', () => {
   });
 
   test.each(['localhost', '', '10.0.0', '10.0.0.256', 'fe80::1%eth0', '1:2', '[::1]'])(
-    '%j is none',
+    '%j is not an IP address',
     (text) => {
       expect(ipToBytes(text)).toBeUndefined();
     },
@@ -39,7 +39,7 @@ describe('IP addresses', () => {
     expect(canonicalIp(text)).toBe(canonical);
   });
 
-  test('bytes of any other length are no address', () => {
+  test('bytes of any other length are not an address', () => {
     expect(bytesToIp(new Uint8Array(0))).toBeUndefined();
     expect(bytesToIp(new Uint8Array(5))).toBeUndefined();
     expect(bytesToIp(new Uint8Array(17))).toBeUndefined();

@@ -42,7 +42,7 @@ describe('the health score', () => {
 describe('awareness', () => {
   const awareness = () => new Awareness({ maxMultiplier: 8, slowLoopMs: 250 });
 
-  test('a delay raises the score while it stands, and leaves no trace', () => {
+  test('an event loop delay raises the score only while it lasts', () => {
     const own = awareness();
     own.adjust(2);
     own.setLocalDelay(600);
@@ -54,7 +54,7 @@ describe('awareness', () => {
     expect(own.isSlow()).toBe(false);
   });
 
-  test('probes alone never make us count as slow', () => {
+  test('failed probes alone never mark this node as slow', () => {
     const own = awareness();
     own.adjust(100);
     expect(own.score()).toBe(7);

@@ -6,7 +6,7 @@ const part = (value: number, length = 10) => new Uint8Array(length).fill(value);
 const values = (parts: readonly Uint8Array[]) => parts.map(([first]) => first);
 
 describe('the broadcast queue', () => {
-  test('sends each piece of news as often as the pool needs, and says when it is done', () => {
+  test('sends each broadcast as often as the pool size requires, then calls back', () => {
     const queue = new BroadcastQueue(2);
     let done = 0;
     queue.add('a', part(1), () => {
@@ -20,7 +20,7 @@ describe('the broadcast queue', () => {
     expect(queue.size).toBe(0);
   });
 
-  test('nobody waits for the transmits on top, which still come', () => {
+  test('calls back before the extra transmissions, which are still sent', () => {
     const queue = new BroadcastQueue(2, 1);
     let done = 0;
     queue.add('a', part(1), () => {
@@ -32,7 +32,7 @@ describe('the broadcast queue', () => {
     expect([done, queue.size]).toEqual([1, 0]);
   });
 
-  test('newer news about the same node replaces the older, which is then done', () => {
+  test('a newer broadcast about a node replaces and completes the older one', () => {
     const queue = new BroadcastQueue(4);
     let done = 0;
     queue.add('a', part(1), () => {
@@ -55,7 +55,7 @@ describe('the broadcast queue', () => {
     expect(values(queue.take(room, 3))).toEqual([3, 4, 2, 1]);
   });
 
-  test('fills a packet and no more, passing over what does not fit', () => {
+  test('fills a packet up to its limit, and skips what does not fit', () => {
     const queue = new BroadcastQueue(4);
     queue.add('a', part(1, 60));
     queue.add('b', part(2, 50));
@@ -72,7 +72,7 @@ describe('the broadcast queue', () => {
     expect(queue.take({ ...room, parts: 3 }, 3)).toHaveLength(3);
   });
 
-  test('clearing ends the wait of everybody', () => {
+  test('clearing calls every pending callback', () => {
     const queue = new BroadcastQueue(4);
     let done = 0;
     const count = () => {

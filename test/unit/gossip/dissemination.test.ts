@@ -14,7 +14,7 @@ const read = (bytes: Uint8Array | undefined) => new TextDecoder().decode(bytes);
 const metaOf = ({ gossip }: PoolNode, name: string) => read(gossip.view().members.get(name)?.meta);
 
 describe('metadata', () => {
-  test.each([3, 5, 7])('crosses a pool of %i in milliseconds', async (size) => {
+  test.each([3, 5, 7])('spreads through a pool of %i in milliseconds', async (size) => {
     const nodes = await pool.form(size);
     await pool.clock.run(5000);
     nodes[0]?.gossip.setMetadata(text('role=a'));
@@ -26,7 +26,7 @@ describe('metadata', () => {
     expect(nodes[1] && eventsAbout(nodes[1], 'n1')).toEqual(['joined', 'updated']);
   });
 
-  test('set many times in a row arrives as its last, in few packets', async () => {
+  test('set many times in a row delivers the last value in few packets', async () => {
     const nodes = await pool.form(3);
     await pool.clock.run(5000);
     const before = pool.network.packets.length;
@@ -40,7 +40,7 @@ describe('metadata', () => {
     expect(pool.network.packets.length - before).toBeLessThan(3 * 2 * (230 / 20 + 2));
   });
 
-  test('set to what it was is no news', async () => {
+  test('set to the same value is not broadcast', async () => {
     const nodes = await pool.form(2, { meta: text('same') });
     await pool.clock.run(5000);
     const { incarnation } = (nodes[0] as PoolNode).gossip.view().self;
@@ -67,7 +67,7 @@ describe('metadata', () => {
     expect(longest).toBeLessThanOrEqual(1400);
   });
 
-  test('that all gossip lost is repaired by the next exchange', async () => {
+  test('that gossip lost is repaired by the next push/pull', async () => {
     const nodes = await pool.form(3);
     await pool.clock.run(5000);
     pool.network.passes = (_from, _to, kind) => kind === 'stream';
@@ -83,7 +83,7 @@ describe('metadata', () => {
 });
 
 describe('events', () => {
-  test('come in order with the view right after each, also when a listener causes the next', async () => {
+  test('arrive in order with the matching view, even if a listener causes the next one', async () => {
     const first = await pool.start('n1');
     const seen: string[] = [];
     first.gossip.events$.subscribe(({ type, member }) => {

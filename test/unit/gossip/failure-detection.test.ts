@@ -35,7 +35,7 @@ describe('a killed node', () => {
     { size: 3, seed: 4, withinMs: 7200 },
     { size: 5, seed: 5, withinMs: 8000 },
     { size: 5, seed: 6, withinMs: 8000 },
-  ])('of $size (seed $seed) is failed everywhere within $withinMs ms', async (row) => {
+  ])('of $size (seed $seed) is marked failed everywhere within $withinMs ms', async (row) => {
     pool = new GossipPool(row.seed);
     const nodes = await pool.form(row.size);
     await pool.clock.run(10_000);
@@ -46,7 +46,8 @@ describe('a killed node', () => {
       () => others.every((node) => stateOf(node, victim.name) === 'failed'),
       30_000,
     );
-    // One probe of 1 s and a suspicion of 4 s: faster would be a false accusation elsewhere.
+    // A probe takes 1 s and a suspicion 4 s. Faster detection would accuse healthy nodes in other
+    // cases.
     expect(tookMs).toBeGreaterThan(4900);
     expect(tookMs).toBeLessThan(row.withinMs);
     for (const node of others) {
@@ -55,7 +56,7 @@ describe('a killed node', () => {
     }
   });
 
-  test('is forgotten after the time that the dead are remembered', async () => {
+  test('is forgotten after the retention time for dead nodes', async () => {
     const nodes = await pool.form(3);
     await pool.kill(last(nodes));
     await pool.clock.run(60_000);
@@ -77,10 +78,10 @@ describe('a killed node', () => {
       afterMs: 12_000,
       events: ['suspected', 'failed', 'joined'],
     },
-  ])('that starts again at its address $what is seen at once', async ({ afterMs, events }) => {
+  ])('that restarts at its address $what is seen immediately', async ({ afterMs, events }) => {
     const nodes = await pool.form(3);
     await pool.clock.run(10_000);
-    // Its earlier life was so long that its first words afterwards are old news.
+    // Raise the incarnation, so that the first messages after the restart look stale.
     for (let life = 0; life < 5; life += 1) {
       last(nodes).gossip.setMetadata(Uint8Array.of(1, life));
     }
@@ -103,8 +104,8 @@ describe('a killed node', () => {
   });
 });
 
-describe('a node that is well', () => {
-  test('is never accused in ten quiet minutes, and costs a ping and an ack per second', async () => {
+describe('a healthy node', () => {
+  test('is never suspected in ten idle minutes, and sends one ping and one ack per second', async () => {
     const nodes = await pool.form(3);
     await pool.clock.run(30_000);
     const packetsBefore = pool.network.packets.length;
@@ -143,7 +144,7 @@ describe('a node that is well', () => {
     }
   });
 
-  test('that answers over TCP only is kept, and named once', async () => {
+  test('that responds only over TCP is kept, and reported once', async () => {
     const nodes = await pool.form(2);
     pool.network.passes = (_from, _to, kind) => kind === 'stream';
     await pool.clock.run(60_000);
@@ -154,7 +155,7 @@ describe('a node that is well', () => {
     ]);
   });
 
-  test('contradicts a false suspicion before anybody believes it', async () => {
+  test('refutes a false suspicion before it is marked failed', async () => {
     const nodes = await pool.form(3);
     await pool.clock.run(5000);
     const { incarnation } = last(nodes).gossip.view().self;
@@ -172,7 +173,7 @@ describe('a node that is well', () => {
     expect(nodes[0] && eventsAbout(nodes[0], 'n3')).toEqual(['joined', 'suspected', 'recovered']);
   });
 
-  test('contradicts its own death too, and only a burst of old accusations once', async () => {
+  test('refutes its own death and a burst of old suspicions with one new incarnation', async () => {
     const nodes = await pool.form(3);
     await pool.clock.run(5000);
     const { incarnation } = last(nodes).gossip.view().self;
@@ -193,7 +194,7 @@ describe('a node that is well', () => {
 });
 
 describe('a node that is slow itself', () => {
-  test.each([3, 20, 45])('accuses nobody after it was stopped for %i s', async (seconds) => {
+  test.each([3, 20, 45])('suspects no peer after it was stalled for %i s', async (seconds) => {
     const nodes = await pool.form(3);
     await pool.clock.run(10_000);
     const stopped = last(nodes);
@@ -208,12 +209,12 @@ describe('a node that is slow itself', () => {
     expect(failures).toEqual([seconds > 10, seconds > 10]);
   });
 
-  test('reads what others confirmed while it was stopped, before it accuses', async () => {
+  test('reads the acks that arrived during a stall before it suspects a peer', async () => {
     const nodes = await pool.form(3);
     const [first] = nodes as [PoolNode];
     await pool.clock.run(10_000);
     pool.network.latencyMs = 50;
-    // n1 and n3 do not reach each other: only n2 can confirm n3, and n1 is stopped meanwhile.
+    // n1 and n3 cannot reach each other. Only n2 can confirm n3, and n1 is stalled while it does.
     pool.network.passes = (from, to) => ![from, to].every((addr) => addr !== '10.0.0.2');
     const sent = pool.network.packets;
     const hasAsked = () =>
@@ -233,7 +234,7 @@ describe('a node that is slow itself', () => {
     const nodes = await pool.form(3);
     await pool.clock.run(10_000);
     const [first, second, third] = nodes as [PoolNode, PoolNode, PoolNode];
-    // n3 is silent for a moment; n1 suspects it, and is stopped until long after the time-out.
+    // n3 stalls briefly. n1 suspects it, and then stalls until long after the timeout.
     pool.stall(third);
     await pool.clock.runUntil(() => stateOf(first, 'n3') === 'suspect', 10_000);
     pool.stall(first);
@@ -270,7 +271,7 @@ describe('a node that is slow itself', () => {
 });
 
 describe('clocks', () => {
-  test('that show different hours make no difference', async () => {
+  test('with large offsets make no difference', async () => {
     const bootstrap = ['10.0.0.1:7946'];
     const nodes = [
       await pool.start('n1', { bootstrap, clockOffsetMs: 1e12 }),
@@ -285,8 +286,8 @@ describe('clocks', () => {
   });
 });
 
-describe('probing for others', () => {
-  test('answers with the number of the asker, and with a nack when there is no answer', async () => {
+describe('indirect probes', () => {
+  test('reply with the requester’s sequence number, and with a nack if the target is down', async () => {
     await pool.form(2);
     await pool.clock.run(2000);
     const asker = { addr: '10.9.9.9', port: 5 };
@@ -323,7 +324,7 @@ describe('probing for others', () => {
     ]);
   });
 
-  test('a ping for another name is not answered, and named', async () => {
+  test('a ping for another name is reported and not answered', async () => {
     const [node] = await pool.form(2);
     const before = pool.network.packets.length;
     pool.network.inject(
@@ -337,7 +338,7 @@ describe('probing for others', () => {
     expect(node?.problems.map(({ code }) => code)).toEqual(['misaddressedPing']);
   });
 
-  test('two nodes with one address stand as a problem that names both, once it lasts', async () => {
+  test('two nodes at one address become a standing problem that names both, if it persists', async () => {
     const [node] = await pool.form(2);
     const standing = () => node?.gossip.standingProblems().map(({ message }) => message);
     const pinged = async (seconds: number) => {
@@ -348,7 +349,7 @@ describe('probing for others', () => {
         await pool.clock.run(10_000);
       }
     };
-    // As long as that, the others ask for a dead node whose address a new one has.
+    // For this long, peers may still ping a dead node whose address a new node has taken.
     await pinged(30);
     expect(standing()).toEqual([]);
     await pinged(60);

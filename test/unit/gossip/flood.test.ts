@@ -20,7 +20,7 @@ beforeEach(() => {
   problems = new Problems(clock, (problem) => told.push(problem));
 });
 
-describe('packets that cannot be read', () => {
+describe('unreadable packets', () => {
   function flood(guard: FloodGuard, from: { addr: string; port: number }, count: number): number {
     let admitted = 0;
     for (let packet = 0; packet < count; packet += 1) {
@@ -31,12 +31,12 @@ describe('packets that cannot be read', () => {
     return admitted;
   }
 
-  test('are looked at so many times, and dropped unread beyond, told once', async () => {
+  test('are decoded up to a limit, then dropped unread, and reported once', async () => {
     const guard = new FloodGuard({ clock, problems });
     const admitted = flood(guard, stranger, 50_000);
     expect(admitted).toBeGreaterThan(150);
     expect(admitted).toBeLessThanOrEqual(200);
-    // From another address of the same flooder, too.
+    // The limit also covers another port of the same sender.
     expect(flood(guard, { ...stranger, port: 10 }, 1000)).toBe(0);
     expect(told.map(({ code }) => code)).toEqual(['flooded']);
     await clock.run(500);
@@ -45,14 +45,14 @@ describe('packets that cannot be read', () => {
     expect(again).toBeLessThanOrEqual(100);
   });
 
-  test('cost by their size', () => {
+  test('count by their size', () => {
     const guard = new FloodGuard({ clock, problems });
     let admitted = 0;
     for (; guard.admits(stranger); admitted += 1) guard.unreadable(stranger, 64 * 1024);
     expect(admitted).toBeLessThan(20);
   });
 
-  test('of strangers take nothing from who is known, nor do those of another member', () => {
+  test('from strangers or from one member do not use up another member’s allowance', () => {
     const guard = new FloodGuard({ clock, problems });
     guard.know(member);
     flood(guard, stranger, 5000);
@@ -69,7 +69,7 @@ describe('a member of a pool', () => {
   const pool = new GossipPool(7);
   afterEach(() => pool.stop());
 
-  test('is heard however many unreadable packets come from elsewhere', async () => {
+  test('stays reachable during a flood of unreadable packets', async () => {
     const [first, second] = await pool.form(2, { keyring: new Keyring([key(1)]) });
     const bytes = encodePacket([{ type: 'ping', seqNo: 1, node: 'n1' }], {
       keyring: new Keyring([key(2)]),
@@ -90,7 +90,7 @@ describe('a member of a pool', () => {
 describe('a wrong key', () => {
   const report = () => problems.report('wrongKey', '10.0.0.2', 'another key');
 
-  test('is told once, however long it lasts, and again after it was right in between', async () => {
+  test('is reported once while it lasts, and again if it recurs after a correct key', async () => {
     for (let minutes = 0; minutes < 600; minutes += 1) {
       report();
       await clock.run(60_000 - 1);
@@ -104,7 +104,7 @@ describe('a wrong key', () => {
     expect(told).toHaveLength(2);
   });
 
-  test('is not told again and again where a right node lives at the same address', async () => {
+  test('is not reported repeatedly if a node with the right key shares the address', async () => {
     for (let second = 0; second < 3600; second += 1) {
       report();
       problems.isRight('wrongKey', '10.0.0.2');
@@ -113,20 +113,20 @@ describe('a wrong key', () => {
     expect(told).toHaveLength(1);
   });
 
-  test('stands no more when nothing comes from there', async () => {
+  test('stops being a standing problem when no more packets arrive', async () => {
     report();
     await clock.run(6 * 60_000);
     expect(problems.standing(new Set(['wrongKey']))).toEqual([]);
   });
 
-  test('of any number of addresses is remembered within bounds', async () => {
+  test('from many addresses is tracked within limits', async () => {
     for (let minute = 0; minute < 200; minute += 1) {
       for (let host = 0; host < 100; host += 1) {
         problems.report('wrongKey', `10.1.${minute}.${host}`, 'another key');
       }
       await clock.run(60_000);
     }
-    // Twenty a minute, and of a thousand addresses at most.
+    // At most twenty reports a minute, and at most a thousand tracked addresses.
     expect(told).toHaveLength(200 * 20);
   });
 });
@@ -152,7 +152,7 @@ describe('streams', () => {
     };
   }
 
-  test('of one address are a share of all, and the oldest gives way', () => {
+  test('from one address are limited to a share of the slots, and the oldest is closed', () => {
     const open = opener(new StreamSlots(clock, 64));
     const own = Array.from({ length: 20 }, () => open('10.9.9.9'));
     expect(own.map((slot) => slot.open)).toEqual([
@@ -162,14 +162,14 @@ describe('streams', () => {
     expect(open('10.0.0.2').open).toBe(true);
   });
 
-  test('of the address with most give way when all are taken', () => {
+  test('from the address with the most are closed when all slots are taken', () => {
     const open = opener(new StreamSlots(clock, 8));
     const slots = ['a', 'a', 'b', 'b', 'c', 'd', 'e', 'f'].map(open);
     open('g');
     expect(slots.map((slot) => slot.open)).toEqual([false, ...Array(7).fill(true)]);
   });
 
-  test('are refused where an address has wasted too many, for a while', async () => {
+  test('are refused for a while from an address that has wasted too many', async () => {
     const open = opener(new StreamSlots(clock, 64));
     for (let index = 0; index < 1000; index += 1) open('10.9.9.9').close();
     expect(open('10.9.9.9').open).toBe(false);
@@ -178,7 +178,7 @@ describe('streams', () => {
     expect(open('10.9.9.9').open).toBe(true);
   });
 
-  test('hold so much together, and the one that holds most is closed', () => {
+  test('share a memory limit, and the largest is closed', () => {
     const slots = new StreamSlots(clock, 64);
     const open = opener(slots);
     const [greedy, modest] = [open('a'), open('b')];

@@ -22,7 +22,7 @@ const addresses = (count: number) =>
 const allSee = (nodes: readonly PoolNode[], count: number) => () =>
   nodes.every((node) => aliveNames(node).length === count);
 
-describe('nodes that look for one another', () => {
+describe('nodes that search for each other', () => {
   test('form one pool within milliseconds of the last start, in any order', async () => {
     const bootstrap = addresses(3);
     const nodes = [await pool.start('n3', { bootstrap })];
@@ -38,7 +38,7 @@ describe('nodes that look for one another', () => {
     }
   });
 
-  test('are found however late they start, without a restart of anybody', async () => {
+  test('are found however late they start, without any restart', async () => {
     const bootstrap = ['10.0.0.2:7946'];
     const early = await pool.start('n1', { bootstrap });
     await pool.clock.run(3_600_000);
@@ -47,7 +47,7 @@ describe('nodes that look for one another', () => {
     expect(tookMs).toBeLessThan(12_100);
   });
 
-  test('look for the others also where they are said to be now, and there alone', async () => {
+  test('also search the currently discovered addresses, but not earlier ones', async () => {
     const [, old = '', now = '', elsewhere = ''] = addresses(4);
     const node = await pool.start('n1', { bootstrap: [old] });
     const moved = await pool.start('n3');
@@ -66,7 +66,7 @@ describe('nodes that look for one another', () => {
     expect(aliveNames(node)).toEqual(['n1', 'n3']);
   });
 
-  test('name the addresses at which nobody answers, and tell of them once', async () => {
+  test('list the addresses that do not respond, and report them once', async () => {
     const bootstrap = addresses(3);
     const node = await pool.start('n1', { bootstrap });
     await pool.start('n2', { bootstrap });
@@ -85,7 +85,7 @@ describe('nodes that look for one another', () => {
     expect(node.gossip.silentAddresses()).toEqual([]);
   });
 
-  test('count an address as silent where all that answer have the names of peers', async () => {
+  test('count an address as silent if only a node with a known peer’s name responds there', async () => {
     const [, , , old = ''] = addresses(4);
     const [node] = (await pool.form(2)) as [PoolNode];
     await pool.start('n2', { addr: '10.0.0.4' });
@@ -95,7 +95,7 @@ describe('nodes that look for one another', () => {
     expect(node.gossip.silentAddresses()).toEqual([old]);
   });
 
-  test('count none as silent where a peer answers that is known by another address', async () => {
+  test('do not count an address as silent if a peer known by another address responds', async () => {
     const bootstrap = [`10.0.0.99:${POOL_PORT}`];
     const node = await pool.start('n1', { bootstrap });
     await pool.clock.run(10_000);
@@ -110,7 +110,7 @@ describe('nodes that look for one another', () => {
     expect(node.gossip.silentAddresses()).toEqual([]);
   });
 
-  test('try at once, then ever less often, up to every second', async () => {
+  test('retry immediately, then back off to once a second', async () => {
     const attemptsMs: number[] = [];
     pool.network.passes = (_from, _to, kind) => {
       if (kind === 'stream') attemptsMs.push(pool.clock.nowMs());
@@ -126,7 +126,7 @@ describe('nodes that look for one another', () => {
     });
   });
 
-  test('do not keep calling themselves', async () => {
+  test('do not keep connecting to themselves', async () => {
     const node = await pool.start('n1', { bootstrap: ['10.0.0.1:7946'] });
     let streams = 0;
     pool.network.passes = (_from, _to, kind) => {
@@ -140,7 +140,7 @@ describe('nodes that look for one another', () => {
     expect(aliveNames(node)).toEqual(['n1']);
   });
 
-  test('follow a name to its new address, and say when it has none', async () => {
+  test('follow a name to its new address, and report when it does not resolve', async () => {
     let found: readonly string[] = [];
     const resolveHost = async () => {
       if (found.length === 0) throw new Error('no such name');
@@ -159,7 +159,7 @@ describe('nodes that look for one another', () => {
     await pool.clock.runUntil(() => aliveNames(node).length === 3, 20_000);
   });
 
-  test('that cannot be used do not keep the others from being reached', async () => {
+  test('reach the others even if some addresses are unusable', async () => {
     const node = await pool.start('n1');
     await pool.start('n2');
     node.gossip.seek(['10.0.0.2:7946', '10.0.0.9', 'a:b']);
@@ -169,8 +169,8 @@ describe('nodes that look for one another', () => {
   });
 });
 
-describe('a pool that was cut', () => {
-  test('in two halves for longer than the dead are remembered becomes one again', async () => {
+describe('a partitioned pool', () => {
+  test('merges again after a split that outlasts the retention of dead nodes', async () => {
     const nodes = await pool.form(5);
     await pool.clock.run(5000);
     pool.network.partition(['10.0.0.1', '10.0.0.2'], ['10.0.0.3', '10.0.0.4', '10.0.0.5']);
@@ -189,20 +189,20 @@ describe('a pool that was cut', () => {
     expect(allSee(nodes, 5)()).toBe(true);
   });
 
-  test('for a short while becomes one again in seconds', async () => {
+  test('merges within seconds after a short split', async () => {
     const nodes = await pool.form(4, { settings: { tcpTimeoutMs: 500 } });
     await pool.clock.run(60_000);
     pool.network.partition(['10.0.0.1', '10.0.0.2'], ['10.0.0.3', '10.0.0.4']);
     const cut = () => nodes.every((node) => aliveNames(node).length === 2);
     await pool.clock.runUntil(cut, 60_000);
-    // By now nobody is told of the deaths any more: only looking for the missing helps.
+    // By now the deaths are no longer gossiped, so only searching for the missing nodes can help.
     await pool.clock.run(2000);
     pool.network.heal();
     expect(await pool.clock.runUntil(allSee(nodes, 4), 60_000)).toBeLessThan(5000);
   });
 
   test.each([5_000, 20_000, 600_000])(
-    'off one node for %i ms takes it back by itself',
+    'automatically takes back one node that was cut off for %i ms',
     async (cutMs) => {
       const nodes = await pool.form(3);
       await pool.clock.run(5000);
@@ -213,7 +213,7 @@ describe('a pool that was cut', () => {
     },
   );
 
-  test('off a node that nobody told it where to look is found by the others', async () => {
+  test('finds an isolated node that has no bootstrap addresses', async () => {
     const first = await pool.start('n1');
     const others = [
       await pool.start('n2', { bootstrap: ['10.0.0.1:7946'] }),
@@ -229,7 +229,7 @@ describe('a pool that was cut', () => {
 });
 
 describe('a node that leaves', () => {
-  test('is seen to have left at once, not to have failed, and stays gone', async () => {
+  test('is immediately seen as left, not failed, and stays gone', async () => {
     const nodes = await pool.form(3);
     const [first, second, third] = nodes as [PoolNode, PoolNode, PoolNode];
     await pool.clock.run(5000);
@@ -242,7 +242,7 @@ describe('a node that leaves', () => {
     expect(pool.clock.nowMs() - startMs).toBeLessThan(10);
     await pool.clock.run(1000);
     expect(await leaving).toBe(true);
-    // It still answers; nobody brings it back, not even its own bootstrap addresses.
+    // The node still responds, but nothing brings it back, not even its own bootstrap addresses.
     await pool.clock.run(30_000);
     expect(stateOf(third, 'n3')).toBe('left');
     await pool.kill(third);
@@ -255,14 +255,14 @@ describe('a node that leaves', () => {
     await pool.clock.runUntil(allSee([first, second, again], 3), 1000);
   });
 
-  test('alone has nobody to tell', async () => {
+  test('finishes immediately if it is alone', async () => {
     const node = await pool.start('n1', { bootstrap: addresses(2) });
     const leaving = node.gossip.leave(5000);
     await pool.clock.run(1);
     expect(await leaving).toBe(true);
   });
 
-  test('does not wait for longer than it was told', async () => {
+  test('does not wait longer than its timeout', async () => {
     const nodes = await pool.form(2);
     pool.network.passes = () => false;
     const leaving = nodes[0]?.gossip.leave(50);
@@ -270,7 +270,7 @@ describe('a node that leaves', () => {
     expect(await leaving).toBe(false);
   });
 
-  test('may come back at another address at once', async () => {
+  test('can come back at another address immediately', async () => {
     const nodes = await pool.form(3);
     const [first, second, third] = nodes as [PoolNode, PoolNode, PoolNode];
     const leaving = third.gossip.leave(5000);
@@ -285,7 +285,7 @@ describe('a node that leaves', () => {
 });
 
 describe('one name at two addresses', () => {
-  test('is reported with both, and the second is not taken in', async () => {
+  test('is reported with both, and the second node is not admitted', async () => {
     const nodes = await pool.form(3);
     const impostor = await pool.start('n3', { addr: '10.0.0.33', bootstrap: addresses(2) });
     await pool.clock.run(60_000);
@@ -300,7 +300,7 @@ describe('one name at two addresses', () => {
     expect(first.gossip.standingProblems().map(({ code }) => code)).toEqual(['nameConflict']);
   });
 
-  test('is no lasting problem where a node was killed, and comes back at the other one', async () => {
+  test('is not a standing problem if a killed node comes back at the other address', async () => {
     const settings = { deadNodeReclaimTimeMs: 1 };
     const nodes = await pool.form(3, { settings });
     const [first, second, third] = nodes as [PoolNode, PoolNode, PoolNode];
@@ -319,7 +319,7 @@ describe('one name at two addresses', () => {
     expect(standing).toEqual([]);
   });
 
-  test('goes back from a copy to the node that it was copied from, once that one answers', async () => {
+  test('returns from a cloned node to the original once the original responds', async () => {
     const [own, copied] = [Uint8Array.of(1), Uint8Array.of(2)];
     const givesNameUp = ([holder]: Uint8Array, [claimant]: Uint8Array) =>
       holder === copied[0] && claimant === own[0];
@@ -347,9 +347,9 @@ describe('one name at two addresses', () => {
   test.each([
     { what: 'once it is forgotten', reclaimMs: 0, atLeastMs: 30_000, withinMs: 60_000 },
     { what: 'as soon as it is dead', reclaimMs: 1, atLeastMs: 4000, withinMs: 25_000 },
-  ])('a dead name is free $what, if settings say so', async (row) => {
+  ])('a dead node’s name is free $what, depending on the settings', async (row) => {
     const { reclaimMs, atLeastMs, withinMs } = row;
-    // No periodic exchange within the test: the newcomer has to ask again by itself.
+    // No periodic push/pull runs during the test, so the new node has to retry on its own.
     const settings = { deadNodeReclaimTimeMs: reclaimMs, pushPullIntervalMs: 3_600_000 };
     const nodes = await pool.form(3, { settings });
     await pool.clock.run(5000);
@@ -370,7 +370,7 @@ describe('one name at two addresses', () => {
 });
 
 describe('starting and stopping', () => {
-  test('a node that was stopped leaves no timer and tells that it ended', async () => {
+  test('a stopped node leaves no timer and completes its event stream', async () => {
     const nodes = await pool.form(3);
     pool.stall(nodes[0] as PoolNode);
     await pool.clock.run(2500);
@@ -393,7 +393,7 @@ describe('starting and stopping', () => {
     await expect(pool.start(name, options)).rejects.toThrow(message);
   });
 
-  test('a node that was stopped is not started again', async () => {
+  test('a stopped node cannot be started again', async () => {
     const node = await pool.start('n1');
     await node.gossip.stop();
     await expect(node.gossip.start()).rejects.toThrow(/only once/);

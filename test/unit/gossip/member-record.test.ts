@@ -112,7 +112,7 @@ describe('an alive message about another node', () => {
     },
   );
 
-  test('what it says is taken over, and since when it has been alive is kept', () => {
+  test('updates the record, and keeps the time of the last state change', () => {
     const verdict = judgeAlive(known('alive'), alive(), context);
     expect(verdict).toEqual({
       kind: 'accepted',
@@ -120,7 +120,7 @@ describe('an alive message about another node', () => {
     });
   });
 
-  test('a node that comes back has a new time', () => {
+  test('a node that comes back gets a new state change time', () => {
     const verdict = judgeAlive(known('dead'), alive(), context);
     expect(verdict).toMatchObject({ record: { state: 'alive', stateChangedAtMs: nowMs } });
   });
@@ -133,7 +133,7 @@ describe('an alive message about another node', () => {
   });
 });
 
-describe('nobody is told of a node with', () => {
+describe('an alive message is malformed with', () => {
   test.each([
     ['an empty name', { node: '' }],
     ['an endless name', { node: 'x'.repeat(513) }],
@@ -188,14 +188,14 @@ describe('the death of another node', () => {
     { state: 'suspect', incarnation: 9, from: 'a', result: 'left' },
     { state: 'dead', incarnation: 9, from: 'a', result: 'ignored' },
     { state: 'left', incarnation: 9, from: 'b', result: 'ignored' },
-  ])('$state, incarnation $incarnation of 5, told by $from: $result', (row) => {
+  ])('$state, incarnation $incarnation of 5, reported by $from: $result', (row) => {
     const { state, incarnation, from, result } = row;
     const verdict = judgeDead(known(state), { type: 'dead', node: 'a', from, incarnation }, nowMs);
     expect(verdict.kind === 'accepted' ? verdict.record.state : verdict.kind).toBe(result);
   });
 });
 
-describe('about ourselves', () => {
+describe('a message about this node', () => {
   const self = known('alive');
 
   test.each<{ what: string; message: Alive; meaning: string }>([

@@ -5,8 +5,8 @@ import { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 const everybody = () => true;
 const nothing = () => {};
 
-describe('the order of probes', () => {
-  test('every round has everybody once, in changing order', () => {
+describe('the probe order', () => {
+  test('every round includes each node once, in varying order', () => {
     const order = new ProbeOrder(new SeededRandom(1));
     for (const name of ['a', 'b', 'c', 'd']) order.add(name);
     const rounds = new Set<string>();
@@ -18,7 +18,7 @@ describe('the order of probes', () => {
     expect(rounds.size).toBeGreaterThan(5);
   });
 
-  test('unwanted ones are passed over; without anybody there is none', () => {
+  test('skips unwanted nodes, and returns nothing if none is left', () => {
     const order = new ProbeOrder(new SeededRandom(1));
     expect(order.take(everybody, nothing)).toBeUndefined();
     order.add('a');
@@ -28,7 +28,7 @@ describe('the order of probes', () => {
     expect(order.take(() => false, nothing)).toBeUndefined();
   });
 
-  test('a newcomer and a removal in mid-round repeat and skip nobody', () => {
+  test('an addition and a removal in mid-round neither repeat nor skip a node', () => {
     const random = new SeededRandom(9);
     for (let attempt = 0; attempt < 50; attempt += 1) {
       const order = new ProbeOrder(random);
@@ -54,7 +54,7 @@ describe('the order of probes', () => {
     }
   });
 
-  test('whoever is removed as a round ends is not probed again', () => {
+  test('a node that is removed as a round ends is not probed again', () => {
     const order = new ProbeOrder(new SeededRandom(1));
     order.add('a');
     order.add('b');

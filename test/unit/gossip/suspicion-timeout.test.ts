@@ -3,7 +3,7 @@ import { suspicionTerms, suspicionTimeoutMs } from '../../../src/gossip/suspicio
 
 const lan = { suspicionMult: 4, suspicionMaxTimeoutMult: 6, probeIntervalMs: 1000 };
 
-describe('the terms of a suspicion', () => {
+describe('the parameters of a suspicion', () => {
   test.each([
     { nodes: 0, minMs: 4000, confirmationsWanted: 0 },
     { nodes: 1, minMs: 4000, confirmationsWanted: 0 },
@@ -26,7 +26,7 @@ describe('the terms of a suspicion', () => {
   });
 });
 
-describe('the time-out of a suspicion', () => {
+describe('the timeout of a suspicion', () => {
   test.each([
     { nodes: 3, confirmations: 0, timeoutMs: 4000 },
     { nodes: 4, confirmations: 0, timeoutMs: 24_000 },

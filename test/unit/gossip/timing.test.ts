@@ -4,7 +4,7 @@ import { jittered, randomIndex, shuffled } from '../../../src/gossip/random.ts';
 import { pushPullDelayMs, retransmitLimit } from '../../../src/gossip/spreading.ts';
 import { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 
-describe('how often news is sent', () => {
+describe('the retransmit limit', () => {
   test.each([
     { nodes: 0, limit: 0 },
     { nodes: 1, limit: 4 },
@@ -17,7 +17,7 @@ describe('how often news is sent', () => {
   });
 });
 
-describe('how often states are exchanged', () => {
+describe('the push/pull interval', () => {
   test.each([
     { nodes: 1, times: 1 },
     { nodes: 32, times: 1 },
@@ -44,7 +44,7 @@ describe('the back-off', () => {
   });
 });
 
-describe('chance', () => {
+describe('randomness', () => {
   test('jitter stays within its share, on both sides', () => {
     expect(jittered(100, 0.2, { next: () => 0 })).toBe(80);
     expect(jittered(100, 0.2, { next: () => 0.5 })).toBe(100);

@@ -36,7 +36,10 @@ function alive(changes: Partial<Alive>): Alive {
   };
 }
 
-/** Of two nodes that are well: each asks the other once a second, and is answered. */
+/**
+ * The packet rate of the pool. Each of two healthy nodes pings the other once a second and gets an
+ * ack.
+ */
 async function packetsPerSecond(): Promise<number> {
   const before = pool.network.packets.length;
   await pool.clock.run(30_000);
@@ -44,7 +47,7 @@ async function packetsPerSecond(): Promise<number> {
 }
 
 describe('keys', () => {
-  test('a pool with a key works, and nothing of it is readable', async () => {
+  test('a pool with a key works, and sends no readable metadata', async () => {
     const nodes = await pool.form(3, { keyring: new Keyring([key(1)]) });
     nodes[0]?.gossip.setMetadata(new TextEncoder().encode('secret of n1'));
     await pool.clock.run(30_000);
@@ -56,23 +59,26 @@ describe('keys', () => {
   test.each([
     { what: 'another key', keyring: new Keyring([key(2)]), words: /does not share our gossip key/ },
     { what: 'no key', keyring: undefined, words: /without encryption, but this node has a/ },
-  ])('a node with $what stays outside, and is named once by each', async ({ keyring, words }) => {
-    const first = await pool.start('n1', { keyring: new Keyring([key(1)]) });
-    const second = await pool.start('n2', {
-      bootstrap: ['10.0.0.1'],
-      ...(keyring === undefined ? {} : { keyring }),
-    });
-    await pool.clock.run(600_000);
-    expect(aliveNames(first)).toEqual(['n1']);
-    expect(aliveNames(second)).toEqual(['n2']);
-    expect(first.problems.map(({ code, subject }) => [code, subject])).toEqual([
-      ['wrongKey', '10.0.0.2'],
-    ]);
-    expect(first.problems[0]?.message).toMatch(words);
-    expect(second.problems.filter(({ code }) => code === 'wrongKey')).toHaveLength(1);
-  });
+  ])(
+    'a node with $what stays outside, and each side reports it once',
+    async ({ keyring, words }) => {
+      const first = await pool.start('n1', { keyring: new Keyring([key(1)]) });
+      const second = await pool.start('n2', {
+        bootstrap: ['10.0.0.1'],
+        ...(keyring === undefined ? {} : { keyring }),
+      });
+      await pool.clock.run(600_000);
+      expect(aliveNames(first)).toEqual(['n1']);
+      expect(aliveNames(second)).toEqual(['n2']);
+      expect(first.problems.map(({ code, subject }) => [code, subject])).toEqual([
+        ['wrongKey', '10.0.0.2'],
+      ]);
+      expect(first.problems[0]?.message).toMatch(words);
+      expect(second.problems.filter(({ code }) => code === 'wrongKey')).toHaveLength(1);
+    },
+  );
 
-  test('a packet under another key is dropped and named once', async () => {
+  test('a packet with another key is dropped and reported once', async () => {
     const node = await pool.start('n1', { keyring: new Keyring([key(1)]) });
     const bytes = encodePacket([alive({})], { keyring: new Keyring([key(2)]) });
     const to = { addr: '10.0.0.1', port: POOL_PORT };
@@ -82,7 +88,7 @@ describe('keys', () => {
     expect(node.problems[0]?.message).toContain('10.9.9.9:9 does not share our gossip key');
   });
 
-  test('come without a gap: sent and accepted in plain, then accepted, then refused', async () => {
+  test('are introduced without downtime: plaintext is sent, then only accepted, then refused', async () => {
     const problems: unknown[] = [];
     const bootstrap = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
     await pool.form(3);
@@ -102,7 +108,7 @@ describe('keys', () => {
     for (const node of pool.nodes.values()) expect(aliveNames(node)).toHaveLength(3);
   });
 
-  test('rotate without a gap: added everywhere, first everywhere, the old one removed', async () => {
+  test('rotate without downtime: add the new key, make it primary, remove the old one', async () => {
     const nodes: PoolNode[] = [];
     const keyrings = [1, 2, 3].map(() => new Keyring([key(1)]));
     const bootstrap = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
@@ -125,7 +131,7 @@ describe('keys', () => {
   });
 });
 
-describe('packets of long ago, sent again without the key', () => {
+describe('old packets replayed without the key', () => {
   const keyring = () => new Keyring([key(1)]);
   const replay = (recorded: typeof pool.network.packets) => {
     for (const { from, to, bytes } of recorded) pool.network.inject(from, to, bytes);
@@ -149,7 +155,7 @@ describe('packets of long ago, sent again without the key', () => {
     expect(await packetsPerSecond()).toBeGreaterThan(3.8);
   });
 
-  test('neither accuse nor see off a node that is there, nor take back what it says', async () => {
+  test('do not mark a live node as suspect or left, and do not revert its metadata', async () => {
     const nodes = await pool.form(3, { keyring: keyring(), incarnation: 100 });
     const third = nodes[2] as PoolNode;
     const left = third.gossip.leave(5000);
@@ -179,7 +185,7 @@ describe('packets of long ago, sent again without the key', () => {
 });
 
 describe('hostile packets', () => {
-  test('of any bytes change nothing and stop nothing', async () => {
+  test('with arbitrary bytes change nothing and stop nothing', async () => {
     const nodes = await pool.form(2);
     const before = nodes.map(({ gossip }) => gossip.view());
     const to = { addr: '10.0.0.1', port: POOL_PORT };
@@ -197,7 +203,7 @@ describe('hostile packets', () => {
     );
     await pool.clock.run(20_000);
     expect(nodes.map(({ gossip }) => gossip.view())).toEqual(before);
-    // However much comes, a person is told a bounded number of times.
+    // The number of reported problems is bounded, however many packets arrive.
     expect(nodes[0]?.problems.length).toBeLessThanOrEqual(20);
   });
 
@@ -217,16 +223,16 @@ describe('hostile packets', () => {
       message: alive({ vsn: Uint8Array.of(1, 5, 2, 2, 5, 5) }),
       code: 'incompatibleVersions',
     },
-  ])('a node with $what is not taken in', async ({ message, code }) => {
+  ])('a node with $what is not admitted', async ({ message, code }) => {
     const [first] = await pool.form(2);
     inject([message]);
     expect(first && aliveNames(first)).toEqual(['n1', 'n2']);
     const codes = first?.problems.map((problem) => problem.code) ?? [];
-    // What the decoder refuses already never gets as far as the member.
+    // A message that the decoder rejects never reaches the membership code.
     expect([[code], ['malformedPacket']]).toContainEqual(codes);
   });
 
-  test('cannot make us remember nodes that do not answer, nor ask any number of them', async () => {
+  test('cannot add unresponsive nodes, or trigger unlimited probes', async () => {
     const node = await pool.start('n1');
     for (let index = 0; index < 1000; index += 1) inject([alive({ node: `x${index}` })]);
     expect(pool.network.packets).toHaveLength(256);
@@ -237,7 +243,7 @@ describe('hostile packets', () => {
     expect(await packetsPerSecond()).toBeGreaterThan(3.8);
   });
 
-  test('cannot make us remember any number of nodes that do', async () => {
+  test('cannot add more responsive nodes than the limit', async () => {
     const first = await pool.start('n1', { settings: { maxNodes: 2 } });
     for (const name of ['n2', 'n3']) await pool.start(name, { bootstrap: ['10.0.0.1'] });
     await pool.clock.run(1000);
@@ -251,14 +257,14 @@ describe('hostile packets', () => {
     expect(pool.network.packets[0]?.to).toEqual({ addr: '10.9.9.1', port: POOL_PORT });
   });
 
-  test('an address in its IPv6 form is passed on as it came', async () => {
+  test('an address in IPv6 form is forwarded unchanged', async () => {
     const nodes = await pool.form(2);
     await pool.start('x', { addr: '10.9.9.1' });
     const addr = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 255, 255, 10, 9, 9, 1);
     inject([alive({ addr, port: POOL_PORT })]);
     await pool.clock.run(100);
     expect(nodes[1]?.gossip.view().members.get('x')?.addr).toBe('10.9.9.1');
-    // The same address in its short form would be another one to all peers.
+    // Peers treat the 4-byte form of the same address as a different address.
     const short = Uint8Array.of(10, 9, 9, 1);
     inject([alive({ addr: short, port: POOL_PORT, incarnation: 2 })], '10.0.0.2');
     expect(nodes[1]?.problems.map(({ code }) => code)).toContain('nameConflict');
@@ -291,20 +297,20 @@ describe('hostile streams', () => {
     return { answer, closed };
   };
 
-  test('that stay silent or incomplete are closed in time', async () => {
+  test('that stay idle or incomplete are closed after a timeout', async () => {
     const node = await pool.start('n1');
     expect(await ask([])).toEqual({ answer: [], closed: true });
     expect(await ask([Uint8Array.of(6, 0x83)])).toEqual({ answer: [], closed: true });
     expect(aliveNames(node)).toEqual(['n1']);
   });
 
-  test('of garbage get an error as answer', async () => {
+  test('of garbage get an error response', async () => {
     await pool.start('n1');
     const { answer, closed } = await ask([Uint8Array.of(99, 1, 2, 3)]);
     expect([answer[0], closed]).toEqual([9, true]);
   });
 
-  test('give way to a question when they stay silent, however many they are', async () => {
+  test('that stay idle do not block a real request, however many there are', async () => {
     await pool.start('n1', { settings: { maxStreams: 2, compress: false } });
     const question = encodeStream({ type: 'ping', seqNo: 3, node: 'n1' }, { role: 'dialler' });
     const silent = Array.from({ length: 20 }, () => ask([]));
@@ -313,7 +319,7 @@ describe('hostile streams', () => {
     expect(results.every(({ closed }) => closed)).toBe(true);
   });
 
-  test('that bring incompatible nodes bring nobody', async () => {
+  test('with an incompatible node add no nodes at all', async () => {
     const node = await pool.start('n1');
     const wrong = Uint8Array.of(1, 5, 2, 2, 5, 5);
     const record = (name: string, vsn: Uint8Array): PushPullNode => ({

@@ -10,7 +10,7 @@ const plain = ownVersions({ min: 0, max: 0, current: 0 });
 const serf = ownVersions({ min: 2, max: 5, current: 5 });
 const node = (name: string, vsn: Uint8Array, alive = true) => ({ name, vsn, alive });
 
-test('six bytes, protocol before application', () => {
+test('versions are six bytes, protocol before application', () => {
   expect([...serf]).toEqual([1, 5, 2, 2, 5, 5]);
   expect(protocolMax(serf)).toBe(5);
 });
@@ -29,7 +29,7 @@ describe('a version field', () => {
   });
 });
 
-describe('one pool', () => {
+describe('version compatibility in a pool', () => {
   test.each([
     { what: 'equal nodes', nodes: [node('a', plain), node('b', plain)] },
     { what: 'different but overlapping', nodes: [node('a', serf), node('b', versions(3, 6, 4))] },
@@ -58,7 +58,7 @@ describe('one pool', () => {
       nodes: [node('a', serf), node('b', Uint8Array.of(1, 5, 0, 2, 5, 5))],
       who: 'b',
     },
-  ])('$what: no', ({ nodes, who }) => {
+  ])('$what: conflict', ({ nodes, who }) => {
     expect(versionConflict(nodes)).toMatch(new RegExp(`^node ${who} speaks`));
   });
 });

@@ -28,7 +28,7 @@ import { cpuTimer } from '../../support/cpu-time.ts';
 import { databaseOf } from '../backup/formats/databases.ts';
 import { refusal } from '../config/machine.ts';
 
-/** What fuzzing has found once: each input here has cost too much, or has broken its reader. */
+/** Regression tests for fuzzing finds. Each input here once cost too much or broke its parser. */
 const long = 'x'.repeat(100_000);
 const deep = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
 let folder = '';
@@ -55,7 +55,7 @@ function found(yaml: string): readonly string[] {
 }
 
 describe('a configuration', () => {
-  test('is told by its beginning where it is long, whatever part of it', async () => {
+  test('has long flags, keys and values truncated in error messages', async () => {
     const flags = { ...options };
     expect(readArguments([`--${long}`], flags).problems.join().length).toBeLessThan(300);
     const [key, name] = [long.slice(0, 1_000), long.slice(0, 500)];
@@ -66,7 +66,7 @@ describe('a configuration', () => {
     expect(badConfig({ problems: [long], warnings: [] }, 'h').message.length).toBeLessThan(1_100);
   });
 
-  test('has no more told of it than anybody corrects', () => {
+  test('has a limited number of problems reported', () => {
     const problems = Array.from({ length: 5_000 }, (_, at) => `problem ${at}`);
     const { message } = badConfig({ problems, warnings: problems }, 'h');
     expect(message).toContain('5000 things are wrong');
@@ -77,14 +77,14 @@ describe('a configuration', () => {
     expect(found(unknown).at(-1)).toBe('/c has more that is wrong.');
   });
 
-  test('that is a book, or has no end, is not read', () => {
+  test('that is too long or endless is not read', () => {
     expect(found(`# ${long}`)).toEqual(['/c is longer than 65536 characters.']);
     const { readFile } = thisMachine();
     expect(thrown(() => readFile('/dev/zero'))).toBe('it has more than 1048576 bytes');
     expect(readFile('/dev/null')).toBe('');
   });
 
-  test('costs no time that grows faster than its length', () => {
+  test('is parsed in at most linear time', () => {
     const cpuMs = cpuTimer();
     expect(parseDurationMs(`${'1'.repeat(100_000)}!`)).toBeUndefined();
     expect(nearest(long, Array<string>(200).fill(long.slice(1)))).toBeUndefined();
@@ -92,25 +92,25 @@ describe('a configuration', () => {
   });
 });
 
-describe('a file of the state dir', () => {
+describe('a file in the state directory', () => {
   const readers = [
     ['identity.json', () => readIdentity(folder)],
     ['etcd.pid', () => readPidFile(folder)],
     ['e2d.lock', () => acquireStateLock(folder)],
   ] as const;
 
-  test.each(readers)('%s is not read where it is far too long', async (name, read) => {
+  test.each(readers)('%s is not read if it is far too long', async (name, read) => {
     await writeFile(join(folder, name), `"${' '.repeat(2 ** 20)}"`);
     await expect(read()).rejects.toThrow('1048578 bytes, more than 1048576');
     await rm(join(folder, name));
   });
 
-  test('of another kind is not, either', async () => {
+  test('of any other kind has the same size limit', async () => {
     await writeFile(join(folder, 'manifest.json'), ' '.repeat(2 ** 20 + 1));
     await expect(readSmallFile(join(folder, 'manifest.json'))).rejects.toThrow('more than 1048576');
   });
 
-  test('that claims to be a database of giant pages is damaged, and takes no memory', async () => {
+  test('that claims giant database pages is damaged, and allocates no memory for them', async () => {
     const path = join(folder, 'db');
     for (const [offset, value] of [
       [8, 2n ** 31n],
@@ -123,7 +123,7 @@ describe('a file of the state dir', () => {
   });
 });
 
-/** Both meta pages say so, and their checksums are right. */
+/** Writes the value into both meta pages, and updates their checksums. */
 function withMeta(database: Buffer, offset: number, value: bigint): Buffer {
   for (const at of [16, 4096 + 16]) {
     const meta = database.subarray(at, at + 64);
@@ -138,8 +138,8 @@ function withMeta(database: Buffer, offset: number, value: bigint): Buffer {
   return database;
 }
 
-describe('what comes from elsewhere', () => {
-  test('may nest as deep as a parser goes', () => {
+describe('external input', () => {
+  test('is rejected safely when it is deeply nested', () => {
     const objects = `${'{"a":'.repeat(20_000)}1${'}'.repeat(20_000)}`;
     const nested: unknown = JSON.parse(objects);
     expect(fits<StateValue>(nested, 'state')).toBe(false);
@@ -153,7 +153,7 @@ describe('what comes from elsewhere', () => {
     expect(problemOf(`{${head},"version":1,"checkpoint":${checkpoint}}`)).toMatch(/nests too deep/);
   });
 
-  test('is told by its beginning', () => {
+  test('is truncated in error messages', () => {
     expect(new EtcdFault('unknown', long).message.length).toBeLessThan(2_100);
     const fault = { place: 's3://b', doing: `read "${long}"`, detail: `\u001b[2J${long}` };
     const { message } = storeError('failed', fault);
@@ -163,7 +163,7 @@ describe('what comes from elsewhere', () => {
     expect(thrown(() => parseStoreUrl(long)).length).toBeLessThan(500);
   });
 
-  test('is no announcement where it is long, or would steer a terminal', () => {
+  test('is not a valid announcement if it is too long or has control characters', () => {
     const { liveness: _, ...announced } = peer('a');
     const bytes = Buffer.from(encodeAnnouncement(announced) ?? []);
     expect(decodeAnnouncement(bytes)).toEqual(announced);

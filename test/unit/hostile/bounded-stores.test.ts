@@ -13,15 +13,18 @@ import { Service } from '../../hostile/targets/store.ts';
 import { MemoryStore } from '../../support/memory-store.ts';
 import { degraded } from '../cli/status-example.ts';
 
-/** What fuzzing has found once: each input here has cost too much, or has steered a terminal. */
+/**
+ * Regression tests for fuzzing finds. Each input here once cost too much or sent control sequences
+ * to a terminal.
+ */
 const steering = '\u001b]0;title\u0007\u009b2J\u202e';
 const long = 'x'.repeat(100_000);
 const deep = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
 const steers = /(?!\n)[\p{Cc}\p{Cf}]/u;
 const bounds = { signal: new AbortController().signal };
 
-describe('a terminal is not steered', () => {
-  test('by what a node says of itself and others', () => {
+describe('control sequences do not reach the terminal', () => {
+  test('from a node’s status', () => {
     const node = { ...degraded.node, name: steering };
     const text = renderStatus({ ...degraded, node, warnings: [steering] });
     expect(text).toContain('?]0;title?');
@@ -29,7 +32,7 @@ describe('a terminal is not steered', () => {
     expect(table(['A'], [[steering], [long]]).join('\n')).not.toMatch(steers);
   });
 
-  test('by an error, or a warning', () => {
+  test('from an error or a warning', () => {
     const error = new E2dError(steering, { code: 'E2D_X', remedy: steering });
     expect(presentError(error, { verbose: true })).not.toMatch(steers);
     let told = '';
@@ -44,7 +47,7 @@ describe('a terminal is not steered', () => {
     expect(told).toBe('Warning: ?]0;title??2J??forged\n');
   });
 
-  test('by the last words of etcd, however deep they nest', () => {
+  test('from etcd’s last log lines, however deeply they nest', () => {
     const exit = { code: 1, signal: null } as const;
     const fields = `"a":"${JSON.stringify(steering).slice(1, -1)}","b":${deep}`;
     const line = `{"level":"fatal","msg":"gone","error":"\\u001b[2J",${fields}}\n`;
@@ -74,20 +77,23 @@ async function listed(objects: Readonly<Record<string, string>>) {
 }
 
 describe('a catalogue', () => {
-  test.each([steering, long])('lists no folder of the name %#, and tells of it', async (name) => {
-    const files = { [`${name}/etcd.backup.gz`]: 'x', [`${name}/_etcd_backup.meta`]: meta(1) };
-    const problems = await listed(files);
-    expect(problems).toContain('whose name no snapshot has');
-    expect(problems).not.toMatch(steers);
-    expect(problems.length).toBeLessThan(500);
-  });
+  test.each([steering, long])(
+    'skips and reports a directory with the invalid name %#',
+    async (name) => {
+      const files = { [`${name}/etcd.backup.gz`]: 'x', [`${name}/_etcd_backup.meta`]: meta(1) };
+      const problems = await listed(files);
+      expect(problems).toContain('whose name no snapshot has');
+      expect(problems).not.toMatch(steers);
+      expect(problems.length).toBeLessThan(500);
+    },
+  );
 
   test.each([
     ['a version that nests deep', `{"version":${deep}}`, /has version that is no number/],
     ['fields of long names', `{"version":1,"members":[{"${long}":1}]}`, /is not what e2d writes/],
     ['a long id', JSON.stringify({ ...record, id: long }), /is that of "x{256}…"/],
     ['an id that steers', JSON.stringify({ ...record, id: steering }), /is that of "\?\]0;title/],
-  ])('takes no record with %s', async (_, content, problem) => {
+  ])('rejects a record with %s', async (_, content, problem) => {
     const files = {
       'bad/etcd.backup.gz': 'x',
       'bad/_etcd_backup.meta': meta(1),
@@ -99,7 +105,7 @@ describe('a catalogue', () => {
     expect(problems.length).toBeLessThan(600);
   });
 
-  test('takes no snapshot of a time that no date can tell', async () => {
+  test('rejects a snapshot whose time is out of range', async () => {
     for (const seconds of [253_402_300_800, 8.64e12 + 1, 1e15]) {
       const files = { 'by-hand/etcd.backup.gz': 'x', 'by-hand/_etcd_backup.meta': meta(seconds) };
       expect(await listed(files)).toMatch(/by-hand is left out/);
@@ -132,7 +138,7 @@ describe('an S3 service', () => {
     ['tells of no size', page(object('p/a', '-7')), /the answer is incomplete/],
     ['tells of a size beyond all', page(object('p/a', '1e300')), /the answer is incomplete/],
     ['answers at great length', page(' '.repeat(17 * 2 ** 20)), /AnswerTooLong/],
-  ])('that %s is given up', async (_, body, sentence) => {
+  ])('that %s causes the listing to fail', async (_, body, sentence) => {
     const before = service.asked;
     await expect(list(body)).rejects.toThrow(sentence);
     expect(service.asked - before).toBeLessThan(10);

@@ -3,7 +3,7 @@ import { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 import { type Count, fuzz, type Target } from '../../hostile/fuzz.ts';
 import { targets } from '../../hostile/targets.ts';
 
-/** `npm run fuzz` goes on for longer; its seed and the index of an input do the same here. */
+/** `npm run fuzz` runs for longer. Its seed and input index reproduce the same input here. */
 const seed = Number(process.env['FUZZ_SEED'] ?? 20_261_121);
 const budget = { seed, inputs: 1500, durationMs: 150 };
 const counts: Count[] = [];
@@ -15,7 +15,7 @@ afterAll(() => {
   process.stdout.write(`Fuzzed with seed ${seed}:\n${rows.join('\n')}\n`);
 });
 
-describe('no input breaks its reader', () => {
+describe('no input breaks its parser', () => {
   test.each(targets.map((target) => [target.name, target] as const))('%s', async (_, target) => {
     const count = await fuzz(target, budget);
     counts.push(count);
@@ -23,13 +23,13 @@ describe('no input breaks its reader', () => {
   });
 });
 
-test('every reader takes some valid inputs, so that its code is reached', async () => {
+test('every parser accepts some valid inputs, so that its code is reached', async () => {
   for (const target of targets) {
     expect(await takesOneOf(target), target.name).toBe(true);
   }
 });
 
-/** Some choose by chance what they make of an input, so each has a few turns. */
+/** Some targets use an input in a random way, so each target gets several tries. */
 async function takesOneOf(target: Target): Promise<boolean> {
   const random = new SeededRandom(seed);
   const feed = async (input: Uint8Array) => target.feed(input, random);

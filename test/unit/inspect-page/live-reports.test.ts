@@ -7,13 +7,16 @@ import {
 } from '../../../src/inspect-page/live-reports.ts';
 import type { LiveEvent } from '../../../src/inspect-page/protocol.ts';
 
-/** As much of a report as following it needs. */
+/** A report with only the fields that `followReports` needs. */
 function report(pid: number, seqs: readonly number[], more: object = {}): PageReport {
   const recent = seqs.map((seq) => ({ seq, lastSeq: seq }));
   return { node: { pid, sinceMs: Math.random() }, recent, ...more } as unknown as PageReport;
 }
 
-/** What is told while these answers come, one a question, and what was asked. */
+/**
+ * Answers one request with each response. Returns the emitted events and the requested `since`
+ * values.
+ */
 async function follow(...answers: readonly (PageReport | Error)[]) {
   const asked: (number | undefined)[] = [];
   const end = new AbortController();
@@ -30,7 +33,7 @@ async function follow(...answers: readonly (PageReport | Error)[]) {
   return { asked, told };
 }
 
-test('tells what is new, and not that time has passed', async () => {
+test('emits changes, but not the mere passing of time', async () => {
   const next = report(1, [4]);
   const { asked, told } = await follow(
     report(1, [1, 2]),
@@ -45,14 +48,14 @@ test('tells what is new, and not that time has passed', async () => {
   expect(told[1]).toEqual({ kind: 'report', report: next });
 });
 
-test('asks another process for everything that it knows', async () => {
+test('requests the full history when the process has changed', async () => {
   const all = report(2, [1, 2, 3]);
   const { asked, told } = await follow(report(1, [50]), report(2, []), all, report(2, []));
   expect(asked).toEqual([undefined, 50, undefined, 3]);
   expect(told.at(-1)).toEqual({ kind: 'report', report: all });
 });
 
-test('tells trouble once, with what can be done, and that it is over', async () => {
+test('reports an error once with its remedy, and then the recovery', async () => {
   const trouble = new E2dError('It is gone.', { code: 'E2D_NOT_RUNNING', remedy: 'Start it.' });
   const { asked, told } = await follow(
     report(1, [7]),

@@ -14,7 +14,7 @@ import { EntryEncoder } from '../../../src/journal/entry-encoder.ts';
 import { settledVoter } from '../../support/chart-run.ts';
 
 describe('a state as one line', () => {
-  test('is read back into all the states that are active', () => {
+  test('is parsed back into all active states', () => {
     const { snapshot } = settledVoter();
     const line = statePath(snapshot.value);
     const table = activeIds('node', line).map((id) => [id, statesImpliedBy(id.slice(5))]);
@@ -24,7 +24,7 @@ describe('a state as one line', () => {
     );
   });
 
-  test('is shown without the supervisor’s name and the frame of a child', () => {
+  test('is shown without the supervisor’s name and a child’s wrapper state', () => {
     const ids = ['node.active.running', 'join.active.capped', 'join.active'];
     expect(ids.map(shortId)).toEqual(['active.running', 'join.capped', 'join']);
   });
@@ -39,7 +39,7 @@ describe('a state as one line', () => {
     expect(activeIds('n', line)).toEqual(ids);
   });
 
-  test('has a parent that all states share', () => {
+  test('has a common parent for all states', () => {
     expect(commonParent(['n.a.b.c', 'n.a.d'])).toBe('n.a');
     expect(commonParent(['n.a.b', 'n.ab'])).toBe('n');
   });
@@ -58,7 +58,7 @@ describe('the arrows that a step took', () => {
     expect(retried).toEqual([arrows[0]]);
   });
 
-  test('lead through a state in which the chart did not stay', () => {
+  test('pass through a transient state', () => {
     const arrows = [arrow('n.a', 'n.b', 'always'), arrow('n.b', 'n.c', 'always')];
     expect(arrowsTaken(arrows, ['n.a'], ['n.c'], 'x')).toEqual(arrows);
   });
@@ -140,7 +140,7 @@ describe('a recorded log', () => {
     expect(steps[0]).toMatchObject({ to: statePath(snapshot.value), times: 2 });
   });
 
-  test('is refused, or shown in part, in a sentence', () => {
+  test('is refused, or shown in part, with a message', () => {
     expect(() => readLog('x', '{"a":1}')).toThrow('x is not an event log of e2d');
     expect(() => readLog('x', JSON.stringify({ ...header, version: 3 }))).toThrow('version 3');
     expect(() => readLog('x', `${log(entry(1, {}))}{}\n${JSON.stringify(entry(2, {}))}`)).toThrow(
@@ -153,7 +153,7 @@ describe('a recorded log', () => {
   });
 });
 
-test('times, sizes and events are said as people say them', () => {
+test('formats times, sizes and events for humans', () => {
   expect([400, 12_300, 185_000, 7_800_000, 300_000_000].map(duration)).toEqual([
     '0.4 s',
     '12 s',

@@ -10,7 +10,7 @@ async function logged(level: LogOptions['level'] = 'info', format: LogOptions['f
 }
 
 describe('a line', () => {
-  test('has the level by name, the time in ISO form, the fields and the sentence', async () => {
+  test('has the level name, the ISO time, the fields and the message', async () => {
     const { log, last } = await logged();
     log.info({ member: 'm1' }, 'Member added.');
     expect(last()).toEqual({
@@ -39,7 +39,7 @@ describe('a line', () => {
   });
 });
 
-test('the level can be changed while it runs', async () => {
+test('the level can be changed at runtime', async () => {
   const { log, lines } = await logged('warn');
   log.info('hidden');
   log.level = 'debug';
@@ -47,7 +47,7 @@ test('the level can be changed while it runs', async () => {
   expect(lines).toHaveLength(1);
 });
 
-describe('a line for people', () => {
+describe('a human-readable line', () => {
   async function told(format: LogOptions['format'], tell: (log: Log) => void, level?: 'debug') {
     const { log, lines } = await logged(level, format);
     tell(log);
@@ -62,7 +62,7 @@ describe('a line for people', () => {
     );
   });
 
-  test('names commands as they reach this node', async () => {
+  test('adds the flags of this node to suggested commands', async () => {
     const destination = { write: (line: string) => lines.push(line) };
     const lines: string[] = [];
     const complete = (text: string) => `${text} --data-dir /srv`;
@@ -76,7 +76,7 @@ describe('a line for people', () => {
     expect(await told('journal', failed)).toBe('<3>Not written: No?room.\n');
   });
 
-  test('has all fields when it is for debugging', async () => {
+  test('has all fields at debug level', async () => {
     const entered = (log: Log) => log.debug({ from: 'a b', facts: { n: 1 } }, 'State changed.');
     expect(await told('journal', entered, 'debug')).toBe(
       '<7>State changed. from="a b" facts={"n":1}\n',
@@ -84,7 +84,7 @@ describe('a line for people', () => {
   });
 });
 
-test('nothing in a line for people steers their terminal', async () => {
+test('a human-readable line passes on no terminal control sequences', async () => {
   const { log, lines } = await logged('info', 'pretty');
   const hostile = 'a\u001b]0;title\u0007b\u009b2J\u202e';
   log.warn({ name: hostile, err: new Error(hostile) }, `Refused: ${hostile}.`);

@@ -8,7 +8,7 @@ import { RunningEtcd } from '../../../src/etcd/process/running-etcd.ts';
 import { adopted } from '../../../src/member/discreet-etcd.ts';
 import { nodeOn } from '../node/scripted-host.ts';
 
-test('S2: an adopted etcd tells whether its data is still to be compared', async () => {
+test('S2: an adopted etcd reports whether its data still needs to be compared', async () => {
   const stateDir = await mkdtemp(join(tmpdir(), 'e2d-adopted-'));
   onTestFinished(() => rm(stateDir, { recursive: true }));
   const { config } = await nodeOn({});

@@ -5,7 +5,7 @@ import { clientUrlOf, member, peer, status } from '../../support/builders.ts';
 import { ChartRun, prepared } from '../../support/chart-run.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
 
-test('a node that stands by has the members of the cluster beside it compared', async () => {
+test('a standby node compares the members of the running cluster', async () => {
   const members = ['b', 'c'].map((name) => member(name));
   const serving = members.map(({ name }) =>
     scriptedEndpoint(clientUrlOf(name), {
@@ -22,7 +22,7 @@ test('a node that stands by has the members of the cluster beside it compared', 
   expect(compared).toMatchObject({ members: [{ name: 'b' }, { name: 'c' }], differences: [] });
 });
 
-test('hashes are compared only where history is compacted to the same revision', async () => {
+test('hashes are compared only if history is compacted to the same revision', async () => {
   const members = ['a', 'b', 'c'].map((name) => member(name));
   let asked = 0;
   const serving = members.map(({ name }) =>
@@ -32,7 +32,7 @@ test('hashes are compared only where history is compacted to the same revision',
       hashKv: async () => {
         if (name !== 'c') return { hash: 7, compactRevision: 5, revision: 900 };
         asked += 1;
-        // It compacts a moment later than the others.
+        // This member compacts slightly later than the others.
         return asked === 1
           ? { hash: 8, compactRevision: 1, revision: 900 }
           : { hash: 7, compactRevision: 5, revision: 900 };

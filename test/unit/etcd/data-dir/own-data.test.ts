@@ -19,7 +19,7 @@ function put(path: string, content: Buffer | string = ''): void {
   writeFileSync(join(dir, path), content);
 }
 
-/** A bbolt meta page as the format describes it, checksum included. */
+/** A valid bbolt meta page, including its checksum. */
 function metaPage(transaction: number, pages: number): Buffer {
   const page = Buffer.alloc(pageBytes);
   page.writeUInt16LE(0x04, 8);
@@ -37,7 +37,9 @@ function metaPage(transaction: number, pages: number): Buffer {
   return page;
 }
 
-/** A bucket without keys lies in the page of its parent: its own head, and that of a leaf page. */
+/**
+ * An empty bucket is stored inline in its parent's page: a bucket header and a leaf page header.
+ */
 const emptyBucket = Buffer.alloc(32);
 emptyBucket.writeUInt16LE(0x02, 16 + 8);
 
@@ -75,7 +77,7 @@ const usedLog = log(4, 1, 5, 2, 3);
 const usedDatabase = database(['auth', 'key', 'members', 'meta']);
 
 describe('no data', () => {
-  test('no directory, an empty one, and one with only what is expected beside data', async () => {
+  test('a missing directory, an empty one, and one with only expected non-data files', async () => {
     expect((await surveyDataDir(join(dir, 'missing'))).data).toEqual({ kind: 'none' });
     expect((await surveyDataDir(dir)).data).toEqual({ kind: 'none' });
     put('e2d/identity.json', '{}');
@@ -108,7 +110,7 @@ describe('no data', () => {
         put(firstWal, log(4, 1, 5));
       },
     ],
-  ])('a first start that died with %s is no data, and in the way', async (_, make) => {
+  ])('a first start that died with %s counts as an abandoned start', async (_, make) => {
     make();
     expect(await surveyDataDir(dir)).toMatchObject({ ...empty, abandonedStart: true });
   });
@@ -125,14 +127,14 @@ describe('readable data', () => {
     });
   });
 
-  test('foreign files beside it are no reason to doubt it', async () => {
+  test('foreign files next to it do not matter', async () => {
     put(db, usedDatabase);
     put(firstWal, usedLog);
     put('notes.txt');
     expect((await surveyDataDir(dir)).data).toEqual({ kind: 'readable', member: null });
   });
 
-  test('a later log file is in use whatever its first records are', async () => {
+  test('a later WAL file counts as used, whatever its first records are', async () => {
     put(db, usedDatabase);
     put('member/wal/0000000000000004-0000000000012345.wal', log(4, 1, 5));
     expect((await surveyDataDir(dir)).data).toEqual({ kind: 'readable', member: null });
@@ -144,7 +146,7 @@ describe('readable data', () => {
     ['no database', () => rmSync(join(dir, db))],
     ['a log of zeros', () => put(firstWal, Buffer.alloc(4096))],
     ['an empty log', () => put(firstWal)],
-  ])('with %s it is for etcd to say whether the data is whole', async (_, make) => {
+  ])('with %s, etcd decides whether the data is intact', async (_, make) => {
     put(db, usedDatabase);
     put(firstWal, usedLog);
     make();
@@ -155,7 +157,7 @@ describe('readable data', () => {
   });
 });
 
-describe('a data dir that is no member’s', () => {
+describe('a data directory that does not belong to a member', () => {
   test.each<[string, RegExp, () => void]>([
     [
       'foreign files',
@@ -163,7 +165,7 @@ describe('a data dir that is no member’s', () => {
       () => 'abcd'.split('').forEach((name) => void put(`${name}.txt`)),
     ],
     ['a v2 proxy', /proxy/, () => put('proxy/cluster')],
-  ])('%s: a person has to say what becomes of it', async (_, problem, make) => {
+  ])('%s: an operator must decide what to do', async (_, problem, make) => {
     make();
     expect((await surveyDataDir(dir)).data).toMatchObject({
       kind: 'unknown',
@@ -176,7 +178,7 @@ describe('a data dir that is no member’s', () => {
 test.each<[string, () => void]>([
   ['an empty folder', () => mkdirSync(join(dir, 'member/wal'), { recursive: true })],
   ['a link that leads nowhere', () => symlinkSync('/nowhere/wal', join(dir, 'member/wal'))],
-])('S1: a log that may be on a disk of its own is waited for: %s', async (_, make) => {
+])('S1: waits for a WAL that may be on a separate disk: %s', async (_, make) => {
   put(db, usedDatabase);
   make();
   expect((await surveyDataDir(dir)).data).toMatchObject({

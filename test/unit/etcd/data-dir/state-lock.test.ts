@@ -22,10 +22,10 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-/** What is in the folder besides the room for the next lock. */
+/** The files in the directory, except the one that reserves disk space for the next lock. */
 const locks = () => readdirSync(dir).filter((name) => name !== 'e2d.lock.free');
 
-test('one holds it, the next is refused with the holder named, until it is released', async () => {
+test('a second process is refused, with the holder named, until the lock is released', async () => {
   const lock = await acquireStateLock(dir);
   await expect(acquireStateLock(dir)).rejects.toMatchObject({
     code: 'E2D_ALREADY_RUNNING',
@@ -37,7 +37,7 @@ test('one holds it, the next is refused with the holder named, until it is relea
   expect(locks()).toEqual([]);
 });
 
-test('a lock takes no new room where there was one before', async () => {
+test('a lock reuses the file of the previous lock', async () => {
   await (await acquireStateLock(dir)).release();
   const { ino } = statSync(join(dir, 'e2d.lock.free'));
   const lock = await acquireStateLock(dir);
@@ -47,7 +47,7 @@ test('a lock takes no new room where there was one before', async () => {
   expect(readdirSync(dir)).toEqual(['e2d.lock.free']);
 });
 
-test('on a full disk the room of a lock is used that a killed e2d has left', async ({ skip }) => {
+test('on a full disk, the lock file left by a killed e2d is reused', async ({ skip }) => {
   const disk = join(dir, 'disk');
   mkdirSync(disk);
   const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'e2d-test', disk]);
@@ -63,7 +63,7 @@ test('on a full disk the room of a lock is used that a killed e2d has left', asy
   }
 });
 
-test('a copied lock is told for one, and its holder is not to be stopped', async () => {
+test('a copied lock is recognized, and the remedy does not stop its holder', async () => {
   const lock = await acquireStateLock(dir);
   const copy = join(dir, 'copy');
   mkdirSync(copy);
@@ -76,7 +76,7 @@ test('a copied lock is told for one, and its holder is not to be stopped', async
   await lock.release();
 });
 
-test('of many at once exactly one gets it', async () => {
+test('exactly one of many concurrent callers gets the lock', async () => {
   const tried = await Promise.allSettled(Array.from({ length: 12 }, () => acquireStateLock(dir)));
   expect(tried.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);
   expect(readdirSync(dir)).toEqual(['e2d.lock']);
@@ -97,7 +97,7 @@ describe('a stale lock is taken over', () => {
     expect(locks()).toEqual(['e2d.lock']);
   });
 
-  test.each(['', '{"pid":', '{}'])('whose text is rubbish (%j)', async (text) => {
+  test.each(['', '{"pid":', '{}'])('if its content is invalid (%j)', async (text) => {
     mkdirSync(dir, { recursive: true });
     writeFileSync(lockPath, text);
     await (await acquireStateLock(dir)).release();
@@ -105,7 +105,7 @@ describe('a stale lock is taken over', () => {
   });
 });
 
-test('releasing late does not release somebody else', async () => {
+test('a late release does not remove another holder’s lock', async () => {
   const lock = await acquireStateLock(dir);
   writeFileSync(lockPath, 'another holder');
   await lock.release();

@@ -9,7 +9,7 @@ const checksum = walFrame([0x08, 4, 0x10, 0]);
 const state = walFrame([0x08, 3, 0x1a, 2, 0x18, 99]);
 const snapshotAt = (index: number) => walFrame([0x08, 5, 0x1a, 2, 0x08, index]);
 
-/** An entry that holds so many bytes. */
+/** A WAL entry with a payload of `bytes` bytes. */
 function entryAt(index: number, bytes = 3): Buffer {
   const size = [(bytes & 0x7f) | 0x80, ((bytes >> 7) & 0x7f) | 0x80, bytes >> 14];
   const entry = [0x08, 0, 0x10, 2, 0x18, index, 0x22, ...size, ...Buffer.alloc(bytes, 7)];

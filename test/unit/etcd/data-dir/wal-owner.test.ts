@@ -7,8 +7,8 @@ const checksum = walFrame([0x08, 4, 0x10, 0]);
 const ids = [0x08, 0xcd, 0xd2, 0x91, 0x8b, 0xd2, 0xb8, 0x81, 0xcf, 0x8e, 0x01, 0x10, 5];
 const metadata = walFrame([0x08, 1, 0x10, 7, 0x1a, ids.length, ...ids]);
 
-describe('the beginning of a log', () => {
-  test('names member and cluster', () => {
+describe('the start of a WAL', () => {
+  test('names the member and the cluster', () => {
     const head = Buffer.concat([checksum, metadata, Buffer.alloc(64)]);
     expect(ownerIn(head)).toEqual({ memberId: '8e9e05c52164694d', clusterId: '5' });
   });
@@ -17,11 +17,11 @@ describe('the beginning of a log', () => {
     ['without metadata', Buffer.concat([checksum, Buffer.alloc(64)])],
     ['cut short', Buffer.concat([checksum, metadata]).subarray(0, 40)],
     ['of nothing', Buffer.alloc(0)],
-  ])('%s names none', (_, head) => {
+  ])('%s has no owner', (_, head) => {
     expect(() => ownerIn(head)).toThrow('does not say whose it is');
   });
 
-  test('with metadata that is none is refused', () => {
+  test('with invalid metadata is refused', () => {
     expect(() => ownerIn(walFrame([0x08, 1, 0x1a, 2, 0x08, 5]))).toThrow('does not name');
   });
 });

@@ -36,7 +36,7 @@ function flagsOf(input: Partial<EtcdArgumentsInput>): Map<string, string> {
   return flags;
 }
 
-test('the node, its addresses and how it is launched', () => {
+test('sets the node’s name, addresses and launch flags', () => {
   const flags = flagsOf({});
   expect(flags.get('name')).toBe('n1');
   expect(flags.get('data-dir')).toBe('/var/lib/e2d');
@@ -46,7 +46,7 @@ test('the node, its addresses and how it is launched', () => {
   expect(flags.get('initial-cluster-token')).toBe('token-1');
 });
 
-test('a restart names no token and pretends to know no other member', () => {
+test('a restart passes no token and lists no other member', () => {
   const flags = flagsOf({ launch: null });
   expect(flags.get('initial-cluster')).toBe('n1=http://10.0.0.1:2380');
   expect(flags.get('initial-cluster-state')).toBe('existing');
@@ -57,7 +57,7 @@ test('paths are absolute, so that adoption recognises them', () => {
   expect(flagsOf({ dataDir: 'data' }).get('data-dir')).toBe(`${process.cwd()}/data`);
 });
 
-describe('what is called differently from version to version', () => {
+describe('flags whose names differ between versions', () => {
   test.each<[EtcdVersion, string]>([
     ['3.4.23', 'experimental-corrupt-check-time'],
     ['3.5.30', 'experimental-corrupt-check-time'],
@@ -73,7 +73,7 @@ describe('what is called differently from version to version', () => {
     ['3.5.4', 'experimental-compact-hash-check-enabled'],
     ['3.5.30', 'feature-gates'],
     ['3.6.0', 'experimental-initial-corrupt-check'],
-  ])('%s would not take --%s', (etcdVersion, flag) => {
+  ])('%s does not get --%s', (etcdVersion, flag) => {
     expect(flagsOf({ etcdVersion }).has(flag)).toBe(false);
   });
 
@@ -83,7 +83,7 @@ describe('what is called differently from version to version', () => {
     );
   });
 
-  test('every default says why it is one', () => {
+  test('every default has a documented reason', () => {
     for (const { why, spellings } of defaultFlags) {
       expect(why.length).toBeGreaterThan(30);
       expect(spellings.length).toBeGreaterThan(0);
@@ -92,7 +92,7 @@ describe('what is called differently from version to version', () => {
 });
 
 describe('extra arguments', () => {
-  test('win over our defaults, in every form that etcd takes', () => {
+  test('override the defaults, in every form that etcd accepts', () => {
     const extraArgs = ['--auto-compaction-retention=5m', '-metrics', 'basic', '--pre-vote=false'];
     const flags = flagsOf({ extraArgs: [...extraArgs, '--enable-pprof'] });
     expect(flags.get('auto-compaction-retention')).toBe('5m');
@@ -107,14 +107,14 @@ describe('extra arguments', () => {
     expect(flags.get('cors')).toBe('');
   });
 
-  test('feature gates are merged gate by gate, theirs winning', () => {
+  test('feature gates are merged gate by gate, and the operator’s values win', () => {
     const extraArgs = ['--feature-gates=CompactHashCheck=false,LeaseCheckpoint=true'];
     expect(flagsOf({ extraArgs }).get('feature-gates')).toBe(
       'InitialCorruptCheck=true,CompactHashCheck=false,LeaseCheckpoint=true',
     );
   });
 
-  test('an old spelling takes the place of ours: 3.6 refuses both at once', () => {
+  test('an old flag name replaces our default, because 3.6 refuses both together', () => {
     const extraArgs = [
       '--experimental-initial-corrupt-check=false',
       '--experimental-corrupt-check-time=1h',
@@ -146,7 +146,7 @@ describe('extra arguments', () => {
 describe('TLS', () => {
   const files = { certFile: '/c.pem', keyFile: '/k.pem', trustedCaFile: '/ca.pem' };
 
-  test('each role has its own files, and an authority means client certificates are asked for', () => {
+  test('each role has its own files, and a CA turns on client certificate checks', () => {
     const flags = flagsOf({
       tls: { client: { certFile: '/s.pem', keyFile: '/s.key' }, peer: files },
     });
@@ -156,13 +156,14 @@ describe('TLS', () => {
     expect(flags.get('peer-client-cert-auth')).toBe('true');
   });
 
-  test('without an authority of clients the flag that asks for them is left out, as is the file', () => {
-    // etcd asks for certificates as soon as --trusted-ca-file is there, whatever else is said.
+  test('omits --trusted-ca-file when there is no client CA', () => {
+    // etcd requires client certificates whenever --trusted-ca-file is set, regardless of other
+    // flags.
     const flags = flagsOf({ tls: { client: { certFile: '/s.pem', keyFile: '/s.key' } } });
     expect(flags.has('trusted-ca-file')).toBe(false);
   });
 
-  test('etcd answers JSON where clients need no certificate, and else only when told to', () => {
+  test('the gRPC gateway is off when all clients need a certificate, unless requested', () => {
     const { trustedCaFile: _, ...forAnybody } = files;
     expect(flagsOf({}).has('enable-grpc-gateway')).toBe(false);
     expect(flagsOf({ tls: { client: forAnybody } }).has('enable-grpc-gateway')).toBe(false);
@@ -187,7 +188,7 @@ describe('TLS', () => {
     'peer-client-cert-auth=false',
     'auto-tls',
     'trusted-ca-file=',
-  ])('nobody takes the lock away with --%s', (argument) => {
+  ])('TLS checks cannot be disabled with --%s', (argument) => {
     expect(extraArgumentProblems([`--${argument}`])).toEqual([
       expect.stringContaining('is set by e2d itself'),
     ]);
@@ -212,7 +213,7 @@ describe('the environment', () => {
     expect(etcdEnvironment(environment)).toEqual({ PATH: '/bin', GOMAXPROCS: '2' });
   });
 
-  test('what is asked for by name is passed, and our own flag makes room for it', () => {
+  test('passes variables that are listed by name, and omits the matching default flag', () => {
     const passEnv = ['ETCD_AUTO_COMPACTION_RETENTION', 'ETCD_SNAPSHOT_COUNT'];
     expect(etcdEnvironment(environment, passEnv)).toHaveProperty('ETCD_SNAPSHOT_COUNT', '5');
     expect(flagsOf({ passEnv }).has('auto-compaction-retention')).toBe(false);

@@ -3,7 +3,7 @@ import { unheeded, withShared } from '../../../../src/etcd/flags/with-shared.ts'
 
 const own = { extraArgs: ['--max-txn-ops', '5'], passEnv: ['ETCD_MAX_TXN_OPS', 'ETCD_DEBUG'] };
 
-test('settings that all members share go before those of a node', () => {
+test('cluster-wide settings take precedence over those of a node', () => {
   expect(withShared(own, { 'max-txn-ops': '9' })).toEqual({
     extraArgs: ['--max-txn-ops', '5', '--max-txn-ops=9'],
     passEnv: ['ETCD_DEBUG'],
@@ -14,12 +14,12 @@ test('settings that all members share go before those of a node', () => {
 test.each([
   ['20', ['--quota-backend-bytes=20']],
   ['5', ['--quota-backend-bytes=5', '--quota-backend-bytes=10']],
-])('of two quotas the higher one counts: %s beside 10', (quota, extraArgs) => {
+])('the higher of two quotas applies: %s against 10', (quota, extraArgs) => {
   const node = { extraArgs: [`--quota-backend-bytes=${quota}`], passEnv: [] };
   expect(withShared(node, { 'quota-backend-bytes': '10' })).toEqual({ extraArgs, passEnv: [] });
 });
 
-test('a node says which of its own options are not heeded, and no value of them', () => {
+test('a node lists its overridden options without the values of its extra arguments', () => {
   const node = {
     extraArgs: ['--max-txn-ops=5', '--debug', '--quota-backend-bytes=20', '--snapshot-count=7'],
     passEnv: [],

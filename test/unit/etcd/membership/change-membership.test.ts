@@ -30,22 +30,24 @@ const three: MemberList = { clusterId: 'c1', members: evidence().members };
 const two: MemberList = { clusterId: 'c1', members: [member('a'), member('b')] };
 
 interface Script {
-  /** What the member list shows, one look after the other; the last one stays. */
+  /** The successive results of the member list call. The last one repeats. */
   readonly lists?: readonly MemberList[];
   readonly removalsLastHour?: number;
   readonly lockIsLost?: boolean;
-  /** As the cluster's record says; absent: there is none. */
+  /** The sizes in the cluster record. If absent, there is no record. */
   readonly size?: ClusterOrders;
-  /** What etcd answers to every change of members instead of making it. */
+  /** The error that etcd returns for every membership change. */
   readonly fault?: EtcdFault;
-  /** What the leader says of all logs; null when it cannot be asked. */
+  /** The leader's view of each member's log, or null if the leader cannot be queried. */
   readonly progress?: RaftProgress | null;
   readonly memberList?: EtcdEndpoint['memberList'];
-  /** How the lease of the lock is renewed. */
+  /** Renews the lease of the lock. */
   readonly renewLease?: EtcdEndpoint['renewLease'];
 }
 
-/** A cluster of `a`, `b` and the dead `c`, as `a` changes it; says what etcd was asked for. */
+/**
+ * A cluster of `a`, `b` and the dead `c`, in which `a` makes changes. Records the calls to etcd.
+ */
 function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Script) {
   const { fault, lockIsLost, memberList, progress, renewLease = async () => undefined } = script;
   const record = { value: JSON.stringify({ lineage: 'l1', ...script.size }), modRevision: '1' };
@@ -97,7 +99,7 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
   const b = scriptedEndpoint(clientUrlOf('b'), {
     status: async () => ({ ...status('b'), alarms: [] }),
   });
-  /** The timers that are set. */
+  /** The pending timers. */
   const timers = new Map<unknown, { readonly run: () => void; readonly ms: number }>();
   const deps: MembershipDeps = {
     endpoint,
@@ -108,7 +110,8 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
     nodeName: 'a',
     clock: {
       nowMs: () => 0,
-      // The pause between two looks is over at once; all other time passes when a test says so.
+      // The pause between two checks ends immediately. Longer timers fire only when a test fires
+      // them.
       setTimeout(run, ms) {
         if (ms <= 1_000) return run();
         const timer = Symbol(ms);
@@ -118,7 +121,7 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
       clearTimeout: (timer) => void timers.delete(timer),
     },
   };
-  /** Lets the only timer of so many milliseconds end. */
+  /** Fires the only timer that has this delay. */
   const endTimer = (ms: number) => {
     const found = [...timers].filter(([, timer]) => timer.ms === ms);
     expect(found).toHaveLength(1);
@@ -130,8 +133,8 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
   return { deps, asked, revoked, writes, timers, endTimer };
 }
 
-describe('a change of the member list', () => {
-  test('is made, and looked at afterwards', async () => {
+describe('a membership change', () => {
+  test('is made and then verified', async () => {
     const { deps, asked } = cluster({});
     expect(await changeMembership(removalOfGone, deps)).toEqual({
       kind: 'done',
@@ -144,7 +147,7 @@ describe('a change of the member list', () => {
   test.each<[string, readonly string[]]>([
     ['HTTP://c:2380', []],
     ['HTTp://c:2380', ['HTTP://c:2380']],
-  ])('lists a member where another one is, who keeps the address as %s', async (url, others) => {
+  ])('moves a member to another’s address, which the other keeps as %s', async (url, others) => {
     const old = others.map((one) => member('d', { peerUrls: [one], learner: true }));
     const before = { clusterId: 'c1', members: [...three.members, ...old] };
     const after = { clusterId: 'c1', members: [member('b', { peerUrls: [peerUrlOf('c')] })] };
@@ -156,7 +159,7 @@ describe('a change of the member list', () => {
     expect(asked).toEqual([`mc at ${url}`, 'mb at http://c:2380']);
   });
 
-  test('lists a member by both schemes', async () => {
+  test('lists a member under both http and https', async () => {
     const peerUrls = [peerUrlOf('b'), peerUrlOf('b').replace('http:', 'https:')];
     const after = { clusterId: 'c1', members: [member('b', { peerUrls })] };
     const { deps, asked } = cluster({ lists: [three, after] });
@@ -176,7 +179,7 @@ describe('a change of the member list', () => {
     expect(writes.filter(({ kind }) => kind === 'put')).toEqual([]);
   });
 
-  test('S25: who leaves depends also on the zone of the node that asks', async () => {
+  test('S25: the choice of who leaves includes the zone of the requesting node', async () => {
     const members = ['a', 'b', 'c', 'd'].map((name) => member(name));
     const lists = [{ clusterId: 'c1', members }, three];
     const { deps, asked } = cluster({ lists, size: { requiredSize: 5, wantedSize: 3 } });
@@ -202,7 +205,7 @@ describe('a change of the member list', () => {
     expect(asked).toEqual(['remove md']);
   });
 
-  test('S13: nobody joins beyond the size that a member tells while the record is gone', async () => {
+  test('S13: without a cluster record, no node joins beyond the size that a member announces', async () => {
     const { deps, asked } = cluster({ lists: [three] });
     const peers = () => [peer('b', { status: 'running', clusterId: 'c1', requiredSize: 3 })];
     const spare = { ...deps, peers, requiredSize: 5 };
@@ -220,7 +223,7 @@ describe('a change of the member list', () => {
     expect(asked).toEqual([]);
   });
 
-  test('where the leader does not say, the cloud is asked about its machine, by its name', async () => {
+  test('asks the cloud about the machine by name if the leader cannot be queried', async () => {
     const { deps, asked } = cluster({ progress: null });
     const refused = await changeMembership(removalOfGone, deps);
     expect(refused).toMatchObject({ kind: 'refused', refusal: { rule: 'S11' } });
@@ -241,7 +244,7 @@ describe('a change of the member list', () => {
     expect(asked).toEqual([]);
   });
 
-  /** A first look at the member list that lasts until `go`, or until its caller ends it. */
+  /** Makes the first member list call block until `go` is called or the caller aborts it. */
   function slowLook() {
     let onLook: () => void = () => undefined;
     const looked = new Promise<void>((resolve) => {
@@ -271,7 +274,7 @@ describe('a change of the member list', () => {
     expect(asked).toEqual([]);
   });
 
-  test('slow work goes on for as long as the lease of its lock is renewed', async () => {
+  test('slow work continues as long as the lease of its lock is renewed', async () => {
     const { memberList, looked, go } = slowLook();
     const renewed: string[] = [];
     const renewLease = async (id: string) => void renewed.push(id);
@@ -289,7 +292,7 @@ describe('a change of the member list', () => {
     expect(timers.size).toBe(0);
   });
 
-  test('a lock whose lease has ended by the time that it is held changes nothing', async () => {
+  test('changes nothing if the lease has expired by the time the lock is held', async () => {
     const renewLease = () => Promise.reject(new EtcdFault('not-found', 'the lease has ended'));
     const { deps, asked } = cluster({ renewLease });
     expect(await changeMembership(removalOfGone, deps)).toMatchObject({
@@ -307,7 +310,7 @@ describe('a change of the member list', () => {
     });
   });
 
-  test('a learner is promoted by the leader itself, whoever asks', async () => {
+  test('a learner is promoted through the leader, whichever node asks', async () => {
     const joining = { ...three, members: [...two.members, member('c', { learner: true })] };
     const { deps } = cluster({ lists: [joining, three] });
     const promoted: string[] = [];
@@ -337,7 +340,7 @@ describe('a change of the member list', () => {
     });
   });
 
-  test('S12: the leader is asked about a member before its address is taken over', async () => {
+  test('S12: the leader is queried about a member before its address is taken over', async () => {
     const { deps, asked } = cluster({ progress: raftLooks({ mc: 1_002 }).first });
     const own = { memberId: 'mc', peerUrl: peerUrlOf('c') };
     expect(await replaceMember(own, deps)).toMatchObject({
@@ -376,7 +379,7 @@ describe('the cap on removals (S14)', () => {
     ['a removal', removalOfGone, three],
     ['an addition', { kind: 'addLearner', peerUrl: peerUrlOf('c') }, two],
   ])(
-    '%s that etcd refused does not count, one of unknown outcome does',
+    '%s does not count if etcd refused it, but does if the outcome is unknown',
     async (_, change, list) => {
       const revokedAfter = async (code: EtcdFaultCode) => {
         const fault = new EtcdFault(code, 'etcdserver: no');

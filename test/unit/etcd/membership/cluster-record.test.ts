@@ -25,7 +25,7 @@ test('a record is read', async () => {
 
 test.each([
   ...['', '{', '[]', '{"lineage":"l","requiredSize":"3"}', '{"lineage":"","requiredSize":3}'],
-  // It is announced, logged and shown.
+  // The record is gossiped, logged and displayed, so its text must be short and printable.
   JSON.stringify({ lineage: 'l\u001b[2J', requiredSize: 3 }),
   JSON.stringify({ lineage: 'l'.repeat(257), requiredSize: 3 }),
   JSON.stringify({
@@ -33,11 +33,13 @@ test.each([
     requiredSize: 3,
     parent: { lineage: null, snapshotId: '\u009b31m', revision: 1 },
   }),
-])('what is no record counts as none: %s', async (value) => {
+])('an invalid record counts as absent: %s', async (value) => {
   expect(await readClusterRecord(holding(value))).toBeNull();
 });
 
-/** Takes a transaction as etcd does where the key of the record was made at revision 2, or not. */
+/**
+ * Handles a transaction as etcd would. If `present` is given, the record was created at revision 2.
+ */
 function transacting(present: string | null): EtcdEndpoint {
   const pair = {
     key: '/_e2d/cluster',
@@ -46,7 +48,7 @@ function transacting(present: string | null): EtcdEndpoint {
     value: present ?? '',
   };
   return scriptedEndpoint('http://a:1', {
-    // Where there is one, it was written after it was looked for.
+    // If a record exists, it was written after this read.
     get: async () => null,
     transact: async ({ conditions }) => {
       const isNew = conditions.every(
@@ -58,7 +60,7 @@ function transacting(present: string | null): EtcdEndpoint {
   });
 }
 
-test('a record is written where there is none', async () => {
+test('a record is written if there is none', async () => {
   const record = { lineage: 'l-2', requiredSize: 5 };
   expect(await writeClusterRecord(transacting(null), record)).toEqual(record);
 });
@@ -72,7 +74,7 @@ test('a record that is there already stays, and is given back', async () => {
   expect(await written).toEqual(present);
 });
 
-test('what a later e2d has added stays in the next record, and nothing else', () => {
+test('the next record keeps only the fields that a later e2d added', () => {
   const before = JSON.stringify({ lineage: 'l', requiredSize: 3, wantedSize: 5, ofLater: [7] });
   const next = nextRecord({ lineage: 'l', requiredSize: 5 }, before);
   expect(JSON.parse(next)).toEqual({ lineage: 'l', requiredSize: 5, ofLater: [7] });

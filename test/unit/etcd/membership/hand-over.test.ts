@@ -7,7 +7,7 @@ import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
 const { signal } = new AbortController();
 
-/** Three members that all follow one; `onOrder` is what an order to hand over does. */
+/** Three members with one leader. `onOrder` handles a leadership transfer request. */
 function clusterOf(leader: string, onOrder: (cluster: { leader: string }, to: string) => void) {
   const state = { leader };
   const endpoints = ['a', 'b', 'c'].map((name) =>
@@ -30,21 +30,21 @@ async function handedToB(onOrder: Parameters<typeof clusterOf>[1]) {
   return handOver(order, { ...cluster, clock: systemClock, signal });
 }
 
-test('an order is over once a majority follows the new leader', async () => {
+test('a transfer is complete once a majority follows the new leader', async () => {
   const outcome = await handedToB((cluster, to) => {
     cluster.leader = to.slice(1);
   });
   expect(outcome).toMatchObject({ leaderId: 'mb', fault: null });
 });
 
-test('an order is over when the leader gives up, and leads on', async () => {
+test('a transfer ends when the leader abandons it and stays leader', async () => {
   const outcome = await handedToB(() => {
     throw new EtcdFault('deadline', 'leader transfer took too long');
   });
   expect(outcome).toMatchObject({ leaderId: 'ma', fault: { code: 'deadline' } });
 });
 
-test('a leader that stops hands over to the voter whose log is furthest', async () => {
+test('a stopping leader hands over to the voter with the most advanced log', async () => {
   const { state, cluster } = clusterOf('a', (led, to) => {
     led.leader = to.slice(1);
   });
@@ -53,7 +53,7 @@ test('a leader that stops hands over to the voter whose log is furthest', async 
   expect(await handOverOwn(cluster, [], signal)).toEqual({ moved: false });
 });
 
-test('S25: a leader that leaves passes by those that leave as well', async () => {
+test('S25: a leaving leader skips voters that are also leaving', async () => {
   const { state, cluster } = clusterOf('a', (led, to) => {
     led.leader = to.slice(1);
   });

@@ -31,7 +31,7 @@ async function ask(members: readonly Member[], pool: ReturnType<typeof scriptedP
   return askMembers({ clusterId, members }, pool, { timeoutMs: 1_000 });
 }
 
-test('the first client URL of a member that answers is enough', async () => {
+test('one responding client URL of a member is enough', async () => {
   const pool = scriptedPool(answering('http://a:2', 'a'));
   const { statuses, faults } = await ask([member('a', 'http://a:1', 'http://a:2')], pool);
   expect(statuses['a']?.memberId).toBe('a');
@@ -45,14 +45,14 @@ test('an answer of another member, as from a shared localhost, is no answer', as
   expect(faults['a']).toMatchObject({ code: 'wrong-member' });
 });
 
-test('an answer from another cluster is no answer', async () => {
+test('a response from another cluster is rejected', async () => {
   const pool = scriptedPool(answering('http://a:1', 'a', 'c2'));
   const { statuses, faults } = await ask([member('a', 'http://a:1')], pool);
   expect(statuses).toEqual({});
   expect(faults['a']).toMatchObject({ code: 'wrong-member' });
 });
 
-test('a member that has not started, and one that is down, are faults by their ids', async () => {
+test('unstarted and unreachable members are reported as faults by id', async () => {
   const pool = scriptedPool(answering('http://a:1', 'a'));
   const members = [member('a', 'http://a:1'), member('b', 'http://b:1'), member('c')];
   const { statuses, faults } = await ask(members, pool);

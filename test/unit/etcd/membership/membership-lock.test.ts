@@ -16,7 +16,7 @@ test.each([
   ['{"node":"db1"}', unknown],
   [JSON.stringify({ ...known, node: '\u001b[2J' }), unknown],
   [JSON.stringify({ ...known, change: 'x'.repeat(257) }), unknown],
-])('a lock that holds %j is held by %j', async (value, holder) => {
+])('a lock with the value %j has the holder %j', async (value, holder) => {
   const pair = { key: '/_e2d/membership/lock', value, createRevision: '1', modRevision: '1' };
   const etcd = scriptedEndpoint('http://a:1', {
     grantLease: async () => '1',
@@ -29,7 +29,7 @@ test.each([
 
 const counted = { value: '', createRevision: '1', modRevision: '1', leaseId: '7' };
 
-test('what was counted within the hour, and written back without its lease, does not count', async () => {
+test('a removal or addition record without a lease does not count', async () => {
   const { leaseId: _, ...back } = counted;
   const removals = [
     { ...counted, key: `${removalsPrefix}a` },
@@ -45,7 +45,7 @@ test('what was counted within the hour, and written back without its lease, does
   expect(attempt).toMatchObject({ kind: 'held', lock });
 });
 
-test('one disk that was lost again and again counts once', async () => {
+test('repeated disk losses at one address count once', async () => {
   const lost = (id: string, peerUrl: string, modRevision: string) => ({
     ...counted,
     key: `${removalsPrefix}${id}`,
@@ -66,7 +66,7 @@ test('one disk that was lost again and again counts once', async () => {
   expect(attempt).toMatchObject({ lock: { removedLastHour: ['c', 'a'], replacements } });
 });
 
-test('a key that somebody else put among the additions keeps nobody from the lock', async () => {
+test('a foreign key among the additions does not block the lock', async () => {
   const url = 'http://a:2380';
   const keys = [`${additionsOf(url)}1`, `${additionsPrefix}%/x`];
   const additions = keys.map((key) => ({ ...counted, key }));

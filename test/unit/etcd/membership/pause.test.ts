@@ -24,7 +24,7 @@ test.each([
   ['{"by":"ann@db1"}', { by: null, why: null }],
   [JSON.stringify({ ...pause, why: '\u001b[2J' }), { by: null, why: null }],
   [JSON.stringify({ ...pause, why: 'x'.repeat(257) }), { by: null, why: null }],
-])('S1: %j under its key pauses the cluster', (value, told) => {
+])('S1: the value %j under the pause key pauses the cluster', (value, told) => {
   expect(parsePause(value)).toEqual(told);
 });
 
@@ -34,7 +34,7 @@ test.each([
     'can only see that nobody holds the lock, for the database is full',
     () => Promise.reject(new EtcdFault('no-space', 'database space exceeded')),
   ],
-])('S14: whoever %s knows of the pause', async (_, grantLease) => {
+])('S14: a node that %s sees the pause', async (_, grantLease) => {
   const etcd = scriptedEndpoint('http://a:1', {
     grantLease,
     transact: async ({ success }) => ({
@@ -47,7 +47,7 @@ test.each([
   expect(attempt).toMatchObject({ kind: 'held', lock: { pause } });
 });
 
-test('the end of a pause is asked for once a minute, and stands in between', async () => {
+test('the end of a pause is queried once a minute and cached in between', async () => {
   let nowMs = 0;
   let seconds = 7_200;
   const asked: string[] = [];
@@ -67,13 +67,13 @@ test('the end of a pause is asked for once a minute, and stands in between', asy
     Array(3).fill(7_200_000),
   );
   expect(asked).toEqual(['70']);
-  // A new leader gave the lease its whole time again.
+  // A new leader has reset the lease to its full TTL.
   seconds = 7_190;
   expect(await until(60_000)).toBe(7_250_000);
   expect(asked).toHaveLength(2);
 });
 
-test('a pause of which nobody tells the end is one', async () => {
+test('a pause with an unknown end is still a pause', async () => {
   const etcd = scriptedEndpoint('http://a:1', paused);
   const found = await wantedReader(etcd, () => 0)(bounds);
   expect(found).toEqual({ pause: { ...pause, untilMs: null } });
@@ -91,7 +91,7 @@ test('a pause that was written back without its lease has no end', async () => {
 test.each([
   [pair.value, ['70']],
   ['of somebody else', []],
-])('with the pause %j the leases %j end', async (value, ended) => {
+])('ending the pause %j revokes the leases %j', async (value, ended) => {
   const revoked: string[] = [];
   const etcd = scriptedEndpoint('http://a:1', {
     transact: async () => ({ succeeded: true, found: [[{ ...pair, value }], []], revision: '8' }),

@@ -16,7 +16,7 @@ test.each<[string, EtcdEndpoint['usersMark'], string, string | null]>([
     'answers its users only',
   ],
   ['the database is full', async () => '1', 'nospace', 'the database is full'],
-])('S2: clients are shut out for a copy unless it is in vain: %s', async (...given) => {
+])('S2: checks whether clients can be locked out for a copy: %s', async (...given) => {
   const [, usersMark, kind, expected] = given;
   const alarms = [{ memberId: '0', kind }];
   const endpoint = scriptedEndpoint('http://a:2379', {

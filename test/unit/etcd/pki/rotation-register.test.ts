@@ -40,7 +40,7 @@ test('a rotation is read', async () => {
   expect(await read(rotation)).toEqual({ rotation, revision: '7', reissued: new Map() });
 });
 
-// Nodes add the certificate to their files for as long as they do not find its fingerprint there.
+// Nodes keep appending the certificate to their CA bundles until they find its fingerprint there.
 test.each([
   ['another fingerprint', { ...to, fingerprint: from.fingerprint.replace(/^../, '00') }],
   ['two certificates', { ...to, certificate: to.certificate + from.certificate }],
@@ -48,19 +48,19 @@ test.each([
   ['no certificate', { ...to, certificate: 'x' }],
   ['a megabyte', { ...to, certificate: `${to.certificate}${' '.repeat(2 ** 20)}` }],
   ['one of no authority', written(next.issue('leaf', ['127.0.0.1']).certificate)],
-])('a rotation to an authority with %s is none', async (_, authority) => {
+])('rejects a rotation to a CA with %s', async (_, authority) => {
   await expect(read({ ...rotation, new: authority })).rejects.toMatchObject({
     code: 'unexpected-answer',
   });
 });
 
-test('a rotation of a name that steers a terminal is none', async () => {
+test('rejects a rotation whose id contains terminal control characters', async () => {
   await expect(read({ ...rotation, id: '\u001b[2J' })).rejects.toMatchObject({
     code: 'unexpected-answer',
   });
 });
 
-test('a report of more files than a node has counts for nothing', async () => {
+test('ignores a report with more files than a node can have', async () => {
   const file = { role: 'peer', path: '/p', certificate: next.certificate };
   const report = {
     node: 'a',
@@ -85,7 +85,7 @@ test('a report of more files than a node has counts for nothing', async () => {
   expect(await registered({ ...report, trusted })).toEqual(new Map());
 });
 
-test('an order that the old authority has not confirmed is none', async () => {
+test('rejects a rotation that the old CA has not signed', async () => {
   const forged = { ...rotation, warrant: warrantFor(change, next.key) };
   await expect(read(forged)).rejects.toMatchObject({ code: 'unexpected-answer' });
   const borrowed = { ...rotation, id: 'another' };

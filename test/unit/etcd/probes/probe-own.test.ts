@@ -9,7 +9,7 @@ import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 const timing = { timeoutMs: 100, scheduler: asyncScheduler, now: () => 42 };
 const noQuorum = () => Promise.reject(new EtcdFault('no-leader', 'no leader'));
 
-test('a question that fails does not hide how the others were answered', async () => {
+test('one failed check does not hide the results of the others', async () => {
   const endpoint = scriptedEndpoint('http://a:1', {
     transact: noQuorum,
     serializableRead: async () => {},
@@ -26,14 +26,14 @@ test('a question that fails does not hide how the others were answered', async (
   });
 });
 
-test('a read that etcd refuses for lack of rights has passed through the quorum', async () => {
+test('a read that etcd denies for lack of permission still shows quorum', async () => {
   const transact = () => Promise.reject(new EtcdFault('permission', 'permission denied'));
   const endpoint = scriptedEndpoint('http://a:1', { transact });
   const { probe } = await firstValueFrom(probeOwn$(endpoint, { ...timing, intervalMs: 1_000 }));
   expect(probe).toMatchObject({ linearizable: 'ok' });
 });
 
-test('the read through the quorum tells what people want of the cluster', async () => {
+test('the quorum read returns the pause and the desired cluster size', async () => {
   const told = { by: 'ann@db1', why: 'moving racks' };
   const revisions = { createRevision: '7', modRevision: '7' };
   const size = { lineage: 'l1', requiredSize: 3, wantedSize: 5 };
@@ -52,7 +52,7 @@ test('the read through the quorum tells what people want of the cluster', async 
   expect(probe).toMatchObject({ linearizable: 'ok', pause: { ...told, untilMs: 60_042 }, size });
 });
 
-test('members that are known are asked also while the list cannot be read', async () => {
+test('known members are probed even while the member list cannot be read', async () => {
   const a = { id: 'a', name: 'a', peerUrls: [], clientUrls: ['http://a:1'], learner: false };
   const list: MemberList = { clusterId: 'c1', members: [a] };
   const answers = [() => Promise.resolve(list), noQuorum];
@@ -68,7 +68,7 @@ test('members that are known are asked also while the list cannot be read', asyn
   expect(probes.map(({ faults }) => faults['a']?.code)).toEqual(['unavailable', 'unavailable']);
 });
 
-test('the member list is read from the next endpoint where the first does not give it', async () => {
+test('the member list is read from the next endpoint if the first fails', async () => {
   const list: MemberList = { clusterId: 'c1', members: [] };
   const silent = scriptedEndpoint('http://a:1', {});
   const answering = scriptedEndpoint('http://b:1', { memberList: async () => list });

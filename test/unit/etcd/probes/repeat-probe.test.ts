@@ -9,7 +9,7 @@ function marbles(check: (helpers: RunHelpers, scheduler: TestScheduler) => void)
 }
 
 describe('repeating a probe', () => {
-  test('probes at once and then at the cadence', () => {
+  test('probes immediately and then at the interval', () => {
     marbles(({ cold, expectObservable }, scheduler) => {
       const probe = cold('-a|');
       const probes$ = repeatProbe$({ everyMs$: of(5), scheduler }, () => probe);
@@ -18,7 +18,7 @@ describe('repeating a probe', () => {
     });
   });
 
-  test('a probe that outlasts the cadence is not overlapped, and the next one follows it', () => {
+  test('a probe that outlasts the interval is not overlapped, and the next one follows it', () => {
     marbles(({ cold, expectObservable, expectSubscriptions }, scheduler) => {
       const probe = cold('-------a|');
       const probes$ = repeatProbe$({ everyMs$: of(5), scheduler }, () => probe);
@@ -31,7 +31,7 @@ describe('repeating a probe', () => {
     });
   });
 
-  test('a new cadence takes effect at once, and the same cadence again changes nothing', () => {
+  test('a new interval takes effect immediately, and the same interval changes nothing', () => {
     marbles(({ cold, hot, expectObservable }, scheduler) => {
       const everyMs$ = hot('s------f-f----', { s: 20, f: 3 });
       const probes$ = repeatProbe$({ everyMs$, scheduler }, () => cold('(a|)'));
@@ -47,7 +47,7 @@ describe('repeating a probe', () => {
     });
   });
 
-  test('asked during a probe, probes once more after it, for that one began too early', () => {
+  test('a request during a probe causes one more probe, because that one started too early', () => {
     marbles(({ cold, hot, expectObservable }, scheduler) => {
       const now$ = hot('-nn---------');
       const probes$ = repeatProbe$({ everyMs$: of(20), now$, scheduler }, () => cold('---a|'));
@@ -55,7 +55,7 @@ describe('repeating a probe', () => {
     });
   });
 
-  test('unsubscribing ends the probe under way and every timer', () => {
+  test('unsubscribing stops the running probe and every timer', () => {
     marbles(({ cold, expectObservable, expectSubscriptions }, scheduler) => {
       const probe = cold('-----a|');
       const probes$ = repeatProbe$({ everyMs$: of(3), scheduler }, () => probe);
@@ -66,7 +66,7 @@ describe('repeating a probe', () => {
 });
 
 describe('an abortable probe', () => {
-  test('has a signal that any number of calls may listen to', async () => {
+  test('has a signal that allows any number of listeners', async () => {
     const warnings: Error[] = [];
     const note = (warning: Error) => warnings.push(warning);
     process.on('warning', note);
@@ -78,7 +78,7 @@ describe('an abortable probe', () => {
     expect(warnings).toEqual([]);
   });
 
-  test('gives its value and completes', async () => {
+  test('emits its value and completes', async () => {
     const values: number[] = [];
     const probe$ = abortable$(async () => 7);
     await new Promise<void>((complete) =>
@@ -87,7 +87,7 @@ describe('an abortable probe', () => {
     expect(values).toEqual([7]);
   });
 
-  test('is aborted when it is unsubscribed, and says no more', async () => {
+  test('is aborted when it is unsubscribed, and emits nothing more', async () => {
     const values: unknown[] = [];
     let aborted: AbortSignal | undefined;
     let answer: (value: string) => void = () => {};

@@ -18,7 +18,7 @@ function at(...clientUrls: readonly string[]): readonly SurveyTarget[] {
   return clientUrls.map((clientUrl) => ({ clientUrl, clusterId: null }));
 }
 
-/** These endpoints, as a new node of a cluster of three sees them. */
+/** Survey inputs for a new node of a three-member cluster that can reach these endpoints. */
 function among(...endpoints: readonly EtcdEndpoint[]): SurveyParts {
   return { endpoints: scriptedPool(...endpoints), seeker: identity('a') };
 }
@@ -28,8 +28,8 @@ function marbles(check: (helpers: RunHelpers, scheduler: TestScheduler) => void)
   scheduler.run((helpers) => check(helpers, scheduler));
 }
 
-describe('surveying again and again', () => {
-  test('pauses between the end of a survey and the start of the next', () => {
+describe('repeated surveys', () => {
+  test('pause between the end of one and the start of the next', () => {
     marbles(({ cold, hot, expectObservable }, scheduler) => {
       const targets$ = hot('u-------------', { u: at('http://a:1') });
       const survey = cold('--(a|)', { a: silent });
@@ -43,7 +43,7 @@ describe('surveying again and again', () => {
     });
   });
 
-  test('starts anew at once when the URLs change, and only when they do', () => {
+  test('restart immediately when the URLs change, and only then', () => {
     marbles(({ cold, hot, expectObservable, expectSubscriptions }, scheduler) => {
       const a = 'http://a:1';
       const b = 'http://b:1';
@@ -60,7 +60,7 @@ describe('surveying again and again', () => {
     });
   });
 
-  test('unsubscribing ends the survey under way', () => {
+  test('unsubscribing stops the running survey', () => {
     marbles(({ cold, hot, expectObservable, expectSubscriptions }, scheduler) => {
       const targets$ = hot('u---', { u: at('http://a:1') });
       const survey = cold('-----(a|)', { a: silent });
@@ -79,7 +79,7 @@ describe('surveying again and again', () => {
 describe('one survey', () => {
   const bounds = { timeoutMs: 100 };
 
-  test('with nobody to ask, or nobody who answers, is silent, and names who is distrusted', async () => {
+  test('is silent if no endpoint responds, and lists the untrusted ones', async () => {
     expect(await surveyCluster([], among(), bounds)).toEqual(silent);
     const stranger = scriptedEndpoint('https://b:1', {
       memberList: async () => {
@@ -90,7 +90,7 @@ describe('one survey', () => {
     expect(answer).toEqual({ kind: 'silent', distrusted: ['https://b:1'] });
   });
 
-  test('goes on with whoever answers, and names it', async () => {
+  test('uses the endpoint that responds', async () => {
     const answering = scriptedEndpoint('http://b:1', {
       memberList: async () => ({ clusterId: 'c1', members: [] }),
       get: async () => null,
@@ -105,13 +105,13 @@ describe('one survey', () => {
     });
   });
 
-  test('an answer without a member list is no answer', async () => {
+  test('ignores an endpoint that returns no member list', async () => {
     const halfway = scriptedEndpoint('http://a:1', { get: async () => null });
     const answer = await surveyCluster(at('http://a:1'), among(halfway), bounds);
     expect(answer.kind).toBe('silent');
   });
 
-  /** The endpoint of a cluster with members and a size, or none that its record tells. */
+  /** The endpoint of a cluster with these members and this size in its record. */
   function cluster(clusterId: string, names: readonly string[], requiredSize = 3) {
     const value = JSON.stringify({ lineage: `of-${clusterId}`, requiredSize });
     const members = names.map((name) => member(name));
@@ -123,7 +123,7 @@ describe('one survey', () => {
   const claimed = (...ids: readonly string[]) =>
     ids.map((clusterId) => ({ clientUrl: `http://${clusterId}:1`, clusterId }));
 
-  test('S22: of several clusters it goes on with the one that lists the seeker', async () => {
+  test('S22: picks the cluster that lists this node when there are several', async () => {
     const parts = among(cluster('c9', ['x', 'y', 'z']), cluster('c1', ['a', 'b', 'c']));
     const answer = await surveyCluster(claimed('c9', 'c1'), parts, bounds);
     expect(answer).toMatchObject({ kind: 'answers', clusterId: 'c1' });
@@ -142,12 +142,15 @@ describe('one survey', () => {
     ['settles nothing', 'x', true, { kind: 'silent', candidate: 'c9' }],
     ['settles it where it lists the seeker', 'a', true, { kind: 'answers', clusterId: 'c9' }],
     ['settles it where the other serves nobody', 'x', false, { kind: 'answers', clusterId: 'c9' }],
-  ])('S22: one answer while another cluster is silent %s', async (_, name, serves, expected) => {
-    const targets = claimed('c9', 'c1').map((target) => ({ ...target, serves }));
-    expect(await surveyCluster(targets, among(cluster('c9', [name])), bounds)).toMatchObject(
-      expected,
-    );
-  });
+  ])(
+    'S22: one response while another cluster is unreachable %s',
+    async (_, name, serves, expected) => {
+      const targets = claimed('c9', 'c1').map((target) => ({ ...target, serves }));
+      expect(await surveyCluster(targets, among(cluster('c9', [name])), bounds)).toMatchObject(
+        expected,
+      );
+    },
+  );
 
   test('S22: an answer of another cluster than the node says it is of is none', async () => {
     const elsewhere = [{ clientUrl: 'http://c9:1', clusterId: 'c1' }];
@@ -155,7 +158,7 @@ describe('one survey', () => {
     expect(answer).toEqual(silent);
   });
 
-  test('S15: finds the cluster that was built in the place of ours, quorum or not', async () => {
+  test('S15: finds the cluster that replaced ours, even without quorum', async () => {
     const parent = { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'l1' };
     const record = { lineage: 'l2', requiredSize: 3, parent };
     const pair = { value: JSON.stringify(record), createRevision: '1', modRevision: '1' };

@@ -23,7 +23,7 @@ import {
 import { identifyProcess } from '../../../../src/etcd/process/proc.ts';
 import { RunningEtcd } from '../../../../src/etcd/process/running-etcd.ts';
 
-/** Runs until it is ended, whatever its arguments say. */
+/** Node.js arguments for a process that runs until it is killed, and ignores further arguments. */
 const idle = ['-e', 'setInterval(() => {}, 60_000)', '--'];
 
 let folder: string;
@@ -55,7 +55,7 @@ interface Stranger {
   readonly peerUrl?: string;
 }
 
-/** A process that looks like an etcd from outside. */
+/** Starts a process that looks like etcd from the outside. */
 async function startLookalike(stranger: Stranger = {}): Promise<number> {
   const log = openSync(stranger.log ?? join(stateDir, 'etcd.log'), 'a');
   const child = spawn(
@@ -99,7 +99,7 @@ function isThere(pid: number): boolean {
 }
 
 describe('a running etcd', () => {
-  test('of our name, on our data dir and with our log is adopted', async () => {
+  test('with our name, data directory and log is adopted', async () => {
     const pid = await startLookalike();
     const adoption = await adopt();
     expect(adoption).toMatchObject({ kind: 'adopted', etcd: { pid, adopted: true } });
@@ -112,7 +112,7 @@ describe('a running etcd', () => {
     expect(isThere(pid)).toBe(true);
   });
 
-  test('an etcd that runs for another address is a conflict', async () => {
+  test('an etcd that serves another address is a conflict', async () => {
     const pid = await startLookalike({ peerUrl: 'http://10.0.0.1:2380' });
     const options = { stateDir, dataDir, name: 'a' };
     const adoption = await adoptEtcd({ ...options, peerUrl: 'http://10.0.0.2:2380' });
@@ -125,7 +125,7 @@ describe('a running etcd', () => {
     });
   });
 
-  test('one that is to change to TLS runs at its address still', async () => {
+  test('an etcd that is migrating to TLS still matches its address', async () => {
     const pid = await startLookalike();
     await writePidFile(stateDir, await recordOf(pid));
     const options = { stateDir, dataDir, name: 'a', clientUrl: 'https://127.0.0.1:2379' };
@@ -164,7 +164,7 @@ describe('a running etcd', () => {
   });
 });
 
-test('an etcd that was told no data dir is found on the one that etcd then takes', async () => {
+test('an etcd started without --data-dir is found on etcd’s default directory', async () => {
   const usual = join(folder, 'default.etcd');
   mkdirSync(usual);
   const child = spawn(process.execPath, idle, { argv0: 'etcd', cwd: folder, stdio: 'ignore' });
@@ -180,7 +180,7 @@ test('a process that got the number of ours is not signalled', async () => {
   const [stranger] = children as [ChildProcess];
   const ended = once(stranger, 'exit');
   await etcd.stop({ graceMs: 1_000, signal: 'SIGKILL' });
-  // What ends it is the signal that came first.
+  // The process exits with the first signal that it received.
   stranger.kill('SIGTERM');
   expect(await ended).toEqual([null, 'SIGTERM']);
 });
@@ -198,6 +198,6 @@ test('what is launched has a session of its own', async () => {
   });
   const stat = readFileSync(`/proc/${etcd.pid}/stat`, 'utf8');
   await etcd.stop({ graceMs: 0, signal: 'SIGKILL' });
-  // Behind the name: state, parent, group, session.
+  // The fields after the name are state, parent, group and session.
   expect(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[3]).toBe(String(etcd.pid));
 });

@@ -6,7 +6,8 @@ import { classifyExit } from '../../../../src/etcd/process/classify-exit.ts';
 const logs = join(import.meta.dirname, '../../../fixtures/etcd-logs');
 
 /**
- * Folder name is the kind that etcd's real log must be recognised as; how it ended is the kernel's.
+ * Each fixture directory is named after the expected exit kind. This gives the kernel's exit
+ * status.
  */
 const exits: Record<string, { code: number | null; signal: string | null }> = {
   stopped: { code: null, signal: 'SIGTERM' },
@@ -40,7 +41,7 @@ describe.each(kinds)('a log of %s', (kind) => {
     if (exits[kind] === undefined) expect(reason.evidence).toBeTruthy();
   });
 
-  test('is recognised alike when the process was adopted and the kernel tells nothing', () => {
+  test('is classified the same for an adopted process with no exit status', () => {
     for (const { text } of fixtures(kind)) expect(classifyExit(adopted, text).kind).toBe(kind);
   });
 });
@@ -63,7 +64,7 @@ test('every kind but those that need no log has real logs', () => {
   ]);
 });
 
-describe('the sentence', () => {
+describe('the exit message', () => {
   test.each([
     ['port-taken', 'client', /cannot listen on 127\.[\d.]+:2379: another program/],
     ['port-taken', 'peer', /cannot listen on 127\.[\d.]+:2380: another program/],
@@ -86,20 +87,20 @@ describe('the sentence', () => {
   });
 });
 
-describe('without a telling log', () => {
+describe('without a conclusive log', () => {
   const ordinary = fixture('killed', 'killed');
 
-  test('a kill is told from a crash by the signal', () => {
+  test('the signal distinguishes a kill from a crash', () => {
     expect(classifyExit({ code: null, signal: 'SIGKILL' }, ordinary).kind).toBe('killed');
     expect(classifyExit({ code: 3, signal: null }, ordinary).kind).toBe('crashed');
   });
 
-  test('SIGKILL wins over whatever the log said before', () => {
+  test('SIGKILL takes precedence over earlier log messages', () => {
     const full = fixture('disk-full', 'running');
     expect(classifyExit({ code: null, signal: 'SIGKILL' }, full).kind).toBe('killed');
   });
 
-  test('an empty log is a crash, an adopted process that said nothing was killed', () => {
+  test('an empty log means a crash, or a kill for an adopted process', () => {
     expect(classifyExit({ code: 1, signal: null }, '').kind).toBe('crashed');
     expect(classifyExit(adopted, '').kind).toBe('killed');
   });
@@ -116,7 +117,7 @@ test('ordinary warnings about a full disk or a removed peer are not reasons', ()
   expect(classifyExit({ code: 1, signal: null }, tail).kind).toBe('crashed');
 });
 
-test('S3: a log that etcd cannot repair for lack of room is not damaged', () => {
+test('S3: a WAL that etcd cannot repair for lack of disk space is not corrupt', () => {
   const line = (level: string, msg: string, error: string) =>
     `${JSON.stringify({ level, ts: '2026-01-01T00:00:00Z', msg, error })}\n`;
   const refused = line('fatal', 'failed to read WAL, cannot be repaired', 'wal: crc mismatch');
@@ -129,14 +130,14 @@ test.each([
   ['failed to open database', 'no locks available', true],
   ['failed to open database', 'input/output error', true],
   ['failed to open database', 'invalid database', undefined],
-])('%s for %s: whether that may pass is told', (msg, error, mayPass) => {
+])('%s with %s: reports whether the failure may be transient', (msg, error, mayPass) => {
   const log = JSON.stringify({ level: 'panic', ts: '2026-01-01T00:00:00Z', msg, error });
   const reason = classifyExit({ code: 2, signal: null }, `${log}\n`);
   expect(reason).toMatchObject({ kind: 'corrupt-data' });
   expect(reason.mayPass).toBe(mayPass);
 });
 
-test('a page that could not be read is told from a database with wrong pages', () => {
+test('an unreadable page is distinguished from a database with invalid pages', () => {
   const of = (start: string) =>
     classifyExit({ code: 2, signal: null }, fixture('corrupt-data', start)).mayPass;
   expect(of('corrupt-db-truncated.')).toBe(true);
@@ -150,7 +151,7 @@ test('a hostile log line breaks nothing and evidence stays short', () => {
   expect(reason.evidence?.length).toBeLessThanOrEqual(300);
 });
 
-test('an etcd that e2d ended for hanging was not killed by a person, nor for lack of memory', () => {
+test('an etcd that e2d killed for hanging is reported as such', () => {
   const hang = 'it answered nothing';
   for (const signal of ['SIGKILL', 'SIGTERM', null]) {
     const { kind, sentence } = classifyExit({ code: null, signal, hang }, '');

@@ -9,7 +9,7 @@ import { identifyProcess, readMachineId } from '../../../../src/etcd/process/pro
 const stateDir = mkdtempSync(join(tmpdir(), 'e2d-ended-'));
 afterAll(() => rmSync(stateDir, { recursive: true, force: true }));
 
-/** This very process stands for an etcd that runs. */
+/** Records the test process as the running etcd. */
 async function recorded(changes: Partial<EtcdPidFile>, hasRunHere = false): Promise<boolean> {
   const identity = await identifyProcess(process.pid);
   if (identity === null) throw new Error('this process is not in the process table');
@@ -26,15 +26,15 @@ async function recorded(changes: Partial<EtcdPidFile>, hasRunHere = false): Prom
   return hasLastEtcdEnded(stateDir, async () => hasRunHere);
 }
 
-test('an etcd that was stopped in order has ended: its record is gone', async () => {
+test('an etcd that was stopped cleanly has exited, because its pid file is gone', async () => {
   expect(await hasLastEtcdEnded(stateDir, async () => false)).toBe(true);
 });
 
-test('one that was killed has ended where its process is gone', async () => {
+test('a killed etcd has exited if its process is gone', async () => {
   expect(await recorded({ startTime: '1' })).toBe(true);
 });
 
-test('S22: one that runs has not', async () => {
+test('S22: a running etcd has not exited', async () => {
   expect(await recorded({})).toBe(false);
 });
 
@@ -43,7 +43,7 @@ test('S22: nobody knows what became of an etcd of another machine', async () => 
   expect(await recorded({ bootId: 'another' })).toBe(false);
 });
 
-test('S22: in a container, which has no id, the machine itself remembers its member', async () => {
+test('S22: in a container without a machine id, the machine’s marker identifies its member', async () => {
   expect(await recorded({ bootId: 'another' }, true)).toBe(true);
   expect(await recorded({}, true), 'and it runs').toBe(false);
   const machineId = await readMachineId();
@@ -51,7 +51,7 @@ test('S22: in a container, which has no id, the machine itself remembers its mem
   expect(isCopy, 'an id outweighs that').toBe(machineId === undefined);
 });
 
-test('one that ran when this machine lost its power has ended', async ({ skip }) => {
+test('an etcd that ran before this machine lost power has exited', async ({ skip }) => {
   const machineId = await readMachineId();
   if (machineId === undefined) return skip('this machine has no id');
   expect(await recorded({ bootId: 'another', machineId })).toBe(true);

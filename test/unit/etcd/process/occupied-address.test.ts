@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { occupiedAddress } from '../../../../src/etcd/process/occupied-address.ts';
 
-/** Listens at a port that the system chooses, for as long as the work takes. */
+/** Listens on an ephemeral port while `work` runs. */
 async function whileTaken(
   host: string,
   work: (port: number) => Promise<void>,
@@ -25,7 +25,7 @@ test.each([
   ['every address', '::', 'http://127.0.0.1'],
   ['one that is wanted among all', '127.0.0.1', 'http://0.0.0.0'],
   ['an IPv6 address', '::1', 'http://[::1]'],
-])('S22: an address is occupied by who listens at %s', (_, host, url) =>
+])('S22: an address is occupied by a listener on %s', (_, host, url) =>
   whileTaken(host, async (port) => {
     const told = await occupiedAddress([`${url}:1`, `${url}:${port}`]);
     expect(told).toContain(`${url.slice('http://'.length)}:${port} is taken by process`);
@@ -34,7 +34,7 @@ test.each([
 );
 
 test.skipIf(process.getuid?.() !== 0)(
-  'S22: whoever may not see the process is told how root finds it',
+  'S22: a user who cannot see the process is told how root can find it',
   async () => {
     const listen =
       "const s = require('node:net').createServer();" +
@@ -49,14 +49,14 @@ test.skipIf(process.getuid?.() !== 0)(
   },
 );
 
-test('an IPv4 address is free while somebody listens at every IPv6 address only', () =>
+test('an IPv4 address is free while an IPv6-only wildcard listener has its port', () =>
   whileTaken(
     '::',
     async (port) => expect(await occupiedAddress([`http://127.0.0.1:${port}`])).toBeNull(),
     true,
   ));
 
-test('an address is free while others have its port, and once they are gone', async () => {
+test('an address is free if its port is used on another address, and after it is released', async () => {
   let port = 0;
   await whileTaken('127.0.0.1', async (taken) => {
     port = taken;

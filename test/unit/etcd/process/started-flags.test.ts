@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { flagsInFile, startedFlags } from '../../../../src/etcd/process/started-flags.ts';
 
-describe('what an etcd was started with', () => {
-  test('is on its command line, in any form that etcd takes', () => {
+describe('the flags of a running etcd', () => {
+  test('are read from its command line, in any form that etcd accepts', () => {
     const args = ['/usr/bin/etcd', '--name=n1', '-data-dir', '/data', '--enable-pprof'];
     expect([...startedFlags(args, [])]).toEqual([
       ['name', 'n1'],
@@ -11,7 +11,7 @@ describe('what an etcd was started with', () => {
     ]);
   });
 
-  test('is in its variables, which the command line overrules', () => {
+  test('are read from its environment, which the command line overrides', () => {
     const variables = ['PATH=/bin', 'ETCD_NAME=n1', 'ETCD_DATA_DIR=/a=b', 'ETCD_WAL_DIR='];
     variables.push('ETCD_MANAGER_DAILY_BACKUPS_RETENTION=90d');
     const flags = startedFlags(['etcd', '--name', 'n2'], variables);
@@ -21,7 +21,7 @@ describe('what an etcd was started with', () => {
     ]);
   });
 
-  test('is in its file, where TLS has sections of its own', () => {
+  test('are read from its config file, including the TLS sections', () => {
     const flags = flagsInFile({
       name: 'n1',
       'snapshot-count': 5000,

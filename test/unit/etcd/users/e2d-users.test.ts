@@ -24,7 +24,7 @@ function holding(entries: Readonly<Record<string, unknown>>) {
   });
 }
 
-test('what anybody wrote there is believed only where it is short, printable and of a member', async () => {
+test('accepts only entries that are short, printable and keyed by a member id', async () => {
   const etcd = holding({
     '8e9e05c52164694d': own,
     '1': '{',
@@ -38,7 +38,7 @@ test('what anybody wrote there is believed only where it is short, printable and
   expect(await readE2dUsers(etcd, bounds)).toEqual(new Map([['8e9e05c52164694d', own]]));
 });
 
-test('an entry is written where another stands, and not where the same does', async () => {
+test('an entry is written only if the stored one differs', async () => {
   const written: string[] = [];
   const put = async (_: string, value: string) => {
     written.push(value);
@@ -49,7 +49,7 @@ test('an entry is written where another stands, and not where the same does', as
   const [first, second] = [authority.issue('a', []).key, authority.issue('b', []).key];
   const telling = async (entry: object, told: Parameters<typeof registerE2dUser>[2]) =>
     registerE2dUser({ ...holding({ a: entry }), put }, 'a', told);
-  // Without a proof, as an earlier e2d wrote it.
+  // An entry without `proof`, as an earlier e2d wrote it.
   expect(await telling(own, { ...own, ...by(first) })).toBe(true);
   const proven = JSON.parse(written.pop() ?? '');
   expect(proven).toEqual({ ...own, proof: expect.any(String) });

@@ -10,17 +10,17 @@ test.each([
   expect(prefixRange(prefix)).toEqual({ key: Buffer.from(prefix), end: Buffer.from(end) });
 });
 
-test('every key begins with nothing, and etcd is told that there is no end', () => {
+test('the empty prefix covers every key and has no end', () => {
   expect(prefixRange('')).toEqual({ key: Buffer.alloc(0), end: Buffer.from([0]) });
 });
 
-/** As etcd compares: byte by byte. */
+/** Compares byte by byte, as etcd does. */
 function isWithin(key: string, { key: from, end }: ReturnType<typeof prefixRange>): boolean {
   const bytes = Buffer.from(key);
   return Buffer.compare(from, bytes) <= 0 && Buffer.compare(bytes, end) < 0;
 }
 
-test('a key is in the range of a prefix just when it begins with it', () => {
+test('a key is in the range of a prefix exactly when it starts with it', () => {
   const unit = fc.constantFrom('a', 'b', '/', '0', '\0', '\x7f', 'é', '\uffff', '\u{10FFFF}');
   const text = fc.string({ unit, maxLength: 6 });
   const prefix = fc.string({ unit, minLength: 1, maxLength: 3 });

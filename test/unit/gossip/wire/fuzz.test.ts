@@ -9,7 +9,7 @@ import { cpuTimer } from '../../../support/cpu-time.ts';
 import { randomRuns } from '../../../support/samples.ts';
 import { fromHex, testKeyring, vectors } from './vectors.ts';
 
-/** Enough for a slow machine, far too little for anything that grows with a claimed length. */
+/** Enough time for a slow machine, but far too little for work that grows with a claimed length. */
 const MAX_MS = 1000;
 const keyring = testKeyring(32, 16);
 const corpus = [...vectors.messages, ...vectors.label_and_stream_encryption, ...vectors.captures]
@@ -43,7 +43,7 @@ const noise = fc.uint8Array({ maxLength: 600 });
 const typedNoise = fc
   .tuple(fc.constantFrom(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 244), noise)
   .map(([type, rest]) => Uint8Array.of(type, ...rest));
-/** Noise behind layers that verify, so that it reaches the inner decoders. */
+/** Noise inside valid outer layers, so that it reaches the inner decoders. */
 const wrapped = fc
   .tuple(fc.oneof(typedNoise, mutated), fc.array(fc.nat(1), { maxLength: 4 }))
   .map(([inner, layers]) =>
@@ -70,7 +70,7 @@ function checkStream(bytes: Uint8Array, cut: number): void {
       decoder.push(bytes.subarray(0, cut));
       const pieces = settled(decoder, bytes.subarray(cut));
       expect(pieces.kind === 'problem' ? pieces.problem.code : '').not.toBe('internal');
-      // The pieces in which input comes must not change what is made of it.
+      // The result must not depend on how the input is split.
       const whole = settled(new StreamDecoder({ role, ...options }), bytes);
       expect(pieces).toEqual(whole);
     }
@@ -113,7 +113,7 @@ describe('arbitrary input', () => {
     fc.assert(property, { seed: 6, numRuns: randomRuns(500) });
   });
 
-  test('every vector cut short at every place', () => {
+  test('every vector truncated at every position', () => {
     for (const bytes of corpus.filter(({ length }) => length < 400)) {
       for (let length = 0; length < bytes.length; length += 1) {
         checkPacket(bytes.subarray(0, length));
@@ -124,7 +124,7 @@ describe('arbitrary input', () => {
 });
 
 describe('hostile lengths', () => {
-  /** Type bytes and headers that promise up to 4 GiB, or 2^32 values. */
+  /** Type bytes and headers that claim up to 4 GiB, or 2^32 values. */
   const promises = [
     '0484a44e6f6465dbffffffff61',
     '04dfffffffff',
@@ -151,7 +151,8 @@ describe('hostile lengths', () => {
     (_, hex) => {
       const input = fromHex(hex);
       const elapsedMs = timed(() => {
-        // In a packet, what follows the type of a user message is its body, whatever it says.
+        // In a packet, everything after the type byte of a user message is its body, so it is
+        // always valid.
         if (input[0] !== 8) expect(decodePacket(input).problems).not.toEqual([]);
         for (const options of [{}, { keyring }]) {
           const result = settled(new StreamDecoder({ role: 'acceptor', ...options }), input);
@@ -162,7 +163,7 @@ describe('hostile lengths', () => {
     },
   );
 
-  test('a compression bomb in each part of a compound costs one allowance', () => {
+  test('compression bombs in all parts of a compound share one size limit', () => {
     const bomb = compress(new Uint8Array(250_000).fill(8));
     const parts = Array.from({ length: 200 }, () => bomb);
     const lengths = parts.flatMap(({ length }) => [length >> 8, length & 0xff]);
@@ -196,7 +197,7 @@ describe('hostile lengths', () => {
     });
   });
 
-  test('messages beyond the count are left out', () => {
+  test('messages beyond the count limit are dropped', () => {
     const parts = Array.from({ length: 250 }, () => [8]).flat();
     const compound = Uint8Array.of(7, 250, ...Array(250).fill([0, 1]).flat(), ...parts);
     const limited = decodePacket(compound, { limits: { packetMessages: 100 } });
@@ -204,7 +205,7 @@ describe('hostile lengths', () => {
     expect(limited.problems[0]).toMatchObject({ code: 'too-large' });
   });
 
-  test('a push/pull of records that say nothing is read no further than the first thousand', () => {
+  test('a push/pull of empty records is read no further than the first thousand', () => {
     const header = fromHex('0681a54e6f646573ce00010000');
     const bytes = Buffer.concat([header, Buffer.alloc(65_536, 0xc0)]);
     const elapsedMs = timed(() => {
@@ -215,7 +216,7 @@ describe('hostile lengths', () => {
     expect(elapsedMs).toBeLessThan(MAX_MS);
   });
 
-  test('a sender of single bytes costs no more than its bytes', () => {
+  test('input that arrives byte by byte stays cheap to decode', () => {
     const promise = fromHex('0681a54e6f64657301');
     const nested = Buffer.concat([promise, fromHex('81a178'), Buffer.alloc(1100, 0x91)]);
     const decoder = new StreamDecoder({ role: 'acceptor' });
@@ -226,7 +227,7 @@ describe('hostile lengths', () => {
     expect(elapsedMs).toBeLessThan(MAX_MS);
   });
 
-  test('a promise of much memory is not taken for it', () => {
+  test('a large declared length allocates no memory in advance', () => {
     const header = fromHex('0a00a00000');
     const before = process.memoryUsage().arrayBuffers;
     const decoders = Array.from({ length: 100 }, () => {

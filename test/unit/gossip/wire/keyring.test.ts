@@ -15,7 +15,7 @@ function canRead(reader: Keyring, sender: Keyring): boolean {
 }
 
 describe('keyring', () => {
-  test('rotation without a gap: added everywhere, first everywhere, the old one removed', () => {
+  test('rotates without downtime: add the new key, make it primary, remove the old one', () => {
     const [a, b] = [new Keyring([oldKey]), new Keyring([oldKey])];
     for (const keys of [[oldKey, newKey], [newKey, oldKey], [newKey]]) {
       for (const ring of [a, b]) {
@@ -27,7 +27,7 @@ describe('keyring', () => {
     expect(a.keys).toHaveLength(1);
   });
 
-  test('the first key encrypts, and counts once however often it is given', () => {
+  test('the first key encrypts, and duplicates count once', () => {
     const ring = new Keyring([oldKey, newKey, oldKey]);
     expect(ring.keys).toHaveLength(2);
     expect(canRead(new Keyring([oldKey]), ring)).toBe(true);
@@ -36,7 +36,7 @@ describe('keyring', () => {
     expect(canRead(new Keyring([newKey]), ring)).toBe(true);
   });
 
-  test('what is not allowed', () => {
+  test('rejects an empty keyring and wrong key sizes', () => {
     const ring = new Keyring([oldKey, newKey]);
     expect(() => new Keyring([])).toThrow('at least one key');
     for (const size of [0, 15, 17, 31, 33]) {
@@ -65,7 +65,7 @@ describe('encrypted packets', () => {
     expect(new Set(nonces).size).toBe(100);
   });
 
-  test('any changed bit is noticed', () => {
+  test('any changed bit is detected', () => {
     const packet = encodePacket([message], { keyring });
     for (const index of packet.keys()) {
       const changed = packet.slice();
@@ -77,13 +77,13 @@ describe('encrypted packets', () => {
     }
   });
 
-  test('wrong padding of version 0 is noticed', () => {
+  test('wrong padding of version 0 is detected', () => {
     // The version byte is not authenticated: a version 1 blob passes as one of version 0.
     const open = (lastByte: number) => {
       const plaintext = Uint8Array.of(...Array(15).fill(8), lastByte);
       const seal = () => encrypt(plaintext, { keyring, aad: new Uint8Array() });
       let blob = seal();
-      // With a nonce that begins like a map it looks like a ping that is not encrypted.
+      // If the nonce starts like a msgpack map, the packet looks like an unencrypted ping.
       while (((blob[1] ?? 0) & 0xf0) === 0x80 || [0xde, 0xdf].includes(blob[1] ?? 0)) blob = seal();
       blob[0] = 0;
       return decodePacket(blob, { keyring });
@@ -93,7 +93,7 @@ describe('encrypted packets', () => {
     expect(open(17).problems).toMatchObject([{ code: 'undecryptable' }]);
   });
 
-  test('plaintext is refused unless the pool is changing over', () => {
+  test('plaintext is refused unless the pool is migrating to encryption', () => {
     const packet = encodePacket([message]);
     expect(decodePacket(packet, { keyring }).problems).toMatchObject([{ code: 'not-encrypted' }]);
     expect(decodePacket(packet, { keyring, acceptPlaintext: true }).messages).toEqual([message]);

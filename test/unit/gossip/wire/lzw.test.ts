@@ -19,7 +19,7 @@ describe('vectors of Go compress/lzw', () => {
   });
 });
 
-test('any bytes survive, also across a full table', () => {
+test('any bytes round-trip, also past a full table', () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 300 }),
     fc.uint8Array({ minLength: 4000, maxLength: 20_000 }),
@@ -43,7 +43,7 @@ test('input without any repeated pair, which grows the most', () => {
   expect(Buffer.compare(lzwDecode(packed, LIMIT), input)).toBe(0);
 });
 
-/** Packs codes least significant bit first, each in the width its place asks for. */
+/** Packs codes least significant bit first, each with the width that its position requires. */
 function pack(...codes: number[]): Uint8Array {
   const bits: number[] = [];
   let highest = 257;
@@ -69,7 +69,7 @@ test('a full table stays as it is until a clear code', () => {
 describe('bad input', () => {
   const problem = (code: string) => expect.objectContaining({ code });
 
-  test('the packer of these tests is right', () => {
+  test('the test helper packs codes correctly', () => {
     expect(Buffer.from(lzwDecode(pack(256, 97, 258, 257), LIMIT)).toString()).toBe('aaa');
   });
 

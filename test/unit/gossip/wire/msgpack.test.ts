@@ -66,7 +66,7 @@ describe('forms that Go accepts though it does not send them', () => {
   }
 });
 
-describe('what is refused', () => {
+describe('invalid input is refused', () => {
   test.each([
     ['a negative number', `0082${NODE}a178${SEQ}ff`],
     ['a negative int32', `0082${NODE}a178${SEQ}d2ffffffff`],
@@ -86,11 +86,11 @@ describe('what is refused', () => {
   const aliveHex = (meta: string, vsn: string, name = 'a178') =>
     `0485a441646472a47f000001a44d657461${meta}${NODE}${name}a4506f727401a356736e${vsn}`;
 
-  test('an announcement without a name', () => {
+  test('an alive message without a name', () => {
     expect(() => decode(aliveHex('c0', 'a6010502000000', 'a0'))).toThrow('without a name');
   });
 
-  test('an announcement with a short version list, or too much metadata', () => {
+  test('an alive message with a short version list, or too much metadata', () => {
     expect(decode(aliveHex('c0', 'a6010502000000'))).toMatchObject({ type: 'alive' });
     expect(decode(aliveHex('c0', 'a701050200000009'))).toMatchObject({
       vsn: Uint8Array.of(1, 5, 2, 0, 0, 0),
@@ -101,12 +101,12 @@ describe('what is refused', () => {
     );
   });
 
-  test('a name that could not be gossiped on', () => {
+  test('a name that is too long to gossip', () => {
     expect(decode(`0081${NODE}da0200${'78'.repeat(512)}`)).toMatchObject({ type: 'ping' });
     expect(() => decode(`0081${NODE}da0201${'78'.repeat(513)}`)).toThrow('longer than 512');
   });
 
-  test('messages of streams in a packet', () => {
+  test('stream message types in a packet', () => {
     for (const type of ['06', '0a', '0c', '0d', 'f4']) {
       expect(() => decode(`${type}80`)).toThrow(expect.objectContaining({ code: 'unknown-type' }));
     }
@@ -120,7 +120,7 @@ test('byte fields are copies, so that they do not keep the packet in memory', ()
   expect(message).toEqual({ type: 'ack', seqNo: 1, payload: Uint8Array.of(1, 2) });
 });
 
-test('truncation says how much is needed', () => {
+test('a truncation error reports the number of bytes needed', () => {
   const reader = new MsgpackReader(fromHex('da000a6162'));
   expect(() => reader.raw()).toThrow(expect.objectContaining({ neededBytes: 13 }));
 });

@@ -23,7 +23,7 @@ describe('compounds', () => {
     expect(decodePacket(Uint8Array.of(7)).problems).toMatchObject([{ code: 'truncated' }]);
   });
 
-  test('a bad part does not spoil the others', () => {
+  test('a bad part does not affect the others', () => {
     const packet = encodePacketParts([nackBytes, Uint8Array.of(99), nackBytes]);
     expect(decodePacket(packet)).toEqual({
       messages: [nack, nack],
@@ -39,7 +39,7 @@ describe('compounds', () => {
     });
   });
 
-  test('parts of 255 and more are read', () => {
+  test('a compound with 255 parts is read', () => {
     const lengths = Array.from({ length: 255 }, () => [0, nackBytes.length]).flat();
     const body = Array.from({ length: 255 }, () => [...nackBytes]).flat();
     expect(decodePacket(Uint8Array.of(7, 255, ...lengths, ...body)).messages).toHaveLength(255);
@@ -50,7 +50,7 @@ describe('compounds', () => {
     expect(decodePacket(packet)).toEqual({ messages: [nack, nack], problems: [] });
   });
 
-  test('nothing is ever sent empty, nor a part that has no length', () => {
+  test('refuses to encode an empty packet, an empty part or an oversized part', () => {
     expect(() => encodePacket([])).toThrow(RangeError);
     expect(() => encodePacketParts([new Uint8Array()])).toThrow(RangeError);
     expect(() => encodePacketParts([nackBytes, new Uint8Array()])).toThrow(RangeError);
@@ -89,13 +89,13 @@ describe('checksum', () => {
     });
   });
 
-  test('is verified wherever the packet lies in memory', () => {
+  test('is verified at any offset in a buffer', () => {
     const larger = new Uint8Array(packet.length + 3);
     larger.set(packet, 3);
     expect(decodePacket(larger.subarray(3)).messages).toEqual([nack]);
   });
 
-  test('counts only outermost', () => {
+  test('is accepted only as the outermost layer', () => {
     expect(decodePacket(encodePacketParts([nackBytes, packet])).problems).toMatchObject([
       { code: 'unknown-type' },
     ]);
@@ -106,7 +106,7 @@ describe('label', () => {
   const codes = (bytes: Uint8Array, label?: string) =>
     decodePacket(bytes, { label }).problems.map(({ code }) => code);
 
-  test('must be exactly ours', () => {
+  test('must match exactly', () => {
     const packet = encodePacket([nack], { label: 'pool' });
     expect(decodePacket(packet, { label: 'pool' }).messages).toEqual([nack]);
     expect(codes(packet)).toEqual(['label-mismatch']);
@@ -123,7 +123,7 @@ describe('label', () => {
   });
 });
 
-test('the layers come in the order of memberlist', () => {
+test('the layers are in the same order as in memberlist', () => {
   const body = new Uint8Array(200);
   const keyring = testKeyring(16);
   const all = encodePacket([{ type: 'user', body }], {

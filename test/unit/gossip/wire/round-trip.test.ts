@@ -24,7 +24,7 @@ test('packets of any messages in any framing', () => {
   fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
-test('127 messages are the most, and come back', () => {
+test('at most 127 messages fit in a packet, and they round-trip', () => {
   expect(MAX_COMPOUND_PARTS).toBe(127);
   const sent = Array.from({ length: 127 }, (_, seqNo) => ({ type: 'nack', seqNo }) as const);
   expect(decodePacket(encodePacket(sent))).toEqual({ messages: sent, problems: [] });
@@ -43,7 +43,7 @@ function feed(decoder: StreamDecoder, bytes: Uint8Array, cuts: readonly number[]
   return decoder.push(bytes.subarray(from));
 }
 
-test('streams of any message in any framing and any pieces', () => {
+test('streams of any message in any framing and any chunks', () => {
   const cuts = fc.array(fc.nat(5000), { maxLength: 6 });
   const dialler = fc.boolean();
   const all = fc.tuple(streamMessage, framing, cuts, dialler);

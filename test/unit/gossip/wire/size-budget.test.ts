@@ -4,7 +4,7 @@ import { encodePacketParts } from '../../../../src/gossip/wire/packet-encode.ts'
 import { PACKET_BYTES, piggybackBytes } from '../../../../src/gossip/wire/size-budget.ts';
 import { testKeyring } from './vectors.ts';
 
-test('what is left beside a message', () => {
+test('computes the bytes left for piggybacked messages', () => {
   expect(piggybackBytes({ messageBytes: 69 })).toBe(1400 - 69 - 2);
   expect(piggybackBytes({ messageBytes: 69, encrypted: true })).toBe(1400 - 69 - 2 - 29);
   expect(piggybackBytes({ messageBytes: 69, encrypted: true, encryptionVersion: 0 })).toBe(
@@ -15,7 +15,7 @@ test('what is left beside a message', () => {
   expect(piggybackBytes({ messageBytes: 100, packetBytes: 512 })).toBe(410);
 });
 
-test('a packet filled to its budget has the size of a packet', () => {
+test('a packet filled to its budget has exactly the maximum size', () => {
   const label = 'lbl';
   let left = piggybackBytes({ messageBytes: 0, label, encrypted: true });
   const parts: Uint8Array[] = [];

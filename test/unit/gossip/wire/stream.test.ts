@@ -40,7 +40,7 @@ describe('encryption', () => {
     expect(decode(Uint8Array.of(10))).toEqual(problem('encryption-not-configured'));
   });
 
-  test('a keyed node refuses plaintext at its first byte, unless the pool is changing over', () => {
+  test('a keyed node refuses plaintext at its first byte, unless the pool is migrating', () => {
     const plain = encodeStream(ping, { role: 'dialler' });
     expect(decode(plain.subarray(0, 1), { keyring })).toEqual(problem('not-encrypted'));
     expect(decode(plain, { keyring, acceptPlaintext: true })).toMatchObject({ message: ping });
@@ -57,7 +57,7 @@ describe('encryption', () => {
     expect(decode(fromHex('0a00000000'), { keyring })).toEqual(problem('undecryptable'));
   });
 
-  test('what is cut short inside is a problem, not a wait', () => {
+  test('truncated inner content is an error instead of a wait for more data', () => {
     const body = Uint8Array.of(1);
     const user = encodeStream({ type: 'user', body }, { role: 'dialler' });
     const cut = compress(user.subarray(0, -1));
@@ -65,7 +65,7 @@ describe('encryption', () => {
     expect(decode(compress(cut))).toEqual(problem('unknown-type'));
   });
 
-  test('more than peers accept is not sent', () => {
+  test('refuses to send more than peers accept', () => {
     const body = new Uint8Array(20 * 1024 * 1024);
     expect(() => encodeStream({ type: 'user', body }, { role: 'dialler', keyring })).toThrow(
       RangeError,
@@ -74,7 +74,7 @@ describe('encryption', () => {
 });
 
 describe('label', () => {
-  test('only the dialler sends it, the acceptor demands it', () => {
+  test('only the dialler sends it, and the acceptor requires it', () => {
     const request = encodeStream(ping, { role: 'dialler', label: 'lbl' });
     expect(toHex(request).startsWith('f4036c626c00')).toBe(true);
     expect(decode(request, { label: 'lbl' })).toMatchObject({ message: ping });
@@ -88,7 +88,7 @@ describe('label', () => {
     expect(decode(request, { role: 'dialler', label: 'lbl' })).toEqual(problem('unknown-type'));
   });
 
-  test('an encrypted answer is bound to the label it does not show', () => {
+  test('an encrypted response is bound to the label, although it omits it', () => {
     const answer = encodeStream(ping, { role: 'acceptor', label: 'one', keyring });
     const role = 'dialler';
     expect(decode(answer, { role, label: 'one', keyring })).toMatchObject({ message: ping });
@@ -97,7 +97,7 @@ describe('label', () => {
 });
 
 describe('push/pull', () => {
-  /** Changes one byte sequence of an encoded push/pull for another of the same length. */
+  /** Replaces one byte sequence of an encoded push/pull with another of the same length. */
   function altered(from: string, to: string): Uint8Array {
     const hex = toHex(encodeStream(pushPull, { role: 'dialler' }));
     expect(hex).toContain(from);
@@ -109,7 +109,7 @@ describe('push/pull', () => {
     ['with a name that is not text', 'a44e616d65a16e', 'a44e616d65a1ff', 'malformed'],
     ['with an address of 5 bytes', '87a441646472a47f', '87a441646473a47f', 'malformed'],
     ['with a negative port', 'a4506f7274cd1f0a', 'a4506f7274d1ff0a', 'malformed'],
-  ])('a record %s is left out', (_, from, to, code) => {
+  ])('a record %s is skipped', (_, from, to, code) => {
     expect(decode(altered(from, to))).toEqual({
       kind: 'message',
       message: { ...pushPull, nodes: pushPull.nodes.slice(1) },
@@ -117,7 +117,7 @@ describe('push/pull', () => {
     });
   });
 
-  test('records that have no end are a problem', () => {
+  test('a record whose end cannot be found is an error', () => {
     expect(decode(altered('87a4', 'c1a4'))).toEqual(problem('malformed'));
   });
 
@@ -129,7 +129,7 @@ describe('push/pull', () => {
     expect(decode(bytes, { limits: { userStateBytes: 2 } })).toEqual(problem('too-large'));
     const tooLong = { streamBytes: bytes.length - 1 };
     expect(decode(bytes, { limits: tooLong })).toEqual(problem('too-large'));
-    // Refused when the length is announced, before the rest has come.
+    // The message is refused when its length is announced, before the rest arrives.
     expect(decode(bytes.subarray(0, -3), { limits: tooLong })).toEqual(problem('too-large'));
   });
 });
@@ -142,7 +142,7 @@ test('a user message beyond the limit is refused when it is announced', () => {
 });
 
 describe('the end of a stream', () => {
-  test('an incomplete message is a problem once nothing more comes', () => {
+  test('an incomplete message is an error once the stream ends', () => {
     const decoder = new StreamDecoder({ role: 'acceptor' });
     expect(decoder.end()).toEqual(problem('truncated'));
     const bytes = encodeStream(pushPull, { role: 'dialler' });
@@ -152,7 +152,7 @@ describe('the end of a stream', () => {
     expect(second.push(bytes)).toEqual(problem('truncated'));
   });
 
-  test('a result stays, whatever else comes', () => {
+  test('the result is final, whatever arrives later', () => {
     const decoder = new StreamDecoder({ role: 'acceptor' });
     const bytes = encodeStream(pushPull, { role: 'dialler' });
     const result = decoder.push(bytes);
@@ -167,7 +167,7 @@ describe('the end of a stream', () => {
   });
 });
 
-test('a large state in many pieces is read in time linear to its size', () => {
+test('a large state in many chunks is read in linear time', () => {
   const userState = new Uint8Array(8 * 1024 * 1024).fill(5);
   const bytes = encodeStream({ ...pushPull, userState }, { role: 'dialler' });
   const decoder = new StreamDecoder({ role: 'acceptor' });
@@ -182,7 +182,7 @@ test('a large state in many pieces is read in time linear to its size', () => {
   expect(Buffer.compare(result.message.userState, userState)).toBe(0);
 });
 
-test('many records in many pieces are read once each', () => {
+test('many records in many chunks are each read once', () => {
   const nodes = Array.from({ length: 8000 }, (_, index) => ({ ...node, name: `n${index}` }));
   const bytes = encodeStream({ ...pushPull, nodes }, { role: 'dialler' });
   const decoder = new StreamDecoder({ role: 'acceptor' });

@@ -50,7 +50,7 @@ function ack(payload: Uint8Array | null): PacketMessage {
   return { type: 'ack', seqNo: 42, payload };
 }
 
-/** What each vector of one packet message was made from. */
+/** The source message of each single-message vector. */
 const known: Readonly<Record<string, PacketMessage>> = {
   ack_nil: ack(null),
   ack_payload: ack(Uint8Array.of(1, 2, 3, 0xff)),
@@ -82,7 +82,7 @@ const known: Readonly<Record<string, PacketMessage>> = {
   suspect,
 };
 
-/** Vectors of framing and of stream messages, each with a test of its own below. */
+/** The framing and stream message vectors. Each has its own test below. */
 const framed = [
   ...['compound_ping_suspect', 'compress_of_compound', 'crc_alive', 'err', 'pushNodeState'],
   ...['pushPullHeader_int200', 'pushPullHeader_small', 'userMsgHeader'],
@@ -94,7 +94,7 @@ test('every message vector is covered', () => {
 });
 
 describe('single messages', () => {
-  test.each(Object.entries(known))('%s encodes to the bytes of Go', (name, message) => {
+  test.each(Object.entries(known))('%s encodes to the same bytes as in Go', (name, message) => {
     expect(toHex(encodeMessage(message))).toBe(toHex(messageVector(name)));
   });
 
@@ -258,6 +258,6 @@ describe('encryption', () => {
   }
 });
 
-test('unsigned forms, where go-msgpack 2 writes signed ones', () => {
+test('writes unsigned forms where go-msgpack 2 writes signed ones', () => {
   expect(toHex(new MsgpackWriter().uint(200, 32).finish())).toBe('ccc8');
 });

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Keyring } from '../../../../src/gossip/wire/keyring.ts';
 
-/** The parts of vectors.json that concern the wire format. See the README beside it. */
+/** The parts of vectors.json that concern the wire format. See the README next to that file. */
 export interface Vectors {
   readonly messages: readonly { readonly name: string; readonly hex: string }[];
   readonly encryption: readonly {
