@@ -8,7 +8,7 @@ import { runningEtcd } from '../node/scripted-host.ts';
 
 const serving = { linearizable: 'ok', alarms: [] } as unknown as OwnProbe;
 
-/** A node after a start without a comparison; the members answer with these hashes. */
+/** A node that started without comparing its data. The members respond with these hashes. */
 function lateComparison(
   hashes: Record<string, number | null>,
   copies: Record<string, boolean | null> = {},
@@ -50,7 +50,7 @@ function lateComparison(
   return { look, hashes, noteCompared, dispute };
 }
 
-test('S2: a late comparison is done once most members have told the same', async () => {
+test('S2: a late comparison finishes once a majority reports the same hash', async () => {
   const { look, hashes, noteCompared } = lateComparison({ a: 7, b: null, c: null });
   for (let count = 0; count < 20; count += 1) {
     expect(await look(3_600_000), 'nothing was compared').toEqual({ goesOn: true });
@@ -63,7 +63,7 @@ test('S2: a late comparison is done once most members have told the same', async
   expect(noteCompared, 'for the next e2d').toHaveBeenCalledOnce();
 });
 
-test('S2: a member that was given the data of the leader outvotes nobody with it', async () => {
+test('S2: a member that was sent the leader’s database does not count in outvoting another', async () => {
   const hashes = { a: 7, b: 8, c: 8 };
   const outvoted = { kind: 'differing', names: ['a'] };
   expect((await lateComparison(hashes).look(0)).dataVerdict).toEqual(outvoted);
@@ -80,7 +80,7 @@ test('S2: a member that was given the data of the leader outvotes nobody with it
   expect(await dispute.read()).toBeNull();
 });
 
-test('S2: nor does it bear out the leader', async () => {
+test('S2: a member that was sent the leader’s database does not confirm the leader’s data', async () => {
   const { look } = lateComparison({ a: 8, b: 7, c: 8 }, { c: true });
   expect(await look(0)).toMatchObject({ dataVerdict: { copies: ['c'] }, goesOn: true });
 });

@@ -6,17 +6,17 @@ const name = 'http://db1:2379';
 test.each([
   ['at the address at which it listens', name, ['http://10.0.0.5:2379', 'http://127.0.0.1:2379']],
   ['of the scheme that clients use', name, ['https://10.0.0.9:2379', 'http://10.0.0.5:2379']],
-])('S22: an own etcd that advertises a name is dialled %s', (_, clientAdvertise, clientListen) => {
+])('S22: a local etcd that advertises a name is dialled %s', (_, clientAdvertise, clientListen) => {
   const dialled = dialledOwn({ clientAdvertise, clientListen });
   expect([...dialled]).toEqual([[name, 'http://10.0.0.5:2379']]);
 });
 
-test('one that listens everywhere is dialled where there is always something', () => {
+test('a local etcd that listens on all addresses is dialled on loopback', () => {
   const dialled = dialledOwn({ clientAdvertise: name, clientListen: ['http://[::]:2379'] });
   expect(dialled.get(name)).toBe('http://127.0.0.1:2379');
 });
 
-test('one that advertises an address is dialled there', () => {
+test('a local etcd that advertises an IP address is dialled at that address', () => {
   const clientAdvertise = 'http://10.0.0.5:2379';
   expect(dialledOwn({ clientAdvertise, clientListen: ['http://0.0.0.0:2379'] }).size).toBe(0);
 });

@@ -9,17 +9,17 @@ interface Scene {
   readonly signs: Awaited<ReturnType<NodeResources['host']['vitalSigns']>>;
   readonly hasServed?: boolean;
   readonly answers?: boolean;
-  /** Who changes or restarts a member of the cluster now. */
+  /** The node that holds the restart lock. */
   readonly holder?: string;
-  /** True where that member has no turn to give, because the cluster is paused. */
+  /** True if the restart lock cannot be taken because the cluster is paused. */
   readonly isPaused?: boolean;
-  /** The cluster of the etcd that answers at the other member's address. */
+  /** The cluster id of the etcd at the other member's address. */
   readonly answering?: string;
-  /** Other members that answer nothing. */
+  /** The URLs of other members that do not respond. */
   readonly unresponsive?: readonly string[];
 }
 
-/** How its etcd was stopped, if it was, and why not. */
+/** Returns how etcd was stopped, or why it was spared. */
 async function endedOn({
   signs,
   hasServed = true,
@@ -70,7 +70,7 @@ async function endedOn({
   return { stopped, spared, pausesMs };
 }
 
-test('an etcd that was stopped is killed at once, one that hangs may end in order', async () => {
+test('a suspended etcd is killed immediately, and a hung one gets a grace period', async () => {
   const stopped = await endedOn({
     signs: { condition: 'stopped', responds: false, serves: false },
   });
@@ -139,13 +139,13 @@ test.each<[string, Scene, string | null]>([
   else expect(spared).toContain(why);
 });
 
-test('S22: another cluster’s etcd at a member’s address has no say', async () => {
+test('S22: ignores another cluster’s etcd at a member’s address', async () => {
   const signs = { condition: 'other', responds: false, serves: false } as const;
   const { stopped } = await endedOn({ signs, holder: 'node-b', answering: 'theirs' });
   expect(stopped).toHaveLength(1);
 });
 
-test('S14: where nobody can give a turn, the nodes take theirs one after the other', async () => {
+test('S14: if no member can grant the restart lock, the nodes stagger their restarts', async () => {
   const signs = { condition: 'other', responds: false, serves: false } as const;
   const alone = await endedOn({ signs });
   const first = await endedOn({ signs, unresponsive: ['http://n', 'http://o'] });

@@ -5,7 +5,7 @@ import { createEffects } from '../../../src/node/effects.ts';
 import { hostSurvey, identity, peer } from '../../support/builders.ts';
 import { type HostScript, nodeOn } from '../node/scripted-host.ts';
 
-/** What is done to a host to launch etcd on it. */
+/** Returns the host operations that launching etcd performs. */
 async function launchOn(
   script: HostScript,
   premise: 'data' | 'no-data' = 'no-data',
@@ -23,7 +23,7 @@ test('what a first start left is moved aside before the next', async () => {
   expect(await launchOn({ survey })).toEqual(['clear', 'launch']);
 });
 
-test('data is left where it is', async () => {
+test('existing data stays in place', async () => {
   const survey = hostSurvey({ data: { kind: 'readable', member: null } });
   expect(await launchOn({ survey }, 'data')).toEqual(['launch']);
 });
@@ -42,7 +42,7 @@ interface Neighbourhood {
   readonly own?: Identity;
 }
 
-describe('what was restored by hand in the place of a cluster', () => {
+describe('a manual restore that replaces a cluster', () => {
   const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, replaces: 'l1' };
   const plan = { id: 'p1', coordinator: 'id-a', members: [], snapshot };
   const restored = identity('a', { plan: { stage: 'launched', plan } });
@@ -61,7 +61,7 @@ describe('what was restored by hand in the place of a cluster', () => {
     return done;
   }
 
-  test('is not started while that one serves (S2)', async () => {
+  test('is not started while the replaced cluster still serves (S2)', async () => {
     const serving = peer('b', { status: 'running', data: 'readable', lineage: 'l1' });
     await expect(startBeside({ peers: [serving] })).rejects.toMatchObject({
       code: 'E2D_DATA_AT_STAKE',
@@ -71,7 +71,7 @@ describe('what was restored by hand in the place of a cluster', () => {
     expect(await startBeside({ peers: [{ ...serving, lineage: 'l2' }] })).toEqual(['launch']);
   });
 
-  test('is not started either beside one that was restored in the same way (S7)', async () => {
+  test('is not started alongside another cluster that was restored the same way (S7)', async () => {
     const mine = { id: 's1', sha256: '1'.repeat(64), revision: 9, isByHand: true } as const;
     const planned = (id: string) => ({ id, coordinator: 'id-a', members: [], snapshot: mine });
     const own = identity('a', {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createObservers } from '../../../src/node/observers.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 
-test('the end of the etcd that is watched is told, also when e2d had asked for it in vain', async () => {
+test('reports the exit of the watched etcd, even if e2d had requested it', async () => {
   const reason = { kind: 'stopped', sentence: 'it was stopped' } as const;
   const exited = Promise.resolve({ requested: true, reason });
   const etcd = { pid: 7, exited, stop: async () => null, release: () => undefined };

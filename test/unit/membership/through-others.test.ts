@@ -12,7 +12,7 @@ const policy = {
   learnerLagMaxEntries: 100,
 };
 
-/** An etcd with quorum, of this cluster; `asked` has each write that it was asked for. */
+/** An etcd of the given cluster that has quorum. Each write attempt is recorded in `asked`. */
 function etcdOf(clusterId: string, url: string, asked: string[]) {
   return scriptedEndpoint(url, {
     status: async () => ({ clusterId }) as never,
@@ -37,14 +37,14 @@ async function changeThrough(pool: EndpointPool, signal: AbortSignal) {
   return changeMembership({ ...through, change, requiredSize: 3, policy, reason }, signal);
 }
 
-test('S22: a change goes through the first member that answers as our cluster', async () => {
+test('S22: a change goes through the first member that responds with our cluster id', async () => {
   const asked: string[] = [];
   const pool = scriptedPool(etcdOf('theirs', 'http://a', asked), etcdOf('ours', 'http://b', asked));
   await changeThrough(pool, new AbortController().signal);
   expect(asked).toEqual(['http://b']);
 });
 
-test('a change that is called off while the first member is asked asks no other', async () => {
+test('a change that is cancelled while the first member is queried tries no other', async () => {
   const calledOff = new AbortController();
   const asked: string[] = [];
   const first = scriptedEndpoint('http://a', {

@@ -11,7 +11,7 @@ import { productionPackages } from '../../supply-chain/lock-file.ts';
 
 const text = optionsFile({ 'data-dir': '/srv/etcd' });
 
-test('the options of a new machine are its places, and all others in comments', () => {
+test('a new options file sets only the paths, and has all other options as comments', () => {
   const findings = openFindings();
   const given = fromFile('e2d.yaml', text, findings);
   expect(findings.problems).toEqual([]);
@@ -19,7 +19,7 @@ test('the options of a new machine are its places, and all others in comments', 
   expect(Math.max(...text.split('\n').map(({ length }) => length))).toBeLessThanOrEqual(100);
 });
 
-test('each of them is there, and is read once its comment sign is gone', () => {
+test('the options file lists every option, and each is valid when uncommented', () => {
   const findings = openFindings();
   const given = fromFile('e2d.yaml', text.replaceAll(/^#(?=[a-z])/gm, ''), findings);
   expect(findings.problems).toEqual([]);
@@ -27,7 +27,7 @@ test('each of them is there, and is read once its comment sign is gone', () => {
   expect(given.map(({ option }) => option).sort()).toEqual([...known].sort());
 });
 
-test('the man page has every command and option, and nothing that man stumbles over', () => {
+test('the man page has every command and option, and causes no groff warning', () => {
   const page = manPage(commands, '1.2.3');
   const shown = page.replaceAll('\\-', '-');
   for (const { words } of commands) expect(shown).toContain(`.SS "e2d ${words.join(' ')}`);
@@ -41,7 +41,7 @@ test('the man page has every command and option, and nothing that man stumbles o
   expect(complaints).toBe('');
 });
 
-test('the licences of all packages are with the program, each text once', () => {
+test('the licence file covers all packages, with each text once', () => {
   const text = licences();
   for (const { name, version } of productionPackages())
     expect(text).toContain(`${name} ${version}`);

@@ -24,7 +24,7 @@ const ownLineage = '95499ed930b1fb54.0-af3742096594f58d';
 const nonce = '0123456789abcdef.12';
 const planId = `${nonce}-fedcba9876543210`;
 
-/** A vote with as long a proposal as there is, by this many nodes. */
+/** A vote with the longest possible proposal for `size` nodes. */
 function proposing(
   size: number,
   replaces?: string,
@@ -111,7 +111,7 @@ describe('an announcement', () => {
       'with a launched plan that replaced a lineage',
       { lineage: planId, plan: { ...proposing(3, 'l9'), stage: 'launched' } },
     ],
-  ])('%s comes back as it was', (_, changes) => {
+  ])('%s round-trips', (_, changes) => {
     expect(decodeAnnouncement(encoded(changes))).toEqual({ ...announcement, ...changes });
   });
 
@@ -139,7 +139,7 @@ describe('an announcement', () => {
         'etcd-node-03.prod-eu-central-1.example.org',
       ].map((host) => [size, host] as const),
     ),
-  )('fits with a proposal of %i nodes to go back, at %s', (requiredSize, host) => {
+  )('fits with a rollback proposal for %i nodes, at %s', (requiredSize, host) => {
     const sizes = (['acknowledged', 'launched'] as const).map((stage) => {
       const isLaunched = stage === 'launched';
       const bytes = encoded({
@@ -163,7 +163,7 @@ describe('an announcement', () => {
       [size, 'etcd-node-03'] as const,
       [size, `etcd-node-03.${'long-'.repeat(7)}zone.example.org`] as const,
     ]),
-  )('tells a restore of %i nodes with long DNS names: %s', (requiredSize, name) => {
+  )('fits with a restore of %i nodes with long DNS names: %s', (requiredSize, name) => {
     const host = `etcd-node-03.${'long-'.repeat(7)}zone.example.org`.padEnd(60, 'x');
     const told: Partial<Announcement> = {
       name,
@@ -185,7 +185,7 @@ describe('an announcement', () => {
   test.each([
     [5, { machine: 'i-0123456789abcdef0' }],
     [20, { machineIsUnknown: true }],
-  ] as const)('S2: %i bytes too long, tells of its place only %o', (excess, told) => {
+  ] as const)('S2: when %i bytes too long, keeps only %o of its location', (excess, told) => {
     const place = { machine: 'i-0123456789abcdef0', zone: 'eu-west-1b' };
     const known = { unreachable: [], fit: 'x'.repeat(150) };
     const storeUrl = 'x'.repeat(512 + excess - encoded({ ...known, ...place }).length);
@@ -193,7 +193,7 @@ describe('an announcement', () => {
     expect(decoded).toEqual({ ...announcement, ...known, storeUrl, ...told });
   });
 
-  test('drops names of silent members before it grows too long', () => {
+  test('drops unreachable member ids to stay within the size limit', () => {
     const unreachable = Array.from({ length: 60 }, (_, index) => `d674adfb371f33${index + 10}`);
     const decoded = decodeAnnouncement(encoded({ unreachable }));
     expect(decoded?.unreachable.length).toBeGreaterThan(5);
@@ -217,7 +217,7 @@ describe('an announcement', () => {
     }
   });
 
-  test('leaves out the URL of its store before anything that is decided upon', () => {
+  test('drops the backup store URL before any field that decisions depend on', () => {
     const known = { parentLineage: ownLineage, fit: 's1' };
     for (const length of [260, 400]) {
       const storeUrl = `s3://${'x'.repeat(length)}`;
@@ -226,7 +226,7 @@ describe('an announcement', () => {
     }
   });
 
-  test('leaves out the snapshot that it found sound before it would be too long', () => {
+  test('drops the id of the intact snapshot to stay within the size limit', () => {
     const known = { parentLineage: ownLineage, fit: 'x'.repeat(500) };
     expect(decodeAnnouncement(encoded(known))).toEqual({
       ...announcement,
@@ -235,7 +235,7 @@ describe('an announcement', () => {
   });
 });
 
-describe('metadata of others', () => {
+describe('foreign metadata', () => {
   test.each<[string, Uint8Array]>([
     ['nothing', new Uint8Array(0)],
     ['serf tags', Uint8Array.from([0xff, 0x81, 0xa1, 0x61, 0xa1, 0x62])],
@@ -252,11 +252,11 @@ describe('metadata of others', () => {
         JSON.stringify(['e2d1', 'id', 7, '', '', 3, 0, 0, null, null, null, [], '', '']),
       ),
     ],
-  ])('is none of ours: %s', (_, bytes) => {
+  ])('is not an announcement: %s', (_, bytes) => {
     expect(decodeAnnouncement(bytes)).toBeNull();
   });
 
-  test('may tell more of a snapshot than this version knows', () => {
+  test('may have snapshot fields that this version does not know', () => {
     const fields = JSON.parse(new TextDecoder().decode(encoded({ plan: copying() })));
     const [, , , , snapshot] = fields[10];
     snapshot.push('later', 7);
@@ -264,7 +264,7 @@ describe('metadata of others', () => {
     expect(decodeAnnouncement(later)?.plan).toEqual(copying());
   });
 
-  test('never throws, whatever it is', () => {
+  test('never causes an exception', () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 600 }),
       fc.json().map((text) => new TextEncoder().encode(text)),

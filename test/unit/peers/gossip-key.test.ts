@@ -39,7 +39,7 @@ describe('the text of a key file', () => {
     }
   });
 
-  test('keeps its order, and leaves out comments, empty lines and what is there twice', () => {
+  test('keeps the order, and skips comments, empty lines and duplicates', () => {
     const [a, b] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
     const text = `# keys\n\n${a.toString('base64')} # old\n${b.toString('hex')}\n${a.toString('hex')}`;
     expect(parseGossipKeys(text, 'f').map((one) => one.bytes)).toEqual([a, b]);
@@ -59,7 +59,7 @@ describe('the text of a key file', () => {
     expect(reading).toThrow(expect.objectContaining({ code: 'E2D_GOSSIP_KEY' }));
   });
 
-  test('does not show up in what is said of it', () => {
+  test('never appears in errors or debug output', () => {
     const secret = Buffer.alloc(31, 0x5a).toString('base64');
     expect(() => parseGossipKeys(secret, 'f')).toThrow(
       expect.objectContaining({ message: expect.not.stringContaining(secret.slice(0, 8)) }),
@@ -73,12 +73,12 @@ describe('the text of a key file', () => {
 });
 
 describe('a key file', () => {
-  test.each([0o600, 0o400])('of mode %o is taken', async (mode) => {
+  test.each([0o600, 0o400])('of mode %o is accepted', async (mode) => {
     const { keys, warnings } = await readGossipKeyFile(await file(bytes.toString('hex'), mode));
     expect([keys.map((key) => key.bytes), warnings]).toEqual([[bytes], []]);
   });
 
-  test.each([0o440, 0o640])('of mode %o is taken with a warning', async (mode) => {
+  test.each([0o440, 0o640])('of mode %o is accepted with a warning', async (mode) => {
     const { warnings } = await readGossipKeyFile(await file(bytes.toString('hex'), mode));
     expect(warnings).toEqual([expect.stringContaining('by its whole group')]);
   });
@@ -90,7 +90,7 @@ describe('a key file', () => {
     });
   });
 
-  test('that is missing, a folder or endless is refused', async () => {
+  test('that is missing, a directory or too large is refused', async () => {
     const huge = await file('#'.repeat(70_000));
     for (const path of [join(folder, 'none'), folder, huge]) {
       await expect(readGossipKeyFile(path)).rejects.toMatchObject({ code: 'E2D_GOSSIP_KEY' });
@@ -98,8 +98,8 @@ describe('a key file', () => {
   });
 });
 
-describe('the key that a CA key gives', () => {
-  test('is that of the first e2d for RSA, and the same as for snapshots', async () => {
+describe('the gossip key derived from a CA key', () => {
+  test('matches the Go e2d and the snapshot key for RSA', async () => {
     const fixture = new URL('../../fixtures/e2d-go-snapshots/ca-key.der', import.meta.url);
     const der = await readFile(fixture);
     const pem = `-----BEGIN RSA PRIVATE KEY-----\n${der.toString('base64')}\n-----END RSA PRIVATE KEY-----\n`;
@@ -108,7 +108,7 @@ describe('the key that a CA key gives', () => {
     expect(key.bytes).toEqual(keyFromCaKey(der).bytes);
   });
 
-  test('is the same as for snapshots for ECDSA, whose every form that key tells', async () => {
+  test('matches the snapshot key for ECDSA', async () => {
     const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
     const pem = key.export({ type: 'pkcs8', format: 'pem' }).toString();
     const derived = await gossipKeyOfCa(await file(pem));

@@ -29,7 +29,7 @@ beforeEach(async () => {
 
 afterEach(() => rm(folder, { recursive: true }));
 
-/** As a careful operator does it: never half a file. */
+/** Replaces the key file atomically, as a careful operator would. */
 async function put(text: string, mode = 0o600): Promise<void> {
   await writeFile(`${path}.new`, text);
   await chmod(`${path}.new`, mode);
@@ -53,7 +53,7 @@ async function opened(): Promise<GossipKeys> {
   return keys;
 }
 
-/** The keys of a node whose chart does not see to them yet. */
+/** The keys of a node whose chart does not manage them yet, so they follow the file directly. */
 async function followed(): Promise<GossipKeys> {
   const keys = await opened();
   const following = keys.follow();
@@ -61,7 +61,7 @@ async function followed(): Promise<GossipKeys> {
   return keys;
 }
 
-/** Every five seconds, until what the file holds is seen. */
+/** Advances the clock in steps of five seconds until `isSeen` is true. */
 async function look(isSeen: () => boolean): Promise<void> {
   const seen = async () => {
     await clock.run(5_000);
@@ -72,8 +72,8 @@ async function look(isSeen: () => boolean): Promise<void> {
 
 const told = (level: string) => said.filter((one) => one.level === level).map(({ text }) => text);
 
-describe('gossip keys of a file', () => {
-  test('follow it through a change: added, put first, removed', async () => {
+describe('gossip keys from a file', () => {
+  test('follow the file through a rotation: added, made primary, removed', async () => {
     await put(lines(oldKey));
     const keys = await followed();
     const { keyring } = keys;
@@ -93,7 +93,7 @@ describe('gossip keys of a file', () => {
     expect(told('info').filter((text) => text.includes('changed'))).toHaveLength(3);
   });
 
-  test('stay as they were while the file is bad, and say so once', async () => {
+  test('stay unchanged while the file is invalid, with one warning', async () => {
     await put(lines(oldKey));
     const keys = await followed();
     const problem = () => keys.report().problem ?? '';
@@ -115,7 +115,7 @@ describe('gossip keys of a file', () => {
     expect(keys.warnings()).toEqual([]);
   });
 
-  test('warn where a step was left out', async () => {
+  test('warn if a rotation step was skipped', async () => {
     await put(lines(oldKey));
     const keys = await followed();
     await put(lines(newKey));
@@ -124,18 +124,18 @@ describe('gossip keys of a file', () => {
     expect(told('warn')).toEqual([expect.stringContaining('not accepted before')]);
   });
 
-  test('are looked at no more once nobody follows them', async () => {
+  test('are no longer polled after unsubscribing', async () => {
     await put(lines(oldKey));
     (await opened()).follow().unsubscribe();
     expect(clock.pendingTimers).toBe(0);
   });
 
-  test('must be good at the start', async () => {
+  test('must be valid at startup', async () => {
     await put('rubbish\n');
     await expect(opened()).rejects.toMatchObject({ code: 'E2D_GOSSIP_KEY' });
   });
 
-  test('are only reported, by their ids, until the chart has them put to use', async () => {
+  test('are only reported by id until the chart activates them', async () => {
     await put(lines(oldKey));
     const gossipKeys = await opened();
     const resources = {

@@ -10,7 +10,7 @@ import { peer } from '../../support/builders.ts';
 import { GossipNetwork, VirtualClock } from '../../support/gossip-network.ts';
 import { load } from '../config/machine.ts';
 
-test('what is too long for gossip is an error for people, and ends nothing', async () => {
+test('an announcement that is too long logs an error and does not stop gossip', async () => {
   const clock = new VirtualClock();
   const bind = { addr: '10.0.0.1', port: 7980 };
   const transport = new GossipNetwork(clock).transport(bind);
@@ -30,7 +30,7 @@ test('what is too long for gossip is an error for people, and ends nothing', asy
   expect(gossip.warnings()).toEqual([]);
 });
 
-test('a source of discovery has yet to answer until its first look has ended', async () => {
+test('a discovery source is pending until its first lookup has finished', async () => {
   const clock = new VirtualClock();
   const bind = { addr: '10.0.0.1', port: 7980 };
   const transport = new GossipNetwork(clock).transport(bind);
@@ -55,7 +55,7 @@ test('a source of discovery has yet to answer until its first look has ended', a
   expect(gossip.search().silent).toEqual(['10.0.0.2:7980']);
 });
 
-test('S22: what may be a copy gives its name up to the member, and nobody else does', async () => {
+test('S22: only a possible clone gives up its name, and only to the real member', async () => {
   const { settings } = poolConfig(await load(), 'a');
   const { liveness: _, ...announcement } = peer('a');
   const withData = { ...announcement, data: 'readable', clusterId: 'c1' } as const;
@@ -73,7 +73,7 @@ test('S22: what may be a copy gives its name up to the member, and nobody else d
   expect(settings?.givesNameUp?.(nothingYet, says())).toBe(false);
 });
 
-test('nodes that forgot one another find one another again where they last met', async () => {
+test('nodes that forgot each other reconnect at their last known addresses', async () => {
   const clock = new VirtualClock();
   const network = new GossipNetwork(clock);
   const start = async (name: string, addr: string, bootstrap: readonly string[] = []) => {

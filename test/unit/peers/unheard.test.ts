@@ -13,7 +13,7 @@ import type { NodeResources } from '../../../src/runtime/resources.ts';
 
 const url = 'http://10.0.0.4:2379';
 
-/** A node that hears nobody at these addresses, and asks them for etcd. */
+/** A node that gets no gossip from the addresses in `silent`, and probes them for etcd. */
 function asking({ own, clusterId }: { own: string | null; clusterId: string }) {
   const silent: string[] = [];
   const unheard = new Map<string, UnheardEtcd | null>();
@@ -44,7 +44,7 @@ function asking({ own, clusterId }: { own: string | null; clusterId: string }) {
   return node;
 }
 
-test('an address that falls silent after a round without any is asked, and forgotten once heard', async () => {
+test('an address that becomes unreachable later is probed, and forgotten once it gossips', async () => {
   const node = asking({ own: null, clusterId: 'c' });
   await expect.poll(() => node.rounds).toBeGreaterThan(0);
   node.silent.push('10.0.0.4:7980');
@@ -58,7 +58,7 @@ test.each([
   ['stays, to a node without a cluster', null, { clusterId: 'c' }, [[url]]],
   ['stays, to a node that has lost another cluster', 'b', { clusterId: 'c' }, [[url]]],
   ['is gone where it was of the cluster that this node has lost', 'c', null, []],
-])('S7: an etcd that falls silent %s', async (_, own, left, written) => {
+])('S7: an etcd that stops responding %s', async (_, own, left, written) => {
   const node = asking({ own, clusterId: 'c' });
   node.silent.push('10.0.0.4:7980');
   await expect.poll(() => node.unheard.get(url)).toEqual({ clusterId: 'c' });
@@ -69,7 +69,7 @@ test.each([
   expect(node.written).toEqual(written);
 });
 
-test('a source of --peer-discovery that fails is a fact when that begins and when it ends', async () => {
+test('a failing --peer-discovery source emits an event when it fails and when it recovers', async () => {
   const problems = ['--peer-discovery dns cannot tell where the others are: no answer'];
   const looks = { count: 0 };
   const discoveryProblems = () => {
@@ -100,7 +100,7 @@ test('a source of --peer-discovery that fails is a fact when that begins and whe
   ]);
 });
 
-test('that a source has answered is a fact at once', () => {
+test('the first response of a discovery source emits an event immediately', () => {
   let problems = ['--peer-discovery dns has yet to tell where the others are'];
   const looks$ = new Subject<void>();
   const discoveryProblems = () => problems;
@@ -125,7 +125,7 @@ test('that a source has answered is a fact at once', () => {
   expect(events).toHaveLength(2);
 });
 
-test('what was found is remembered in the state dir', async () => {
+test('the etcds that were found are stored in the state directory', async () => {
   const stateDir = await mkdtemp(join(tmpdir(), 'e2d-unheard-'));
   onTestFinished(() => rm(stateDir, { recursive: true }));
   expect((await unheardFile(stateDir).read()).size).toBe(0);

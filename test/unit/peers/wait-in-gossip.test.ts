@@ -16,40 +16,43 @@ import { load } from '../config/machine.ts';
 test.each<[string, Readonly<Record<string, string>>]>([
   ['a member', { 'required-cluster-size': '3', 'bootstrap-addrs': '127.0.0.1:1' }],
   ['a member of a cluster that has grown from one', {}],
-])('S11: %s waits for certificates or an address that fit, and is heard', async (_, cluster) => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-heard-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const block = new LoopbackBlock();
-  const flags = { 'data-dir': folder, host: block.next() };
-  const config = await load({ flags: { ...flags, ...cluster } });
-  await mkdir(join(folder, 'member/wal'), { recursive: true });
-  await writeFile(join(folder, 'member/wal/0000000000000000-0000000000000000.wal'), 'a log');
-  await mkdir(config.stateDir, { recursive: true });
-  await writeIdentity(config.stateDir, identity('a', { memberId: 'a', clusterId: 'c' }));
-  // The address that the certificates are good for comes late, as at boot.
-  const late = await load({ flags: { ...flags, ...cluster, host: block.next() } });
-  const steps: string[] = [];
-  const getReady = async ({ host }: NodeConfig) => {
-    steps.push('tried');
-    if (host === late.host) return 'ready';
-    throw new E2dError('They do not fit.', { code: 'E2D_TLS_REFUSED' });
-  };
-  const loaded = [null, config, late];
-  const reload = async () => loaded.shift() ?? null;
-  // This only stops a hang. Loading the gossip modules takes long on a busy machine.
-  const signal = AbortSignal.timeout(300_000);
-  const log = createLog({ level: 'fatal', format: 'json' });
-  const troubles: string[] = [];
-  const onTrouble = async ({ code }: E2dError) => void troubles.push(code);
-  const openKeys = async () => {
-    const follow = () => {
-      steps.push('keys followed');
-      return { unsubscribe: () => void steps.push('keys left') };
+])(
+  'S11: %s keeps gossiping while it waits for matching certificates or an address',
+  async (_, cluster) => {
+    const folder = await mkdtemp(join(tmpdir(), 'e2d-heard-'));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    const block = new LoopbackBlock();
+    const flags = { 'data-dir': folder, host: block.next() };
+    const config = await load({ flags: { ...flags, ...cluster } });
+    await mkdir(join(folder, 'member/wal'), { recursive: true });
+    await writeFile(join(folder, 'member/wal/0000000000000000-0000000000000000.wal'), 'a log');
+    await mkdir(config.stateDir, { recursive: true });
+    await writeIdentity(config.stateDir, identity('a', { memberId: 'a', clusterId: 'c' }));
+    // The address that the certificates are valid for comes up late, as at boot.
+    const late = await load({ flags: { ...flags, ...cluster, host: block.next() } });
+    const steps: string[] = [];
+    const getReady = async ({ host }: NodeConfig) => {
+      steps.push('tried');
+      if (host === late.host) return 'ready';
+      throw new E2dError('They do not fit.', { code: 'E2D_TLS_REFUSED' });
     };
-    return { keyring: new Keyring([randomBytes(32)]), follow };
-  };
-  const waiting = { log, signal, reload, onTrouble, openKeys };
-  expect(await readyOrHeard(config, getReady, waiting)).toBe('ready');
-  expect(new Set(troubles)).toEqual(new Set(['E2D_TLS_REFUSED']));
-  expect(steps).toEqual(['tried', 'keys followed', 'tried', 'tried', 'keys left', 'tried']);
-});
+    const loaded = [null, config, late];
+    const reload = async () => loaded.shift() ?? null;
+    // This timeout only guards against a hang. Loading the gossip modules is slow on a busy machine.
+    const signal = AbortSignal.timeout(300_000);
+    const log = createLog({ level: 'fatal', format: 'json' });
+    const troubles: string[] = [];
+    const onTrouble = async ({ code }: E2dError) => void troubles.push(code);
+    const openKeys = async () => {
+      const follow = () => {
+        steps.push('keys followed');
+        return { unsubscribe: () => void steps.push('keys left') };
+      };
+      return { keyring: new Keyring([randomBytes(32)]), follow };
+    };
+    const waiting = { log, signal, reload, onTrouble, openKeys };
+    expect(await readyOrHeard(config, getReady, waiting)).toBe('ready');
+    expect(new Set(troubles)).toEqual(new Set(['E2D_TLS_REFUSED']));
+    expect(steps).toEqual(['tried', 'keys followed', 'tried', 'tried', 'keys left', 'tried']);
+  },
+);

@@ -49,7 +49,7 @@ beforeAll(async () => {
   authority = openAuthority(pair);
 });
 
-describe('a new authority', () => {
+describe('a new CA', () => {
   test.each([
     ['ecdsa-p256', 'EC PRIVATE KEY', { algorithm: 'ec', curve: 'prime256v1' }],
     ['rsa-2048', 'RSA PRIVATE KEY', { algorithm: 'rsa', bits: 2048 }],
@@ -65,7 +65,7 @@ describe('a new authority', () => {
     expect(openAuthority(made).algorithm).toBe(algorithm);
   });
 
-  test('is valid from five minutes ago, to the minute, and to the end of its lifetime', () => {
+  test('is valid from five minutes ago, rounded to the minute, until the end of its lifetime', () => {
     const { notBefore, notAfter } = authority;
     expect(notBefore).toEqual(new Date('2030-01-01T11:56:00Z'));
     expect(notAfter).toEqual(new Date(Date.UTC(2034, 11, 31, 12, 0, 40)));
@@ -83,7 +83,7 @@ describe('an issued certificate', () => {
     expect(issued.usages).toEqual({ ca: false, ...usages });
   });
 
-  test('has its names, each once and of its type, and its key', async () => {
+  test('has its key, and each name once with the right type', async () => {
     const hosts = ['db1.example', '10.0.0.5', 'fd00::5', '10.0.0.5', 'DB1.example', '[fd00:0::5]'];
     const issued = await authority.issue({ ...leaf, organizations: ['e2d:viewers', 'x'], hosts });
     const certificate = read(issued.certificate);
@@ -94,20 +94,20 @@ describe('an issued certificate', () => {
     expect(authority.hasSigned(issued.certificate)).toBe(true);
   });
 
-  test('has a serial of 20 bytes, positive and its own', async () => {
+  test('has a unique, positive serial of 20 bytes', async () => {
     const all = await Promise.all(Array.from({ length: 8 }, () => authority.issue(leaf)));
     const serials = all.map(({ certificate }) => read(certificate).serial);
     expect(new Set(serials).size).toBe(8);
     for (const serial of serials) expect(serial).toMatch(/^[4-7][0-9A-F]{39}$/);
   });
 
-  test('takes the kind of key that is asked for', async () => {
+  test('has the requested key type', async () => {
     const issued = await authority.issue({ ...leaf, algorithm: 'rsa-2048' });
     expect(read(issued.certificate).key).toMatchObject({ algorithm: 'rsa', bits: 2048 });
     expect(issued.key).toMatch(/^-----BEGIN RSA PRIVATE KEY-----/);
   });
 
-  test('never outlives its authority, and says so', async () => {
+  test('never outlives its CA, and reports that it was shortened', async () => {
     const { isCutShort, notAfter, certificate } = await authority.issue({
       ...leaf,
       lifetimeMs: lifetimeMs + hourMs,
@@ -117,7 +117,7 @@ describe('an issued certificate', () => {
     expect((await authority.issue(leaf)).isCutShort).toBe(false);
   });
 
-  test('with a short life starts a little earlier only', async () => {
+  test('with a short lifetime is backdated only slightly', async () => {
     const { certificate } = await authority.issue({ ...leaf, lifetimeMs: 120_000 });
     expect(read(certificate)).toMatchObject({
       notBefore: new Date('2030-01-01T12:00:30Z'),
@@ -125,7 +125,7 @@ describe('an issued certificate', () => {
     });
   });
 
-  test('may end after 2049', async () => {
+  test('can expire after 2049', async () => {
     const far = new Date('2051-01-01T00:00:00Z');
     const late = openAuthority(await make('ecdsa-p256', far));
     const { certificate } = await late.issue({ ...leaf, now: far });
@@ -139,7 +139,7 @@ describe('an issued certificate', () => {
     [{ commonName: '' }, /from 1 to 64 printable characters, not ""/],
     [{ commonName: 'x'.repeat(65) }, /from 1 to 64/],
     [{ organizations: ['a\nb'] }, /not "a\\nb"/],
-  ] as const)('is not made with %j', async (wrong, message) => {
+  ] as const)('is refused with %j', async (wrong, message) => {
     await expect(authority.issue({ ...leaf, ...wrong })).rejects.toEqual(
       refusal('E2D_PKI_NAME', message),
     );
@@ -151,15 +151,15 @@ describe('an issued certificate', () => {
       new Date('2029-01-01T00:00:00Z'),
       /not valid before .* clock of this machine says 2029-01-01T/,
     ],
-  ])('is not made at %s', async (at, message) => {
+  ])('is refused at %s', async (at, message) => {
     await expect(authority.issue({ ...leaf, now: at })).rejects.toEqual(
       refusal('E2D_PKI_AUTHORITY', message),
     );
   });
 });
 
-describe('an authority is opened', () => {
-  test('with the PKCS#1 key that the first e2d wrote', async () => {
+describe('a CA is opened', () => {
+  test('with the PKCS#1 key that the Go e2d wrote', async () => {
     const der = await readFile('test/fixtures/e2d-go-snapshots/ca-key.der');
     const pem = toPem('RSA PRIVATE KEY', der);
     const old = openAuthority({
@@ -171,7 +171,7 @@ describe('an authority is opened', () => {
     expect(read(certificate).key.algorithm).toBe('rsa');
   });
 
-  test('among others, whichever its key belongs to', async () => {
+  test('from a bundle, by the certificate that matches its key', async () => {
     const other = await make();
     const opened = openAuthority({
       certificate: `new:\n${other.certificate}old:\n${pair.certificate}`,
@@ -215,7 +215,7 @@ describe('an authority is opened', () => {
     );
   });
 
-  test('never with the certificate of somebody else than an authority', async () => {
+  test('never with a certificate that is not a CA', async () => {
     const issued = await authority.issue(leaf);
     expect(() => openAuthority(issued)).toThrow(
       refusal('E2D_PKI_AUTHORITY', /"etcd peer" is not that of an authority/),
@@ -224,7 +224,7 @@ describe('an authority is opened', () => {
 });
 
 describe('a renewed certificate', () => {
-  test('says what the old one said, for as long, with a new key', async () => {
+  test('keeps its names, usages and lifetime, and gets a new key', async () => {
     const old = await authority.issue({
       ...leaf,
       profile: 'server',
@@ -252,7 +252,7 @@ describe('a renewed certificate', () => {
   });
 
   test.each([1, 10, 119, 3_599, 3_600, 3_660, 86_400])(
-    'of %i minutes keeps its lifetime however often',
+    'of %i minutes keeps its lifetime over repeated renewals',
     async (minutes) => {
       let { certificate } = await authority.issue({ ...leaf, lifetimeMs: minutes * 60_000 });
       let at = now;
@@ -265,7 +265,7 @@ describe('a renewed certificate', () => {
     },
   );
 
-  test('is refused to what another authority signed, even of the same name', async () => {
+  test('is refused if another CA signed the old one, even a CA with the same name', async () => {
     const stranger = await openAuthority(await make()).issue(leaf);
     await expect(authority.renew(stranger.certificate, { now })).rejects.toEqual(
       refusal('E2D_PKI_AUTHORITY', /"e2d-ca" has not signed/),
@@ -276,11 +276,11 @@ describe('a renewed certificate', () => {
   });
 });
 
-describe('a certificate issued anew under another authority', () => {
+describe('a certificate reissued under another CA', () => {
   const later = new Date(now.getTime() + 700 * hourMs);
 
   test.each(['ecdsa-p256', 'rsa-2048'] as const)(
-    'keeps its %s key and all that it says, for as long',
+    'keeps its %s key, names, usages and lifetime',
     async (algorithm) => {
       const old = await authority.issue({
         ...leaf,
@@ -310,14 +310,14 @@ describe('a certificate issued anew under another authority', () => {
       expect(after.x509.checkIssued(new X509Certificate(next.certificate))).toBe(true);
       expect(told).toEqual({ notAfter: after.notAfter, isCutShort: false });
       expect(after.notAfter.getTime() - before.notAfter.getTime()).toBe(700 * hourMs);
-      // Once more changes nothing but the dates: whoever was interrupted may do it again.
+      // Reissuing again changes only the dates, so an interrupted run can be repeated.
       const again = next.reissue(certificate, { trusted, now: later, lifetimeMs: hourMs });
       expect(said(read(again.certificate))).toEqual(said(before));
       expect(again.notAfter).toEqual(new Date(later.getTime() - 500 + hourMs));
     },
   );
 
-  test('is refused where none of the trusted signed the old one, even one of that name', async () => {
+  test('is refused if no trusted CA signed the old one, even with a matching name', async () => {
     const stranger = await openAuthority(await make()).issue(leaf);
     const options = { trusted: pair.certificate, now };
     expect(() => authority.reissue(stranger.certificate, options)).toThrow(
@@ -328,7 +328,7 @@ describe('a certificate issued anew under another authority', () => {
     );
   });
 
-  test('is taken by way of an authority that stands behind it in its file', async () => {
+  test('is accepted through an intermediate CA that follows it in its file', async () => {
     const top = new CertificateAuthority('top', lifetime);
     const between = new CertificateAuthority('between', { ...lifetime, below: top });
     const old = between.issue('node', ['10.0.0.5'], lifetime);
@@ -341,7 +341,7 @@ describe('a certificate issued anew under another authority', () => {
     expect(() => authority.reissue(old.certificate, options)).toThrow(/^None of the trusted/);
   });
 
-  test('is refused for a key that is weak, and to authorities', async () => {
+  test('is refused for a weak key and for a CA certificate', async () => {
     const old = new CertificateAuthority('old', lifetime);
     const weak = old.issue('node', ['10.0.0.5'], { ...lifetime, rsaBits: 1024 });
     const options = { trusted: old.certificate, now };
@@ -357,7 +357,7 @@ describe('a certificate issued anew under another authority', () => {
   });
 });
 
-test('node takes the whole chain', async () => {
+test('Node.js accepts the whole chain', async () => {
   const issued = new X509Certificate((await authority.issue(leaf)).certificate);
   const own = new X509Certificate(authority.certificate);
   expect(issued.checkIssued(own)).toBe(true);
@@ -365,7 +365,7 @@ test('node takes the whole chain', async () => {
   expect(issued.checkIP('10.0.0.6')).toBeUndefined();
 });
 
-/** Of an authority with this key. */
+/** A CA certificate for this key. */
 function certificateFor(key: string): string {
   return new CertificateAuthority('old', { key, ...lifetime }).certificate;
 }

@@ -32,7 +32,7 @@ afterEach(async () => {
 });
 
 describe('certificates and keys', () => {
-  test('are written with the modes of the first e2d, in folders that are made', async () => {
+  test('are written with the Go e2d’s file modes, and missing directories are created', async () => {
     await writeFiles(pair('deep/er/server'));
     expect(await readFile(at('deep/er/server.crt'), 'utf8')).toBe('certificate of deep/er/server');
     expect(await readFile(at('deep/er/server.key'), 'utf8')).toBe('key of deep/er/server');
@@ -42,7 +42,7 @@ describe('certificates and keys', () => {
     expect((await readdir(at('deep/er'))).sort()).toEqual(['server.crt', 'server.key']);
   });
 
-  test('replace what is there; a key stays as open to its group, and to nobody else', async () => {
+  test('replace existing files, and a key keeps its group access but loses world access', async () => {
     await writeFile(at('server.key'), 'old');
     await chmod(at('server.key'), 0o646);
     await writeFiles(pair('server'));
@@ -50,7 +50,7 @@ describe('certificates and keys', () => {
     expect(await modeOf(at('server.key'))).toBe('640');
   });
 
-  test('are written where a link leads, and the link stays', async () => {
+  test('are written to the target of a symlink, and the link stays', async () => {
     await mkdir(at('real'));
     await writeFile(at('real/key'), 'old');
     await symlink(at('real/key'), at('server.key'));
@@ -59,7 +59,7 @@ describe('certificates and keys', () => {
     expect((await readdir(at('real'))).length).toBe(1);
   });
 
-  test('never lose a key that shares the file with its certificate', async () => {
+  test('never overwrite a key that is in the certificate file', async () => {
     const key = '-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n';
     await writeFile(at('server.crt'), key);
     await expect(writeFiles(pair('server'))).rejects.toMatchObject({ code: 'E2D_PKI_FILE' });
@@ -67,7 +67,7 @@ describe('certificates and keys', () => {
     expect(await readdir(dir)).toEqual(['server.crt']);
   });
 
-  test('are all left alone when one cannot be written', async () => {
+  test('all stay unchanged when one cannot be written', async () => {
     await writeFiles(pair('server'));
     const before = await readFile(at('server.key'), 'utf8');
     await writeFile(at('file'), '');
@@ -86,10 +86,10 @@ describe('certificates and keys', () => {
   });
 });
 
-describe('what is in the way', () => {
+describe('conflicting files', () => {
   const forced = 'e2d pki init --force';
 
-  test('is named as a whole before anything is written', async () => {
+  test('are all listed before anything is written', async () => {
     await writeFile(at('b'), '');
     await symlink(at('nowhere'), at('c'));
     const paths = [at('a'), at('b'), at('c')];
@@ -104,7 +104,7 @@ describe('what is in the way', () => {
     await expect(makeWay([at('a')], { force: false, forced })).resolves.toBeUndefined();
   });
 
-  test('may be the other one of a pair, with force too', async () => {
+  test('include one path given for both certificate and key, even with force', async () => {
     await expect(makeWay([at('a'), at('a')], { force: true, forced })).rejects.toEqual(
       expect.objectContaining({ code: 'E2D_PKI_FILE', message: expect.stringContaining(at('a')) }),
     );

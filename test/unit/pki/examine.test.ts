@@ -30,7 +30,7 @@ function told(request: Examination): readonly string[] {
   return examine(request).map(({ code, sentence }) => `${code}: ${sentence}`);
 }
 
-describe('nothing is wrong', () => {
+describe('finds no flaw', () => {
   const chained = new CertificateAuthority('between', { ...life, below: root });
   const below = chained.issue('peer', ['10.0.0.1'], life);
 
@@ -60,7 +60,7 @@ describe('nothing is wrong', () => {
   });
 });
 
-describe('each flaw has a sentence of its own', () => {
+describe('each flaw has its own message', () => {
   const leaf = (options: Parameters<CertificateAuthority['issue']>[2]) =>
     files(root.issue('x', ['10.0.0.1'], { ...life, ...options }), root.certificate);
   const pem = (text: string) => ({ path: '/etc/s.crt', pem: text });
@@ -145,7 +145,7 @@ describe('each flaw has a sentence of its own', () => {
     expect(examine(request)[0]?.remedy).toMatch(/^[A-Z].*\.$/);
   });
 
-  test('and all of them are told at once', () => {
+  test('and all flaws are reported at once', () => {
     const pair = other.issue('x', [], { ...life, to: minute(-1), usages: ['server'] });
     const request = files({ ...pair, key: root.key }, root.certificate);
     expect(examine(request).map(({ code }) => code)).toEqual([
@@ -158,13 +158,13 @@ describe('each flaw has a sentence of its own', () => {
   });
 });
 
-describe('a bundle of authorities', () => {
+describe('a CA bundle', () => {
   const flaws = (pem: string) =>
     examineAuthorities({ path: '/etc/ca.crt', pem }).map(
       ({ code, sentence }) => `${code}: ${sentence}`,
     );
 
-  test('may hold several, an old one too', () => {
+  test('may hold several CAs, including an expired one', () => {
     const old = new CertificateAuthority('old', { from: minute(-90), to: minute(-1) });
     expect(flaws(root.certificate + old.certificate)).toEqual([]);
     expect(told(files(good, old.certificate + root.certificate))).toEqual([]);
@@ -184,7 +184,7 @@ describe('a bundle of authorities', () => {
     expect(flaws(pem)).toEqual([sentence]);
   });
 
-  test('a certificate that is no authority signs nothing, though its own chain is good', () => {
+  test('a non-CA certificate cannot sign others, even if its own chain is valid', () => {
     const forger = new CertificateAuthority('leaf', { ...life, below: root, isAuthority: false });
     const forged = forger.issue('x', ['10.0.0.1'], life);
     const chain = { ...forged, certificate: forged.certificate + forger.certificate };

@@ -12,7 +12,7 @@ function endingIn(hours: number): Certificate {
   return { ...template, notAfter: new Date(now.getTime() + hours * hourMs) };
 }
 
-describe('the stage of a certificate', () => {
+describe('the expiry stage of a certificate', () => {
   test.each([
     [31 * 24, null],
     [30 * 24, 30],
@@ -28,7 +28,7 @@ describe('the stage of a certificate', () => {
   });
 });
 
-test('a file runs out with the first of its certificates', () => {
+test('a file expires with its earliest certificate', () => {
   const files = [endingIn(900), endingIn(48), endingIn(500)];
   expect(expiryOf(files, now)?.notAfter).toEqual(new Date('2030-01-03T00:00:00Z'));
   expect(expiryOf([], now)).toBeNull();
@@ -40,7 +40,7 @@ test.each([
   [24, 'runs out at 2030-01-02T00:00:00Z, in one day'],
   [3, 'runs out at 2030-01-01T03:00:00Z, in less than a day'],
   [-1, 'ran out at 2029-12-31T23:00:00Z'],
-])('with %i hours left it is said: %s', (hours, said) => {
+])('with %i hours left, the warning is: %s', (hours, said) => {
   const expiry = expiryOf([endingIn(hours)], now);
   const sentence = expiry && expirySentence('/pki/peer.crt', expiry, 'renew it');
   expect(sentence).toBe(said === null ? null : `the certificate /pki/peer.crt ${said}: renew it`);

@@ -38,7 +38,7 @@ describe('the hosts of a certificate', () => {
     'ä.example',
     `${'a'.repeat(64)}.b`,
     'a.'.repeat(127),
-  ])('%j is none', (host) => {
+  ])('%j is rejected', (host) => {
     expect(() => distinctHosts([host])).toThrow(
       expect.objectContaining({
         code: 'E2D_PKI_NAME',
@@ -61,7 +61,7 @@ describe('the hosts of a certificate', () => {
     ]);
   });
 
-  test('come back from their bytes as they went in', () => {
+  test('round-trip through their byte form', () => {
     fc.assert(
       fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (address) => {
         const [host = ''] = distinctHosts([address]);

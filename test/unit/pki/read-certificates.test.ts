@@ -8,7 +8,7 @@ const authority = new CertificateAuthority('root');
 const from = new Date('2026-01-01T00:00:00Z');
 const to = new Date('2036-01-01T00:00:00Z');
 
-describe('what a certificate says', () => {
+describe('a parsed certificate has', () => {
   const leaf = authority.issue('etcd server', ['10.0.0.1', '127.0.0.1'], {
     usages: ['server'],
     dnsNames: ['db1.example', '*.db.example', 'a, DNS:forged.example', 'quo"ted'],
@@ -18,7 +18,7 @@ describe('what a certificate says', () => {
   });
   const [read, ...more] = readCertificates(`a note before it\n${leaf.certificate}`);
 
-  test('its names, none of which another can smuggle in', () => {
+  test('its names, and a name cannot inject another', () => {
     expect(more).toEqual([]);
     expect(read).toMatchObject({
       commonName: 'etcd server',
@@ -32,7 +32,7 @@ describe('what a certificate says', () => {
     });
   });
 
-  test('its life, its key and what it is for', () => {
+  test('its validity, key and usages', () => {
     expect(read).toMatchObject({ notBefore: from, notAfter: to });
     expect(read?.usages).toEqual({ ca: false, server: true, client: false });
     expect(read?.key).toEqual({ algorithm: 'rsa', bits: 2048, curve: null });
@@ -41,7 +41,10 @@ describe('what a certificate says', () => {
   });
 });
 
-/** Of `openssl req -x509`: a P-256 key, IPv6, a URI, two organizations, one with a comma in it. */
+/**
+ * Created with `openssl req -x509`. It has a P-256 key, IPv6 addresses, a URI, and two
+ * organizations, one of which contains a comma.
+ */
 const foreign = `-----BEGIN CERTIFICATE-----
 MIICBTCCAaugAwIBAgIUFwDa4Xs3kJRnXYdYpMtXxCdi5OIwCgYIKoZIzj0EAwIw
 NDESMBAGA1UECgwJQWNtZSwgTHRkMQ8wDQYDVQQKDAZTZWNvbmQxDTALBgNVBAMM
@@ -56,7 +59,7 @@ YS9iMAoGCCqGSM49BAMCA0gAMEUCIEURCtWn/lCB+ojEy1EbmTSeXncz68eCdT5P
 TssfAc+8AiEA8h3YPC/hClLfV10BXw08R/93nvtJAYbbu6hAsLNxWpw=
 -----END CERTIFICATE-----`;
 
-test('what openssl makes is read alike', () => {
+test('parses a certificate created by openssl', () => {
   const [read] = readCertificates(foreign);
   expect(read?.organizations).toEqual(['Acme, Ltd', 'Second']);
   expect(read?.commonName).toBe('leaf');
@@ -65,7 +68,7 @@ test('what openssl makes is read alike', () => {
   expect(read?.key).toEqual({ algorithm: 'ec', bits: null, curve: 'prime256v1' });
 });
 
-test('a bundle is read in its order, and a file without any is empty', () => {
+test('a bundle is read in order, and a file without certificates is empty', () => {
   const other = new CertificateAuthority('other');
   const bundle = readCertificates(Buffer.from(authority.certificate + other.certificate));
   expect(bundle.map(({ commonName, usages }) => [commonName, usages.ca])).toEqual([
@@ -76,7 +79,7 @@ test('a bundle is read in its order, and a file without any is empty', () => {
   expect(readCertificates(authority.key)).toEqual([]);
 });
 
-test('one that is damaged is named by its place', () => {
+test('a damaged certificate is identified by its position', () => {
   const damaged = `-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n`;
   expect(() => readCertificates(authority.certificate + damaged)).toThrow(
     expect.objectContaining({
@@ -86,7 +89,7 @@ test('one that is damaged is named by its place', () => {
   );
 });
 
-test('more than 64 in a file are refused unread, and so many are looked at in no time', () => {
+test('more than 64 certificates are refused unparsed, and 64 are checked quickly', () => {
   const all = (count: number) => authority.certificate.repeat(count);
   const cpuMs = cpuTimer();
   expect(() => readCertificates(all(Math.ceil(1024 ** 2 / authority.certificate.length)))).toThrow(
@@ -111,7 +114,7 @@ test('more than 64 in a file are refused unread, and so many are looked at in no
   expect(cpuMs()).toBeLessThan(5_000);
 });
 
-test('a file of endless beginnings is read in no time', () => {
+test('a file with many unterminated PEM headers is read quickly', () => {
   const cpuMs = cpuTimer();
   expect(readCertificates('-----BEGIN CERTIFICATE-----'.repeat(40_000))).toEqual([]);
   expect(cpuMs()).toBeLessThan(2_000);

@@ -21,7 +21,7 @@ describe('keys', () => {
     expect(keysOf(text)).toEqual([key]);
   });
 
-  test('come several at once', () => {
+  test('several keys can arrive at once', () => {
     expect(keysOf(`2${esc}[Bp${esc}[Aq`).map(({ kind }) => kind)).toEqual([
       'select',
       'move',
@@ -31,7 +31,7 @@ describe('keys', () => {
     ]);
   });
 
-  test('a sequence that was cut short takes nothing else with it but itself', () => {
+  test('a truncated escape sequence does not swallow other keys', () => {
     expect(keysOf(`q${esc}[`).map(({ kind }) => kind)).toEqual(['quit', 'other']);
   });
 });

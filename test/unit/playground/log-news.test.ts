@@ -3,7 +3,7 @@ import { fromLog } from '../../../src/playground/log-news.ts';
 
 const told = (entry: object) => fromLog(JSON.stringify({ level: 'info', ...entry }));
 
-describe('a line of the log becomes a sentence', () => {
+describe('a log line becomes a message', () => {
   test('for a decision to act, with its path and rule', () => {
     const entry = { rule: 'S9', decision: 'act', path: 'restart-existing', facts: {} };
     expect(told({ ...entry, msg: 'This node has its data.' })).toBe(
@@ -18,14 +18,14 @@ describe('a line of the log becomes a sentence', () => {
     expect(told({ rule: 'S2', decision: 'wait', msg: 'n1, n2 have data.' })).toMatch(/^waits: n1,/);
   });
 
-  test('for what is done because of the decision, without its reason again', () => {
+  test('for an effect of the decision, without repeating the reason', () => {
     const reason = 'this node has its data';
     expect(told({ effect: 'launchEtcd', rule: 'S9', reason, msg: 'Effect begins.' })).toBe(
       'starts etcd (rule S9)',
     );
   });
 
-  test('for a change of the members, with its reason', () => {
+  test('for a membership change, with its reason', () => {
     const entry = { effect: 'changeMembership', rule: 'S11', reason: 'n3 is gone for 10 s' };
     expect(told({ ...entry, msg: 'Effect begins.' })).toBe(
       'changes the member list: n3 is gone for 10 s (rule S11)',

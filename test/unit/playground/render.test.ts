@@ -27,7 +27,7 @@ describe('the screen', () => {
     expect(text.split('\n').at(-1)).toMatch(/^n2: k kill etcd .* q quit$/);
   });
 
-  test('fits into 40 columns and 20 rows, with what matters most', () => {
+  test('fits into 40 columns and 20 rows, with the most important details', () => {
     const lines = linesOf(wiped, narrow);
     expect(lines).toHaveLength(20);
     expect(lines[0]).toBe('e2d  quorum held, n1 leads  1:05');
@@ -47,7 +47,7 @@ describe('the screen', () => {
     expect(lines.at(-1)).toBe('n2: k K x r p w c h  ? help  q quit');
   });
 
-  test('never breaks out of its size, whatever that is', () => {
+  test('never exceeds its size', () => {
     const size = fc.record({
       columns: fc.integer({ min: 1, max: 200 }),
       rows: fc.integer({ min: 1, max: 60 }),
@@ -62,7 +62,7 @@ describe('the screen', () => {
     );
   });
 
-  test('has colours only where they are wanted, and then the same text', () => {
+  test('uses colour only if enabled, with the same text', () => {
     const coloured = renderPlayground(wiped, { ...wide, colour: true });
     const codes = new RegExp(`${esc}\\[[0-9;]+m`, 'g');
     expect(coloured.match(codes)?.length).toBeGreaterThan(10);
@@ -70,7 +70,7 @@ describe('the screen', () => {
     expect(renderPlayground(wiped, wide)).not.toContain(esc);
   });
 
-  test('says since when nothing was written', () => {
+  test('shows the time since the last write', () => {
     const writes = { ...wiped.writes, perSecond: 0, sinceLastMs: 3_200 };
     expect(linesOf({ ...wiped, writes }, wide)[1]).toMatch(/^no write for 3\.2 s /);
   });
@@ -86,7 +86,7 @@ describe('the screen', () => {
     expect(text).not.toContain('event 9.');
   });
 
-  test('explains every key on a page of its own', () => {
+  test('explains every key on a help page', () => {
     const text = renderPlayground({ ...wiped, showsHelp: true }, narrow);
     for (const key of ['k', 'K', 'x', 'r', 'p', 'w', 'c', 'h', '\\?', 'q']) {
       expect(text).toMatch(new RegExp(`^${key} {7}\\w`, 'm'));

@@ -14,13 +14,13 @@ const lost = { state: 'lost', sinceMs: 0, witnesses: [] } as const;
 const held = { state: 'held', sinceMs: 0, witnesses: [] } as const;
 
 describe('between two reports of a node', () => {
-  test('nothing is news where nothing changed, or one is missing', () => {
+  test('no event is emitted if nothing changed or a report is missing', () => {
     expect(newsBetween(degraded, { ...degraded })).toEqual([]);
     expect(newsBetween(null, degraded)).toEqual([]);
     expect(newsBetween(degraded, null)).toEqual([]);
   });
 
-  test('quorum is lost and found', () => {
+  test('losing and regaining quorum are reported', () => {
     const [with_, without] = [named('m1', { quorum: held }), named('m1', { quorum: lost })];
     expect(newsBetween(with_, without)).toEqual(['has lost quorum']);
     expect(newsBetween(without, with_)).toEqual(['has quorum']);
@@ -31,14 +31,14 @@ describe('between two reports of a node', () => {
     expect(newsBetween(starting, named('m1', { quorum: lost }))).toEqual(['is waiting for quorum']);
   });
 
-  test('the new leader says so, and nobody else', () => {
+  test('only the new leader reports a leader change', () => {
     const before = { leader: 'm3', members: [] };
     const after = { leader: 'm2', members: [] };
     expect(newsBetween(named('m2', before), named('m2', after))).toEqual(['leads the cluster now']);
     expect(newsBetween(named('m1', before), named('m1', after))).toEqual([]);
   });
 
-  test('the leader tells of members that come, vote and go', () => {
+  test('the leader reports members that are added, promoted and removed', () => {
     const [m1, m2, learner] = degraded.members;
     if (m1 === undefined || m2 === undefined || learner === undefined) throw new Error('example');
     const at = (...members: StatusReport['members']) => named('m2', { leader: 'm2', members });
@@ -71,7 +71,7 @@ describe('the view', () => {
     expect(m9).toMatchObject({ role: 'no member', health: 'unknown', own: null });
   });
 
-  test('takes no word from a node that is cut off, paused or without quorum', () => {
+  test('ignores the report of a node that is cut off, paused or without quorum', () => {
     const old = named('m1', { quorum: held, leader: 'm1' });
     const astray: readonly Partial<ObservedNode>[] = [
       { isCut: true, report: old },
@@ -83,7 +83,7 @@ describe('the view', () => {
     }
   });
 
-  test('knows no leader without quorum, and nothing where nobody answers', () => {
+  test('shows no leader without quorum, and unknown values if no node responds', () => {
     const report = named('m1', { quorum: lost, leader: 'm1' });
     expect(view(node('m1', { report }))).toMatchObject({ quorum: 'lost', leader: null });
     const silent = view(node('m1', { report: null }));

@@ -12,7 +12,7 @@ const between = { cluster: '3.5.0', storage: '3.6.0' };
 const older = { cluster: '3.5.0', storage: '3.5.0' };
 const first = { minor: '3.5', isBegun: false };
 
-/** An etcd that goes on by one of these versions whenever it is asked for the way down. */
+/** A fake etcd that moves to the next of these versions on each downgrade request. */
 function etcdOnItsWay(told: readonly ToldVersions[], isEnabled = false) {
   const asked: DowngradeRequest[] = [];
   const left = [...told];
@@ -29,7 +29,7 @@ function etcdOnItsWay(told: readonly ToldVersions[], isEnabled = false) {
   return { etcd, asked };
 }
 
-test('S23: etcd is asked, and waited for until its data is there', async () => {
+test('S23: requests the downgrade and waits until the storage version is lowered', async () => {
   const { etcd, asked } = etcdOnItsWay([newer, newer, older]);
   await lowerStorage(etcd, first, waiting);
   expect(asked[0]).toEqual({ action: 'Enable', version: '3.5' });
@@ -37,14 +37,14 @@ test('S23: etcd is asked, and waited for until its data is there', async () => {
   expect(await etcd.versions()).toEqual(older);
 });
 
-test('S18: what another node has begun is gone on with', async () => {
+test('S18: continues a downgrade that another node started', async () => {
   await lowerStorage(etcdOnItsWay([newer, older], true).etcd, first, waiting);
   const { etcd, asked } = etcdOnItsWay([{ cluster: '3.5.0' }]);
   await lowerStorage(etcd, { minor: '3.5', isBegun: true }, waiting);
   expect(asked).toEqual([]);
 });
 
-test('S23: a way that was called off is begun anew, for the data would go up again', async () => {
+test('S23: restarts a cancelled downgrade, because the data would be upgraded again', async () => {
   const { etcd, asked } = etcdOnItsWay([older, newer, older]);
   await lowerStorage(etcd, first, waiting);
   expect(asked.slice(0, 2)).toEqual([
@@ -53,14 +53,14 @@ test('S23: a way that was called off is begun anew, for the data would go up aga
   ]);
 });
 
-test('S23: data that still is of the newer version is waited for', async () => {
+test('S23: waits while the data still has the newer version', async () => {
   const { etcd } = etcdOnItsWay([between]);
   const signal = AbortSignal.timeout(600);
   const asked = lowerStorage(etcd, { minor: '3.5', isBegun: true }, { ...waiting, signal });
   await expect(asked).rejects.toThrow('timeout');
 });
 
-test('what etcd has against it is the fault', async () => {
+test('passes on etcd’s error if it refuses the downgrade', async () => {
   const problem = new EtcdFault('unknown', 'invalid downgrade target version');
   const etcd = scriptedEndpoint('http://a', {
     versions: async () => newer,
@@ -69,14 +69,14 @@ test('what etcd has against it is the fault', async () => {
   await expect(lowerStorage(etcd, first, waiting)).rejects.toBe(problem);
 });
 
-test('to end what is not under way is no fault', async () => {
+test('cancelling is not an error if no downgrade is in progress', async () => {
   const etcd = scriptedEndpoint('http://a', {
     downgrade: () => Promise.reject(new EtcdFault('not-found', 'no inflight downgrade job')),
   });
   await expect(endDowngrade(etcd, {})).resolves.toBeUndefined();
 });
 
-test('etcd 3.5, which ends it without an answer, is asked once more', async () => {
+test('retries the cancellation, because etcd 3.5 cancels without responding', async () => {
   const answers = [new EtcdFault('deadline', 'no answer'), new EtcdFault('not-found', 'none')];
   const downgrade = () => Promise.reject(answers.shift());
   await endDowngrade(scriptedEndpoint('http://a', { downgrade }), {});

@@ -7,12 +7,12 @@ import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { peer, settings } from '../../support/builders.ts';
 import { settledVoter } from '../../support/chart-run.ts';
 
-test('a cluster of one looks more often at what is ordered, for nobody else tells it', () => {
+test('a single-member cluster polls its desired state more often, because no peer notifies it', () => {
   const alone = settledVoter(settings('a', { requiredSize: 1 }), { requiredSize: 1 });
   expect(ownProbeEveryMs(alone.snapshot)).toBeLessThan(ownProbeEveryMs(settledVoter().snapshot));
 });
 
-test('a node that hears of an order from others soon reads it', () => {
+test('a node polls sooner when a peer announces a new request', () => {
   const quiet = settledVoter();
   const quietMs = ownProbeEveryMs(quiet.snapshot);
   const told = peer('b', { lineage: quiet.context.identity.lineage, settingsMark: '0' });
@@ -20,7 +20,7 @@ test('a node that hears of an order from others soon reads it', () => {
   expect(ownProbeEveryMs(quiet.snapshot)).toBeLessThan(quietMs);
 });
 
-test('an observer surveys other clusters once a second, and a node that acts more often', () => {
+test('an observer surveys other clusters once a second, and a normal node more often', () => {
   const pauseOfSurveys = (observes: boolean) => {
     const scheduler = new VirtualTimeScheduler();
     const resources = { config: { observes }, gossip$: of(null), scheduler, clock: systemClock };

@@ -11,7 +11,7 @@ import {
 import { hostSurvey, identity, peer, settings } from '../../support/builders.ts';
 import { prepared } from '../../support/chart-run.ts';
 
-/** A clock that stands still until it is told to go on. */
+/** A clock that moves only when `advance` is called. */
 class HandClock implements Clock {
   #nowMs = 0;
   readonly #timers = new Map<object, { readonly atMs: number; readonly run: () => void }>();
@@ -54,7 +54,7 @@ function pending(): Promise<never> {
 
 const emptyHost: NodeEvent = { type: 'host.surveyed', atMs: 0, survey: hostSurvey() };
 
-/** A driver over effects that never come back, unless a test says otherwise. */
+/** A driver whose effects never finish, unless the test overrides them. */
 function drive(effects: Partial<Effects> = {}, observers: Partial<Observers> = {}) {
   const entries: DriverEntry[] = [];
   const clock = new HandClock();
@@ -91,7 +91,7 @@ function drive(effects: Partial<Effects> = {}, observers: Partial<Observers> = {
 const ready = { prepare: () => Promise.resolve(prepared()) };
 const peersSeen: NodeEvent = { type: 'gossip.changed', atMs: 0, peers: [peer('b'), peer('c')] };
 
-/** Lets promises that are settled already run their course. */
+/** Lets the callbacks of settled promises run. */
 async function turn(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
 }
@@ -110,7 +110,7 @@ describe('the driver', () => {
     expect(entries[0]?.effects).toMatchObject([{ kind: 'start', id: 'prepare' }]);
   });
 
-  test('brings results back as events, numbered in order', async () => {
+  test('delivers results as events, numbered in order', async () => {
     const { driver, entries } = drive(ready);
     driver.start();
     await turn();
@@ -138,7 +138,7 @@ describe('the driver', () => {
     ]);
   });
 
-  test('brings failures back as plain data', async () => {
+  test('delivers failures as plain data', async () => {
     const { driver, entries } = drive({ prepare: () => Promise.reject(new Error('no disk')) });
     driver.start();
     const last = await driver.ended;
@@ -190,7 +190,7 @@ describe('the driver', () => {
     expect(subscribers).toBe(0);
   });
 
-  test('ends the node when an observer breaks: that is a defect of e2d', async () => {
+  test('stops the node when an observer fails, because that is a bug in e2d', async () => {
     const broken = new Subject<NodeEvent>();
     const { driver } = drive(ready, { observePeers: () => broken });
     driver.start();
@@ -200,7 +200,7 @@ describe('the driver', () => {
     expect(last.context.fault).toEqual({ code: 'thrown', message: 'Error: gossip broke' });
   });
 
-  test('takes facts that arrive during a step in their turn', async () => {
+  test('queues events that arrive during a step', async () => {
     const { driver, entries } = drive(ready, {
       observePeers: () =>
         new Observable((subscriber) => {
@@ -217,7 +217,7 @@ describe('the driver', () => {
     ]);
   });
 
-  test('owns the timers of the chart, and ends them with it', async () => {
+  test('owns the chart’s timers, and clears them when the chart stops', async () => {
     const { driver, entries, clock } = drive({
       ...ready,
       leaveGossip: () => Promise.resolve(null),

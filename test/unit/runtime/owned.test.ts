@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Owned } from '../../../src/runtime/owned.ts';
 
-test('what was opened last is given back first, and nothing twice', async () => {
+test('releases resources in reverse order, and each only once', async () => {
   const ended: string[] = [];
   const owned = new Owned();
   const end = (name: string) => void ended.push(name);
@@ -13,7 +13,7 @@ test('what was opened last is given back first, and nothing twice', async () => 
   expect(ended).toEqual(['door', 'journal']);
 });
 
-test('one that cannot be given back keeps no other from it, and is told', async () => {
+test('a failing release is reported and does not block the others', async () => {
   const ended: string[] = [];
   const owned = new Owned();
   owned.add('first', (name) => void ended.push(name));

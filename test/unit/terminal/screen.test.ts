@@ -20,7 +20,7 @@ describe('the screen', () => {
     expect(last()).not.toContain('three');
   });
 
-  test('writes nothing where nothing changed', () => {
+  test('writes nothing if nothing changed', () => {
     const { screen, written } = opened();
     screen.draw('one\ntwo');
     const before = written.length;
@@ -28,7 +28,7 @@ describe('the screen', () => {
     expect(written).toHaveLength(before);
   });
 
-  test('draws all of it again once the terminal has another size', () => {
+  test('redraws everything after a resize', () => {
     const { screen, last } = opened();
     screen.draw('one\ntwo');
     screen.clear();
@@ -37,7 +37,7 @@ describe('the screen', () => {
     expect(last()).toContain('two');
   });
 
-  test('gives the terminal back once: cursor, wrapping and what was on it', () => {
+  test('restores the cursor, wrapping and previous content once', () => {
     const { screen, written, last } = opened();
     expect(written[0]).toContain(`${csi}?1049h`);
     screen.close();
@@ -49,7 +49,7 @@ describe('the screen', () => {
     expect(written).toHaveLength(before);
   });
 
-  test('writes nothing to a terminal that went away', () => {
+  test('writes nothing to a terminal that is gone', () => {
     const { screen, written } = opened();
     const before = written.length;
     screen.abandon();

@@ -16,7 +16,7 @@ test.each([
   expect(styledLine(parts, { columns, colour: false })).toBe(shown);
 });
 
-test('styles what is shown of a part, and ends the style behind it', () => {
+test('styles the visible text of a part, and resets the style after it', () => {
   const shown = 'üben \u001b[1;36mno\u001b[0m…';
   expect(styledLine(parts, { columns: 8, colour: true })).toBe(shown);
   expect(styledLine(parts, { columns: 5, colour: true })).toBe('üben…');

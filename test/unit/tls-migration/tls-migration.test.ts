@@ -26,7 +26,7 @@ function at(step: Step) {
   return load({ flags: { ...flags, ...allTlsFiles, ...migration }, files: readableTlsFiles });
 }
 
-describe('what etcd is started with', () => {
+describe('the etcd flags at each step', () => {
   const flagsAt = async (step: Step) => {
     const { urls, tls } = await at(step);
     const args = etcdArguments({
@@ -69,7 +69,7 @@ test.each<[Step, readonly string[], string]>([
   ['prepare', [plainPeer, securePeer], 'sent'],
   ['switch', [plainPeer, securePeer], 'accepted'],
   ['done', [securePeer], 'refused'],
-])('%s: others look for the member at %s, and plain gossip is %s', async (step, urls, plain) => {
+])('%s: the member is listed at %s, and plaintext gossip is %s', async (step, urls, plain) => {
   const config = await at(step);
   const { peerUrl, peerUrls = [peerUrl] } = settingsOf(config, { nonce: '', jitter: 0 });
   expect(peerUrls).toEqual(urls);
@@ -140,7 +140,7 @@ describe('a step that cuts a member off is refused', () => {
   });
 });
 
-describe('how far the cluster is', () => {
+describe('the migration progress message', () => {
   const members = (...all: readonly TlsProgress[]) =>
     all.map((standing, index) => ({ name: `n${index + 1}`, standing }));
 

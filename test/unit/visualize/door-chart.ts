@@ -67,7 +67,9 @@ export const doorMachine = setup({
 
 export const stillOpen = new Set(['door', 'door.open', 'door.open.leaf', 'door.open.leaf.still']);
 
-/** States in states with tasks, entered from outside, from inside and anew. */
+/**
+ * Nested states with invoked actors, which are entered from outside, from inside and by re-entry.
+ */
 export const tasksMachine = setup({
   types: {} as {
     events: { type: 'go' } | { type: 'next' } | { type: 'again' | 'over' | 'deep' | 'hm' | 'both' };

@@ -22,7 +22,7 @@ function spoken({ trigger, kind, guard, targets, rules }: ChartTransition) {
 }
 
 describe('reading a machine', () => {
-  test('finds every state, parents before children, with what it says of itself', () => {
+  test('finds every state with its metadata, parents before children', () => {
     expect(withDescendants(door.root).map(({ id, kind }) => `${id} ${kind}`)).toEqual([
       'door compound',
       'door.locked atomic',
@@ -43,7 +43,7 @@ describe('reading a machine', () => {
     expect(stateOf('door.opening').invokes).toEqual([{ id: 'latch', src: 'openLatch' }]);
   });
 
-  test('names events, guards, targets and rules as a person would', () => {
+  test('gives readable names to events, guards, targets and rules', () => {
     expect(stateOf('door.locked').transitions.map(spoken)).toEqual([
       {
         trigger: 'key.turned',
@@ -58,7 +58,7 @@ describe('reading a machine', () => {
     expect(door.root.transitions.map(spoken)[0]?.rules).toEqual(['S1', 'S2']);
   });
 
-  test('shows the outcomes of an actor, time-outs and eventless transitions', () => {
+  test('shows the outcomes of an actor, timeouts and eventless transitions', () => {
     expect(stateOf('door.opening').transitions.map(({ trigger }) => trigger)).toEqual([
       'done: openLatch',
       'error: openLatch',
@@ -75,7 +75,7 @@ describe('reading a machine', () => {
     ]);
   });
 
-  test('names a guard by those of its parameters that no event decides', () => {
+  test('names a guard by its parameters that do not depend on the event', () => {
     const gate = setup({
       types: {} as { events: { type: 'go'; who: string } },
       guards: { isOne: (_, _who: { who: string; is: string }) => true },
@@ -92,7 +92,7 @@ describe('reading a machine', () => {
     expect(readChart('gate', gate).root.transitions).toMatchObject([{ guard: 'isOne(friend)' }]);
   });
 
-  test('says so where an action or a guard has no name', () => {
+  test('marks unnamed actions and guards as anonymous', () => {
     const nameless = createMachine({
       on: { go: { guard: () => true, actions: () => undefined } },
     });
@@ -101,7 +101,7 @@ describe('reading a machine', () => {
     ]);
   });
 
-  test('finds a state by its place even where it was given an id of its own', () => {
+  test('identifies a state by its path, even if it has a custom id', () => {
     const own = createMachine({
       id: 'own',
       initial: 'a',

@@ -19,7 +19,7 @@ function arrowsOf(view: Parameters<typeof drawPicture>[1]): readonly string[] {
     .map(({ from, to }) => `${from} > ${to}`);
 }
 
-describe('the picture', () => {
+describe('the diagram', () => {
   test('merges transitions between the same states, and draws inward ones from any state', () => {
     expect(arrowsOf({})).toEqual([
       'door.* > door.barred',
@@ -78,7 +78,7 @@ describe('Mermaid', () => {
     );
   });
 
-  test('writes what it needs on an arrow, without signs that Mermaid takes for its own', () => {
+  test('labels arrows without characters that Mermaid treats as syntax', () => {
     expect(text).toContain(
       '  door_locked --> door_opening: key.turned [keyFits and not isJammed] (S7)\n',
     );
@@ -87,7 +87,7 @@ describe('Mermaid', () => {
     expect(text).toContain('  door_any --> door_barred: alarm.raised (S1, S2)\n');
   });
 
-  test('colours boxes by what they mean, and the active ones above all', () => {
+  test('colours boxes by meaning, and the active style takes precedence', () => {
     expect(text).toContain('  class door_locked active\n');
     expect(text).toContain('  class door_barred alarm\n');
     const open = renderMermaid(door, { active: stillOpen });
@@ -109,7 +109,7 @@ describe('the tables', () => {
     );
   });
 
-  test('tell as effects what a transition does, and what runs because of it', () => {
+  test('list a transition’s actions and the actors that it starts as effects', () => {
     const effects = renderTransitionTable(readChart('tasks', tasksMachine))
       .trimEnd()
       .split('\n')
@@ -126,13 +126,13 @@ describe('the tables', () => {
     ]);
   });
 
-  test('keep a bar in a text from ending its cell', () => {
+  test('escape a pipe character in a cell', () => {
     expect(renderStateTable(door)).toContain('Shut \\| bolted.');
   });
 });
 
 describe('SVG', () => {
-  test('is the same each time, and names neither its maker nor its version', async () => {
+  test('is deterministic, and does not mention Graphviz', async () => {
     const [one, other] = await Promise.all([pictureOf(), pictureOf()]);
     expect(one).toBe(other);
     expect(one).toMatch(/^<svg xmlns="http:\/\/www.w3.org\/2000\/svg" width="\d/);
@@ -146,7 +146,7 @@ describe('SVG', () => {
     expect(svg).toContain(`>e2d · chart door · definition ${hash.slice(0, 12)}</text>`);
   });
 
-  test('tells on a box what the state means, and on an arrow what the transition does', async () => {
+  test('has tooltips that describe each state and transition', async () => {
     const svg = await pictureOf();
     expect(svg).toContain('<title>locked: Shut | bolted.</title>');
     expect(svg).toContain(
@@ -173,7 +173,7 @@ describe('SVG', () => {
     ]);
   });
 
-  test('has no two groups of one id, and shows every state', async () => {
+  test('has unique group ids, and shows every state', async () => {
     const svg = await pictureOf();
     const ids = [...svg.matchAll(/ id="([^"]*)"/g)].map(([, id]) => id);
     expect(new Set(ids).size).toBe(ids.length);
@@ -181,7 +181,7 @@ describe('SVG', () => {
     expect(shown).toEqual(new Set(withDescendants(door.root).map(({ id }) => id)));
   });
 
-  test('draws words over the box they are in', async () => {
+  test('draws text on top of its box', async () => {
     const svg = await pictureOf();
     const [node = ''] = /<g id="state-door.opening"[\s\S]*?<\/g>/.exec(svg) ?? [];
     expect(node).toContain('>opening<');
@@ -195,7 +195,7 @@ async function pictureOf(scope = 'door'): Promise<string> {
   return renderSvg({ ...subject, view: { scope } });
 }
 
-test('every file that a page names is written', async () => {
+test('every file that a page links to is written', async () => {
   const files = await generateFiles({ door: doorMachine });
   const links = [...files].flatMap(([, text]) =>
     [...text.matchAll(/\]\(([^)#]+)/g)].map(([, target]) => target ?? ''),

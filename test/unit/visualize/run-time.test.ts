@@ -17,8 +17,8 @@ function markedIn(svg: string): ReadonlySet<string> {
   return new Set([...found].map(([, id]) => id ?? ''));
 }
 
-describe('the delivered pictures', () => {
-  test('are read by name, and are of the version of the chart that runs', async () => {
+describe('the bundled diagrams', () => {
+  test('are read by name, and match the current chart version', async () => {
     for (const { name, chart } of ownCharts().flatMap(subjectsOf)) {
       expect(await readPicture(name)).toContain(`data-definition-hash="${definitionHash(chart)}"`);
     }
@@ -35,7 +35,7 @@ describe('the delivered pictures', () => {
     expect(await readPicture('backup')).toMatch(/<text[^>]*>[^<]*done: takeSnapshot/);
   });
 
-  test('of the supervisor fits on one screen and names the five paths', async () => {
+  test('of the supervisor fit on one screen and name the five paths', async () => {
     const svg = await readPicture('node');
     const [, width, height] = /width="(\d+)" height="(\d+)"/.exec(svg) ?? [];
     expect(Number(width)).toBeLessThanOrEqual(1920);
@@ -58,7 +58,7 @@ describe('the delivered pictures', () => {
   });
 });
 
-describe('highlighting a picture', () => {
+describe('highlighting a diagram', () => {
   test.each([
     ['node', ['node.active', 'node.active.running']],
     ['backup', ['backup.active.snapshots', 'backup.active.snapshots.taking']],
@@ -67,7 +67,7 @@ describe('highlighting a picture', () => {
     expect(markedIn(highlightSvg(await readPicture(name), active))).toEqual(new Set(ids));
   });
 
-  test('changes nothing but classes, and can be done again for another moment', async () => {
+  test('changes only classes, and can be repeated for other states', async () => {
     const plain = await readPicture('node');
     expect(markedIn(plain)).toEqual(new Set());
     const once = highlightSvg(plain, active);
@@ -77,7 +77,7 @@ describe('highlighting a picture', () => {
     expect(withoutMarks).toBe(plain);
   });
 
-  test('writes the caption below, in as many lines as it needs, and makes room for it', async () => {
+  test('adds the wrapped caption below, and enlarges the image for it', async () => {
     const plain = await readPicture('join');
     const wide = 'and so on, and so forth, '.repeat(12).trim();
     const caption = `at 12:00 <decides> because "the facts" are & stay unknown, ${wide}`;
@@ -96,11 +96,11 @@ describe('highlighting a picture', () => {
   });
 });
 
-describe('text for Graphviz', () => {
+describe('the Graphviz source', () => {
   const door = readChart('door', doorMachine);
   const dot = renderDot(door, { active: stillOpen });
 
-  test('has a cluster for each state with an inside, and a box for every other', () => {
+  test('has a cluster for each state with children, and a box for every other', () => {
     const states = withDescendants(door.root).slice(1);
     const [around, leaves] = [
       states.filter((state) => state.states.length > 0),
@@ -123,12 +123,12 @@ describe('text for Graphviz', () => {
     ]);
   });
 
-  test('cuts arrows off at the edge of a cluster, and turns those that lead back', () => {
+  test('clips arrows at the edge of a cluster, and reverses those that lead back', () => {
     expect(dot).toMatch(/"door.opening" -> "door.open.leaf.still\.\(initial\)" .*lhead="cluster_/);
     expect(dot).toMatch(/"door.locked" -> "door.opening" .*error: openLatch.*dir="back"/);
   });
 
-  test('keeps quotes and backslashes in a text from ending it', () => {
+  test('escapes quotes and backslashes', () => {
     const root = { ...door.root.states[0], description: 'says "no\\way"' };
     const chart = { ...door, root: { ...door.root, states: [{ ...door.root, ...root }] } };
     expect(renderDot(chart)).toContain('says \\"no\\\\way\\"');
