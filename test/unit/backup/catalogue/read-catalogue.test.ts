@@ -258,7 +258,7 @@ describe('an unusable snapshot is skipped with a message', () => {
   test.each([
     ['whole', false],
     ['cut short, as while it is copied', true],
-  ])('S1: only if incomplete, when the newest one seen earlier is %s', async (_, isMissed) => {
+  ])('S1: if it was the newest one seen and is now incomplete (here: %s)', async (_, isMissed) => {
     const newest = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
     const older = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
     const data = isMissed ? { [dataKey(newest.id)]: 'x' } : {};

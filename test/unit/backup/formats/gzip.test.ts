@@ -123,7 +123,7 @@ describe('gunzip', () => {
     }
   });
 
-  test('propagates an error from its source', async () => {
+  test('propagates an error from its compressed source', async () => {
     async function* failing() {
       yield gzipSync(text).subarray(0, 50);
       throw new Error('the source broke');

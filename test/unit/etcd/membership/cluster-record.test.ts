@@ -74,7 +74,7 @@ test('a record that is there already stays, and is given back', async () => {
   expect(await written).toEqual(present);
 });
 
-test('the next record keeps only the fields that a later e2d added', () => {
+test('the next record keeps unknown fields from a later e2d, but no other old field', () => {
   const before = JSON.stringify({ lineage: 'l', requiredSize: 3, wantedSize: 5, ofLater: [7] });
   const next = nextRecord({ lineage: 'l', requiredSize: 5 }, before);
   expect(JSON.parse(next)).toEqual({ lineage: 'l', requiredSize: 5, ofLater: [7] });

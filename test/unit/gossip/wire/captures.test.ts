@@ -19,7 +19,7 @@ function expectedMessage(type: string, decoded: Decoded): unknown {
 }
 
 describe('packets captured between serf agents', () => {
-  test('the captures are loaded', () => expect(packetCaptures).toHaveLength(97));
+  test('all 97 packet captures are loaded', () => expect(packetCaptures).toHaveLength(97));
 
   test.each(packetCaptures)('$capture $path $hex', (capture) => {
     const keyring = captureKeyring(capture.capture);
@@ -40,7 +40,7 @@ describe('packets captured between serf agents', () => {
 });
 
 describe('streams captured between serf agents', () => {
-  test('the captures are loaded', () => expect(streamCaptures).toHaveLength(16));
+  test('all 16 stream captures are loaded', () => expect(streamCaptures).toHaveLength(16));
 
   test.each(streamCaptures)('$capture $dir $path $type', (capture) => {
     const keyring = captureKeyring(capture.capture);
