@@ -4,18 +4,18 @@ import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { hostSurvey } from '../../support/builders.ts';
 import { load } from '../config/machine.ts';
 
-/** What a host holds before e2d starts on it. */
+/** The state of a host before e2d starts on it. */
 export interface HostScript {
   readonly identity?: Identity | null;
   readonly survey?: Awaited<ReturnType<Host['surveyData']>>;
   readonly etcd?: EtcdProcess | null;
   readonly name?: string;
   readonly flags?: Readonly<Record<string, string>>;
-  /** Whether the etcd that ran last on the data is known to have ended. */
+  /** Whether the last etcd that used the data is known to have exited. */
   readonly hasEnded?: boolean;
-  /** Whether the snapshot of the pinned plan is restored, and has not taken its place yet. */
+  /** Whether the persisted plan's snapshot is staged but not yet installed. */
   readonly isStaged?: boolean;
-  /** Why no program of etcd can be had. */
+  /** The error that explains why no etcd binary is available. */
   readonly withoutEtcd?: Error;
 }
 
@@ -26,7 +26,9 @@ export const runningEtcd: EtcdProcess = {
   release: () => undefined,
 };
 
-/** The resources of a cluster of one on such a host, and what was done to the host, in order. */
+/**
+ * Returns the resources of a single-member cluster on this host, and an ordered log of host calls.
+ */
 export async function nodeOn(script: HostScript) {
   const {
     identity = null,
@@ -40,7 +42,7 @@ export async function nodeOn(script: HostScript) {
   } = script;
   const done: string[] = [];
   const written: Identity[] = [];
-  /** What lies in a data dir that cannot be seen cannot be tidied either. */
+  /** Operations in the data directory fail too if the directory cannot be read. */
   const inDataDir = async <T>(answer: T): Promise<T> => {
     if (survey?.data.kind === 'unknown') throw new Error('EACCES: permission denied');
     return answer;

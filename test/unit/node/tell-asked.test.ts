@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createLog } from '../../../src/log/create-log.ts';
 import { tellAsked } from '../../../src/node/control.ts';
 
-test('who gave an order is in the log, in either format', async () => {
+test('logs who made a request, in both log formats', async () => {
   const order = { kind: 'approve', snapshotId: null, lineage: null } as const;
   const caller = {
     ...({ kind: 'remote', name: 'olga', role: 'operator' } as const),

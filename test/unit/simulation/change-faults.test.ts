@@ -6,7 +6,7 @@ import type { Life } from '../../../src/simulation/life.ts';
 import { changingWorld } from './changing-world.ts';
 import { answerOf, clientOf, machineAt, memberIdOf, storeOf } from './checkers/run-world.ts';
 
-describe('a lost cluster goes on from its last change', () => {
+describe('a lost cluster is restored up to its last change', () => {
   test.each(['keeper-killed', 'watch-overtaken', 'store-full', 'segment-doubled'] as const)(
     'after %s',
     async (kind) => {
@@ -24,7 +24,7 @@ describe('a lost cluster goes on from its last change', () => {
     },
   );
 
-  test('once a segment that was missing is there', async () => {
+  test('once a missing segment appears', async () => {
     const { run, write, strike, lose, chosen } = await changingWorld();
     const last = await write(4);
     const end = strike('segment-missing', 0.61);
@@ -34,7 +34,7 @@ describe('a lost cluster goes on from its last change', () => {
     expect(chosen[0]?.keyspace.revision).toBe(last);
   });
 
-  test('also where that has deleted all keys: the store still tells what it came of', async () => {
+  test('even if that change deleted all keys, and the backup store still shows its ancestry', async () => {
     const { run, write, strike, lose } = await changingWorld();
     await write();
     strike('keys-deleted');
@@ -57,14 +57,14 @@ test.each([
   expect(await lose()).toBeNull();
 });
 
-test('changes do not go on behind a snapshot of a history that was rolled back', async () => {
+test('the change log does not continue from a snapshot of a rolled-back history', async () => {
   const { run, write, strike, lose, said } = await changingWorld();
   const putBack = strike('cluster-rolled-back');
   await write(2);
   const start = machineAt(run.world, 0).stopService(false);
   await run.pass(2_000);
   expect(storeOf(run.world).snapshots).toHaveLength(2);
-  // The cluster has come further than that snapshot before e2d can compare them.
+  // The cluster passes that snapshot's revision before e2d can compare the two.
   const endOutage = strike('store-down');
   putBack();
   start();
@@ -77,11 +77,11 @@ test('changes do not go on behind a snapshot of a history that was rolled back',
   expect([await lose(), said()]).toEqual([last, []]);
 });
 
-test('a node that takes the changes over again stores what it had left, and rests', async () => {
+test('a node that resumes continuous backup uploads its pending changes and then goes idle', async () => {
   const storings: string[] = [];
   const stepped = ({ machine }: Life, { event }: DriverEntry) => {
     if (!event.type.endsWith('.storeChanges')) return;
-    // Where one step follows the other at once, no time passes, and the test would never end.
+    // A busy loop of steps would stop virtual time, so the test would never end.
     if (storings.push(machine.name) === 50) machine.killE2d();
   };
   const { run, write } = await changingWorld({ size: 3, delayMs: 5_000, stepped });

@@ -20,7 +20,7 @@ const snapshots: SnapshotDraft = {
   keepCount: null,
 };
 
-/** A cluster that has taken its first snapshot, and stores its changes behind it. */
+/** A cluster that has taken its first snapshot and is running continuous backup. */
 export async function changingWorld({ size = 1, delayMs = 1_000, ...watcher }: Options = {}) {
   const chosen: Chosen[] = [];
   const world = (): World => run.world;
@@ -40,7 +40,7 @@ export async function changingWorld({ size = 1, delayMs = 1_000, ...watcher }: O
     state,
     stored,
     chosen,
-    /** Writes so many new keys, by default each into a segment. Returns the last revision. */
+    /** Writes `times` new keys, by default one per segment. Returns the last revision. */
     async write(times = 1, eachMs = 1_200): Promise<number> {
       const client = clientOf(run.world, machineAt(run.world, 0));
       let revision = 0;
@@ -55,7 +55,7 @@ export async function changingWorld({ size = 1, delayMs = 1_000, ...watcher }: O
       if (end === null) throw new Error(`${kind} found nothing to strike`);
       return end;
     },
-    /** Loses all disks. Returns the revision that the cluster goes on from; null while it waits. */
+    /** Loses all disks. Returns the revision that is restored, or null while the cluster waits. */
     async lose(): Promise<number | null> {
       const before = chosen.length;
       state.look(run.world);

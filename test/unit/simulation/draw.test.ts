@@ -7,25 +7,25 @@ const faults = scenarios.flatMap((scenario) => scenario.faults);
 
 const setOf = <T>(values: readonly T[]) => [...new Set(values)].sort();
 
-describe('what a seed draws', () => {
-  test('is the same every time, and another for another seed', () => {
+describe('the scenario generated from a seed', () => {
+  test('is deterministic, and differs between seeds', () => {
     expect(drawScenario(12)).toEqual(drawScenario(12));
     const texts = scenarios.map(({ draft, faults: list }) => JSON.stringify([draft, list]));
     expect(new Set(texts).size).toBe(scenarios.length);
   });
 
-  test('is plain data: a scenario survives being written down', () => {
+  test('is plain data that survives JSON serialisation', () => {
     for (const scenario of scenarios) {
       expect(JSON.parse(JSON.stringify(scenario))).toEqual(scenario);
     }
   });
 
-  test('covers every kind of fault, and every size', () => {
+  test('covers every kind of fault and every cluster size', () => {
     expect(setOf(faults.map(({ kind }) => kind))).toEqual([...faultKinds].sort());
     expect(setOf(scenarios.map(({ draft }) => draft.size))).toEqual([1, 3, 5]);
   });
 
-  test('varies in the settings of the cluster', () => {
+  test('varies the cluster settings', () => {
     const varied = (of: (draft: (typeof scenarios)[number]['draft']) => unknown) =>
       setOf(scenarios.map(({ draft }) => of(draft))).length;
     expect(varied(({ healthCheckTimeoutMs }) => healthCheckTimeoutMs)).toBeGreaterThan(1);
@@ -37,13 +37,13 @@ describe('what a seed draws', () => {
     expect(Math.max(...caps)).toBeGreaterThan(1);
   });
 
-  test('varies in its rate: some seeds have few faults, some many, and none is without', () => {
+  test('varies the number of faults, and always has at least one', () => {
     const counts = scenarios.map((scenario) => scenario.faults.length);
     expect(Math.min(...counts)).toBeGreaterThan(0);
     expect(Math.max(...counts)).toBeGreaterThanOrEqual(3 * Math.min(...counts));
   });
 
-  test('has a mix of its own: a seed with many faults leaves out kinds, and repeats others', () => {
+  test('has its own mix of faults: a busy seed omits some kinds and repeats others', () => {
     const busy = scenarios.filter((scenario) => scenario.faults.length >= 12);
     const kindsOf = busy.map((scenario) => setOf(scenario.faults.map(({ kind }) => kind)).length);
     expect(busy.length).toBeGreaterThan(20);
@@ -51,7 +51,7 @@ describe('what a seed draws', () => {
     expect(busy.some((scenario, at) => (kindsOf[at] ?? 0) < scenario.faults.length)).toBe(true);
   });
 
-  test('is in the order of time; nothing begins or lasts past the healing, or lasts no time', () => {
+  test('is sorted by time, and each fault has a positive duration and ends by the healing time', () => {
     for (const { faults: list } of scenarios) {
       expect(list.map(({ atMs }) => atMs)).toEqual(
         list.map(({ atMs }) => atMs).sort((a, b) => a - b),
@@ -64,7 +64,7 @@ describe('what a seed draws', () => {
     );
   });
 
-  test('names machines that there are, each once, at least one', () => {
+  test('targets at least one existing machine per fault, without duplicates', () => {
     for (const { draft, faults: list } of scenarios) {
       for (const { machines } of list) {
         expect(machines.length).toBeGreaterThan(0);
@@ -76,7 +76,7 @@ describe('what a seed draws', () => {
     expect(setOf(faults.map(({ machines }) => machines.length)).length).toBeGreaterThan(2);
   });
 
-  test('has every strength', () => {
+  test('covers the whole range of strengths', () => {
     const tenths = setOf(faults.map(({ strength }) => Math.floor(strength * 10)));
     expect(tenths).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
   });

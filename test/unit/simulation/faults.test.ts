@@ -14,7 +14,7 @@ import {
   withStore,
 } from './checkers/run-world.ts';
 
-/** What no fault is the opposite of: they are over at once. */
+/** Faults that take effect instantly and have nothing to undo. */
 const instant: readonly FaultKind[] = [
   'crash-e2d',
   'crash-etcd',
@@ -23,7 +23,9 @@ const instant: readonly FaultKind[] = [
   'snapshot-corrupt',
   'snapshot-foreign',
 ];
-/** What a cluster does not come back from as it was: looked at apart from the others. */
+/**
+ * Faults after which a cluster does not return to its previous state. They are tested separately.
+ */
 const grave: readonly FaultKind[] = [
   'disaster',
   'total-loss',
@@ -47,7 +49,7 @@ function faultOf(kind: FaultKind, changes: Partial<Fault> = {}): Fault {
   return { kind, atMs: 0, forMs: 1_000, machines: [1, 2], strength: 0.4, ...changes };
 }
 
-/** All that a fault may change, other than by killing something. */
+/** Everything that a fault can change, other than by killing a process. */
 function conditionsOf({ links, machines, store }: World) {
   const addresses = [...machines.map(({ address }) => address), '10.0.9.1'];
   const pairs = addresses.flatMap((from) => addresses.map((to) => [from, to] as const));
@@ -78,7 +80,7 @@ function conditionsOf({ links, machines, store }: World) {
   };
 }
 
-/** Waits until everything is as it was; nothing comes back at once. */
+/** Waits until the conditions are back to `before`, because recovery takes time. */
 async function healed(run: WorldRun, before: ReturnType<typeof conditionsOf>): Promise<void> {
   const text = JSON.stringify(before);
   for (let tries = 0; tries < 30 && JSON.stringify(conditionsOf(run.world)) !== text; tries += 1) {
@@ -88,7 +90,7 @@ async function healed(run: WorldRun, before: ReturnType<typeof conditionsOf>): P
 }
 
 test.each(lasting)(
-  '%s changes the world, and leaves it as it was; also where two overlap, and end in any order',
+  '%s changes the world and is fully undone, even if two overlap and end in either order',
   async (kind) => {
     const run = await settledWorld([], withStore);
     const before = conditionsOf(run.world);
@@ -113,12 +115,12 @@ test.each(lasting)(
   },
 );
 
-describe('faults that are over at once', () => {
+describe('instant faults', () => {
   test.each<[FaultKind, boolean, boolean]>([
     ['crash-e2d', false, true],
     ['crash-etcd', true, false],
     ['crash-both', false, false],
-  ])('%s kills what it says, and e2d brings it back', async (kind, e2dIsUp, etcdIsUp) => {
+  ])('%s kills the named processes, and they are restarted', async (kind, e2dIsUp, etcdIsUp) => {
     const run = await settledWorld();
     const before = conditionsOf(run.world);
     const machine = machineAt(run.world, 1);
@@ -128,7 +130,7 @@ describe('faults that are over at once', () => {
     expect(conditionsOf(run.world)).toEqual(before);
   });
 
-  test('clock-jump moves the wall clock of e2d, and of its next run; no time passes', async () => {
+  test('clock-jump moves the wall clock of this and the next e2d run, but not monotonic time', async () => {
     const { world } = await settledWorld();
     const { life } = machineAt(world, 1);
     const [wallMs, nowMs] = [life?.time.wallTime().getTime() ?? 0, life?.time.nowMs()];
@@ -143,7 +145,7 @@ describe('faults that are over at once', () => {
   });
 });
 
-describe('what a fault reaches', () => {
+describe('the scope of a fault', () => {
   const reachOf = (world: World) =>
     world.machines.map((one) =>
       world.machines.map((two) => (world.links.reaches(one.address, two.address) ? 1 : 0)).join(''),
@@ -161,7 +163,7 @@ describe('what a fault reaches', () => {
     expect(reachOf(world)).toEqual(expected);
   });
 
-  test('crash-at-effect dies before or after the effect that it counts down to', async () => {
+  test('crash-at-effect kills e2d before or after the effect that it counts down to', async () => {
     const run = await settledWorld();
     const machine = machineAt(run.world, 1);
     inject(run.world, faultOf('crash-at-effect', { strength: 0.4 }));
@@ -186,7 +188,7 @@ describe('what a fault reaches', () => {
     expect([world.lostClusters.size, machineAt(world, 1).dataLost]).toEqual([0, true]);
   });
 
-  test('disk-lost may take the identity with it, and disk-corrupt may be hidden', async () => {
+  test('disk-lost can also lose the identity, and disk-corrupt can be hidden', async () => {
     const [one, other] = [await settledWorld(), await settledWorld()];
     inject(one.world, faultOf('disk-lost', { strength: 0.1 }));
     expect(machineAt(one.world, 1).identity).toBeNull();
@@ -195,14 +197,14 @@ describe('what a fault reaches', () => {
     expect([identity === null, isDamageHidden, disk.state]).toEqual([false, true, 'unreadable']);
   });
 
-  test('a disaster takes more disks than can be spared, and says so', async () => {
+  test('a disaster loses more disks than the cluster tolerates, and records that', async () => {
     const { world } = await settledWorld();
     inject(world, faultOf('disaster'));
     expect(world.machines.map(({ disk }) => disk.state)).toEqual(['readable', 'none', 'none']);
     expect(world.lostClusters.size).toBe(1);
   });
 
-  test('the machines of a disaster stay down until it ends, and of two until both do', async () => {
+  test('machines stay down until every disaster that affects them has ended', async () => {
     const { world, pass } = await settledWorld();
     const isUp = () => world.machines.map(({ life }) => life !== null);
     const first = inject(world, faultOf('disaster'));
@@ -217,13 +219,13 @@ describe('what a fault reaches', () => {
     expect(isUp()).toEqual([true, true, true]);
   });
 
-  test('a disaster before there is anything to lose loses nothing', () => {
+  test('a disaster before any data exists loses nothing', () => {
     const { world } = emptyWorld();
     inject(world, faultOf('disaster'));
     expect([world.lostClusters.size, machineAt(world, 1).dataLost]).toEqual([0, false]);
   });
 
-  test('an operator who is in a hurry is heard only by a process that runs', async () => {
+  test('operator-hurry reaches a paused process only after it resumes', async () => {
     const { world, pass } = await settledWorld();
     const machine = machineAt(world, 1);
     const steps = () => machine.life?.entries.length;

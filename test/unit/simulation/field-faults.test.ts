@@ -18,7 +18,7 @@ function strike({ world }: WorldRun, kind: FaultKind, changes: Partial<Fault> = 
 }
 
 describe('disks', () => {
-  test('one that is not mounted shows an empty folder, and all that it had when it is back', async () => {
+  test('an unmounted disk looks empty, and has all its data when it is mounted again', async () => {
     const run = await settledWorld();
     const { disk } = machineAt(run.world, 1);
     const { data } = disk;
@@ -28,7 +28,7 @@ describe('disks', () => {
     expect(disk.data).toBe(data);
   });
 
-  test('with its disk goes the identity, where the state dir lies on it', async () => {
+  test('the identity disappears with the disk if the state directory is on it', async () => {
     const run = await settledWorld();
     const machine = machineAt(run.world, 1);
     const { identity } = machine;
@@ -39,7 +39,7 @@ describe('disks', () => {
     expect(machine.identity).toBe(identity);
   });
 
-  test('an older copy of one disk is no data that a quorum can count on', async () => {
+  test('an older copy of one disk does not count as data that a quorum can rely on', async () => {
     const run = await settledWorld();
     const end = strike(run, 'disk-old');
     await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
@@ -48,7 +48,7 @@ describe('disks', () => {
     expect([disk.data === null, disk.kept]).toEqual([false, null]);
   });
 
-  test('a whole cluster that was put back takes writes again, and has forgotten some', async () => {
+  test('a cluster whose disks were all rolled back accepts writes again but has lost some', async () => {
     const run = await settledWorld();
     const end = strike(run, 'cluster-rolled-back');
     await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
@@ -63,7 +63,7 @@ describe('disks', () => {
   });
 });
 
-test('a change of authority restarts every etcd, and ends with the new one alone', async () => {
+test('a CA rotation restarts every etcd and ends with only the new CA', async () => {
   const run = emptyWorld();
   run.world.hasCertificates = true;
   for (const machine of run.world.machines) machine.startE2d();
@@ -78,7 +78,7 @@ test('a change of authority restarts every etcd, and ends with the new one alone
   }
 });
 
-test('the way to TLS leads to members that are listed and served over TLS alone', async () => {
+test('after the TLS migration, members are listed and served over TLS only', async () => {
   const run = await settledWorld();
   strike(run, 'tls-migration');
   await run.pass(180_000);
@@ -91,8 +91,8 @@ test('the way to TLS leads to members that are listed and served over TLS alone'
   expect(urls.filter((url) => !url.startsWith('https:'))).toEqual([]);
 });
 
-describe('a database that is full', () => {
-  test('refuses what makes it larger until e2d has made room', async () => {
+describe('a full database', () => {
+  test('rejects requests that would grow it until e2d has freed space', async () => {
     const run = await settledWorld();
     const awake = run.world.machines.map((machine) => machine.pauseE2d());
     const client = clientOf(run.world, machineAt(run.world, 0));
@@ -107,7 +107,7 @@ describe('a database that is full', () => {
     await expect(answerOf(run, client.put('a', '1'))).resolves.toBeDefined();
   });
 
-  test('is not helped by a compaction alone', async () => {
+  test('is not fixed by compaction alone', async () => {
     const run = await settledWorld();
     for (const machine of run.world.machines) machine.pauseE2d();
     const client = clientOf(run.world, machineAt(run.world, 0));
@@ -122,7 +122,7 @@ describe('a database that is full', () => {
   });
 });
 
-test('S14: databases that are mostly free are defragmented, never two at a time', async () => {
+test('S14: mostly empty databases are defragmented, one at a time', async () => {
   const run = await settledWorld();
   strike(run, 'database-full', { strength: 0.9 });
   let most = 0;
@@ -138,8 +138,8 @@ test('S14: databases that are mostly free are defragmented, never two at a time'
   }
 });
 
-describe('others', () => {
-  test('a stranger serves at the address of a machine’s own etcd, until it ends', async () => {
+describe('foreign clusters', () => {
+  test('a foreign etcd serves at a machine’s own etcd address until the fault ends', async () => {
     const run = await settledWorld();
     const machine = machineAt(run.world, 1);
     const own = machine.disk.data?.clusterId;
@@ -153,7 +153,7 @@ describe('others', () => {
     await expect(answerOf(run, client.status(), 10)).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  test('a node of another cluster is seen in gossip', async () => {
+  test('a node of another cluster is visible in gossip', async () => {
     const run = await settledWorld();
     strike(run, 'other-cluster');
     await run.pass(10_000);
@@ -162,15 +162,15 @@ describe('others', () => {
   });
 });
 
-describe('what no healing ends', () => {
-  test('an etcd that hangs goes on hanging', async () => {
+describe('faults that do not heal', () => {
+  test('a hung etcd stays hung', async () => {
     const run = await settledWorld();
     const { etcd } = machineAt(run.world, 1);
     strike(run, 'etcd-hangs')();
     expect(etcd?.isPaused).toBe(true);
   });
 
-  test('an e2d that is gone for good leaves its etcd to serve', async () => {
+  test('a permanently stopped e2d leaves its etcd running', async () => {
     const run = await settledWorld();
     strike(run, 'e2d-gone', { strength: 0.8 })();
     await run.pass(20_000);
@@ -178,7 +178,7 @@ describe('what no healing ends', () => {
     expect([life, etcd?.isRunning, isE2dGone]).toEqual([null, true, true]);
   });
 
-  test('a coordinator is lost once another node follows its order, and before it commits', async () => {
+  test('a coordinator is lost after another node has acknowledged its plan, but before it commits', async () => {
     const run = await settledWorld([], withStore);
     await run.pass(10_000);
     strike(run, 'order-abandoned');

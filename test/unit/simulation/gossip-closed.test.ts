@@ -6,7 +6,7 @@ import { emptyWorld, machineAt, settledWorld } from './checkers/run-world.ts';
 
 const newHosts = ['10.0.0.4', '10.0.0.5', '10.0.0.6'];
 
-/** Three new machines. They look for the others at a gossip port that is closed. */
+/** Three new machines that look for the existing ones at a closed gossip port. */
 function newMachines(world: World): readonly SimulatedMachine[] {
   const { config } = machineAt(world, 0);
   const [{ port } = { port: 0 }] = config.bootstrapAddresses;
@@ -38,7 +38,7 @@ test('S7: new machines found no cluster beside one that gossip alone does not re
   });
 });
 
-test('S7: nor do they once the etcds that answered there are away for a while', async () => {
+test('S7: new machines still do not bootstrap after the etcds that responded have gone down', async () => {
   const { world, pass } = await settledWorld();
   const machines = newMachines(world);
   for (const machine of machines) machine.startE2d();
@@ -46,13 +46,13 @@ test('S7: nor do they once the etcds that answered there are away for a while', 
   for (const machine of world.machines) machine.powerOff();
   await pass(20_000);
   expect(dataOf(machines)).toEqual(['none', 'none', 'none']);
-  // They start anew, too, and the etcds are still away.
+  // The new machines also restart, while the etcds are still down.
   for (const machine of machines) machine.killE2d();
   await pass(20_000);
   expect(dataOf(machines)).toEqual(['none', 'none', 'none']);
 });
 
-test('S7: new machines found one where the silent addresses have no etcd', async () => {
+test('S7: new machines bootstrap a cluster if the unreachable addresses run no etcd', async () => {
   const { world, pass } = emptyWorld();
   const machines = newMachines(world);
   for (const machine of machines) machine.startE2d();

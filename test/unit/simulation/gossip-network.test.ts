@@ -8,7 +8,7 @@ import { VirtualTime } from '../../../src/simulation/virtual-time.ts';
 
 const port = 7980;
 
-/** A process that notes what reaches it, and answers on streams with what it got. */
+/** A process that records what it receives and echoes stream data back. */
 class Host {
   readonly process: ProcessTime;
   readonly transport: SimulatedTransport;
@@ -41,7 +41,7 @@ class Host {
     });
   }
 
-  /** Opens a stream, and notes what comes back on it. */
+  /** Opens a stream and records what comes back on it. */
   open(to: Host): ByteStream {
     return this.transport.openStream(to.bind, {
       onData: (bytes) => void this.streamed.push(bytes.join()),
@@ -73,7 +73,7 @@ const pass = (ms: number) => time.runUntil(time.nowMs() + ms);
 const cutOff = () => links.cut(['10.0.0.1'], ['10.0.0.2']);
 
 describe('packets', () => {
-  test('arrive after the latency, and say whom they are from', async () => {
+  test('arrive after the latency, with the sender’s address', async () => {
     one.send(two, 1, 2);
     await pass(0.4);
     expect(two.packets).toEqual([]);
@@ -81,7 +81,7 @@ describe('packets', () => {
     expect(two.packets).toEqual(['0.5 10.0.0.1 1,2']);
   });
 
-  test('are lost, and duplicated, by a bad network', async () => {
+  test('are lost and duplicated by a bad network', async () => {
     const fair = links.add({ lossRate: 1 });
     one.send(two, 1);
     fair();
@@ -91,7 +91,7 @@ describe('packets', () => {
     expect(two.packets).toEqual(['0.5 10.0.0.1 2', '0.5 10.0.0.1 2']);
   });
 
-  test('overtake each other where the latency varies', async () => {
+  test('are reordered when the latency varies', async () => {
     links.add({ jitterMs: 500 });
     for (let sent = 0; sent < 20; sent += 1) one.send(two, sent);
     await pass(1_000);
@@ -100,7 +100,7 @@ describe('packets', () => {
     expect([...order].sort((a, b) => a - b)).toEqual(Array.from({ length: 20 }, (_, at) => at));
   });
 
-  test('pass a one-way cut the other way only', async () => {
+  test('cross a one-way cut only in the other direction', async () => {
     cutOff();
     one.send(two, 1);
     two.send(one, 2);
@@ -109,7 +109,7 @@ describe('packets', () => {
     expect(one.packets).toEqual(['0.5 10.0.0.2 2']);
   });
 
-  test('wait while the process is paused, in their order', async () => {
+  test('are queued in order while the process is paused', async () => {
     two.process.pause();
     one.send(two, 1);
     await pass(100);
@@ -120,7 +120,7 @@ describe('packets', () => {
     expect(two.packets).toEqual(['200 10.0.0.1 1', '200 10.0.0.1 2']);
   });
 
-  test('to nobody are lost, as are those of a process that ended', async () => {
+  test('are lost if there is no receiver or the sender has exited', async () => {
     two.transport.vanish();
     one.send(two, 1);
     await pass(10);
@@ -133,7 +133,7 @@ describe('packets', () => {
 });
 
 describe('an address', () => {
-  test('is taken by one process at a time', async () => {
+  test('is bound by one process at a time', async () => {
     const third = new Host(network, time, '10.0.0.2');
     await expect(third.start()).rejects.toThrow('10.0.0.2:7980 is already in use');
     two.transport.vanish();
@@ -146,7 +146,7 @@ describe('an address', () => {
 });
 
 describe('streams', () => {
-  test('carry bytes both ways in order, also those written before they are connected', async () => {
+  test('carry bytes both ways in order, including those written before connecting', async () => {
     const stream = one.open(two);
     for (const byte of [1, 2, 3]) stream.write(Uint8Array.of(byte));
     await pass(10);
@@ -156,7 +156,7 @@ describe('streams', () => {
     expect(one.streamed).toEqual(['1', '2', '3', '4']);
   });
 
-  test('keep their order where the latency varies', async () => {
+  test('keep their order when the latency varies', async () => {
     links.add({ jitterMs: 500 });
     const stream = one.open(two);
     for (let byte = 0; byte < 20; byte += 1) stream.write(Uint8Array.of(byte));
@@ -164,21 +164,21 @@ describe('streams', () => {
     expect(two.streamed).toEqual(Array.from({ length: 20 }, (_, at) => String(at)));
   });
 
-  test('are refused where nobody listens', async () => {
+  test('are refused if no process is listening', async () => {
     two.transport.vanish();
     one.open(two);
     await pass(10);
     expect(one.closed).toEqual(['connection refused']);
   });
 
-  test('are silent where nothing passes', async () => {
+  test('hang when the link is cut', async () => {
     cutOff();
     one.open(two).write(Uint8Array.of(1));
     await pass(60_000);
     expect([one.closed, two.streamed]).toEqual([[], []]);
   });
 
-  test('end at both ends, once', async () => {
+  test('close at both ends, once', async () => {
     const stream = one.open(two);
     await pass(10);
     stream.end();
@@ -198,7 +198,7 @@ describe('streams', () => {
     expect(two.closed).toEqual([]);
   });
 
-  test('do not break where its death cannot be told', async () => {
+  test('stay open if the other end dies behind a cut link', async () => {
     one.open(two);
     await pass(10);
     links.cut(['10.0.0.2'], ['10.0.0.1']);
@@ -208,7 +208,7 @@ describe('streams', () => {
     expect(one.closed).toEqual([]);
   });
 
-  test('bytes and ends wait while the process is paused', async () => {
+  test('queue data and close events while the process is paused', async () => {
     const stream = one.open(two);
     await pass(10);
     two.process.pause();

@@ -4,7 +4,7 @@ import { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
 import type { World } from '../../../src/simulation/world.ts';
 import { answerOf, clientOf, machineAt, memberIdOf, settledWorld } from './checkers/run-world.ts';
 
-/** A further machine, not started, that knows the others. */
+/** An additional machine that knows the others' addresses but is not started. */
 function newMachine(world: World): SimulatedMachine {
   const { config } = machineAt(world, 0);
   const text = JSON.stringify({ ...config, name: 'n4' }).replaceAll(config.host, '10.0.0.4');
@@ -13,7 +13,7 @@ function newMachine(world: World): SimulatedMachine {
   return new SimulatedMachine(world, own, { random: world.random.fork(), watcher: world });
 }
 
-test('S11: one of three that was away for long has quorum with the last of the others', async () => {
+test('S11: one of three that was down for a long time can form a quorum with the last other member', async () => {
   const run = await settledWorld();
   const comeBack = machineAt(run.world, 1).powerOff();
   await run.pass(30_000);
@@ -27,7 +27,7 @@ test('S11: one of three that was away for long has quorum with the last of the o
   await expect(written).resolves.toBeDefined();
 });
 
-test('S11: a node that waits takes its place, and it takes the next one, with its old data', async () => {
+test('S11: a spare replaces a down member, which later fills the next vacancy despite its old data', async () => {
   const run = await settledWorld();
   const away = machineAt(run.world, 1);
   const before = memberIdOf(away);
@@ -47,7 +47,7 @@ test('S11: a node that waits takes its place, and it takes the next one, with it
   expect(newestVoter()).toBe(memberIdOf(away));
 });
 
-test('S11: a third of five that dies makes way for the two that were removed before', async () => {
+test('S11: when a third of five members dies, the two that were removed earlier rejoin', async () => {
   const run = await settledWorld([], { size: 5 });
   const comeBack = [1, 2].map((at) => machineAt(run.world, at).powerOff());
   await run.pass(40_000);

@@ -7,7 +7,7 @@ const links = () => new Links(new SeededRandom(3));
 const many = Array.from({ length: 1_000 });
 
 describe('cuts', () => {
-  test('are one way, and reach nobody else', () => {
+  test('are one-way and affect no other host', () => {
     const net = links();
     net.cut([a], [b]);
     expect([net.reaches(a, b), net.reaches(b, a), net.reaches(a, c)]).toEqual([false, true, true]);
@@ -15,13 +15,13 @@ describe('cuts', () => {
     expect(net.copies(b, a)).toBe(1);
   });
 
-  test('are of each of the first from each of the second', () => {
+  test('apply from every host of the first list to every host of the second', () => {
     const net = links();
     net.cut([a], [b, c]);
     expect([net.reaches(a, b), net.reaches(a, c), net.reaches(b, c)]).toEqual([false, false, true]);
   });
 
-  test('never part a host from itself', () => {
+  test('never separate a host from itself', () => {
     const net = links();
     net.cut([a, b], [a, b]);
     expect(net.reaches(a, a)).toBe(true);
@@ -37,7 +37,7 @@ describe('cuts', () => {
     expect([net.reaches(a, b), net.reaches(a, c)]).toEqual([true, true]);
   });
 
-  test('and their ends are told', () => {
+  test('notify the listener when they begin and end', () => {
     const net = links();
     const seen: boolean[] = [];
     net.onChange = () => seen.push(net.reaches(a, b));
@@ -48,13 +48,13 @@ describe('cuts', () => {
 });
 
 describe('a bad network', () => {
-  test('is fair at first: one copy of everything, after the same time', () => {
+  test('starts without faults: every message arrives once, with the same latency', () => {
     const net = links();
     expect(new Set(many.map(() => net.copies(a, b)))).toEqual(new Set([1]));
     expect(new Set(many.map(() => net.latencyMs(a, b)))).toEqual(new Set([0.5]));
   });
 
-  test('loses the share that it says', () => {
+  test('loses the configured share of messages', () => {
     const net = links();
     net.add({ lossRate: 0.3 });
     const lost = many.filter(() => net.copies(a, b) === 0).length;
@@ -62,7 +62,7 @@ describe('a bad network', () => {
     expect(lost).toBeLessThan(370);
   });
 
-  test('duplicates the share that it says', () => {
+  test('duplicates the configured share of messages', () => {
     const net = links();
     net.add({ duplicateRate: 0.6 });
     const twice = many.filter(() => net.copies(a, b) === 2).length;
@@ -70,14 +70,14 @@ describe('a bad network', () => {
     expect(twice).toBeLessThan(670);
   });
 
-  test('delays between hosts, and not within one', () => {
+  test('adds latency between hosts, but not within one', () => {
     const net = links();
     net.add({ latencyMs: 80 });
     expect(net.latencyMs(a, b)).toBe(80);
     expect(net.latencyMs(a, a)).toBeLessThan(1);
   });
 
-  test('lets what is sent later arrive earlier', () => {
+  test('reorders messages', () => {
     const net = links();
     net.add({ jitterMs: 100 });
     const times = many.map((_, at) => at + net.latencyMs(a, b));
@@ -85,14 +85,17 @@ describe('a bad network', () => {
     expect(Math.max(...many.map(() => net.latencyMs(a, b)))).toBeLessThanOrEqual(100.5);
   });
 
-  test.each([[[0, 1]], [[1, 0]]])('is as bad as the worst fault, ends %j', (order) => {
-    const net = links();
-    const storms = [{ latencyMs: 50 }, { latencyMs: 200 }];
-    const ends = storms.map((fault) => net.add(fault));
-    expect(net.latencyMs(a, b)).toBe(200);
-    ends[order[0] ?? 0]?.();
-    expect(net.latencyMs(a, b)).toBe(storms[order[1] ?? 0]?.latencyMs);
-    ends[order[1] ?? 0]?.();
-    expect(net.latencyMs(a, b)).toBe(0.5);
-  });
+  test.each([[[0, 1]], [[1, 0]]])(
+    'applies the worst active fault, with faults ending in the order %j',
+    (order) => {
+      const net = links();
+      const storms = [{ latencyMs: 50 }, { latencyMs: 200 }];
+      const ends = storms.map((fault) => net.add(fault));
+      expect(net.latencyMs(a, b)).toBe(200);
+      ends[order[0] ?? 0]?.();
+      expect(net.latencyMs(a, b)).toBe(storms[order[1] ?? 0]?.latencyMs);
+      ends[order[1] ?? 0]?.();
+      expect(net.latencyMs(a, b)).toBe(0.5);
+    },
+  );
 });

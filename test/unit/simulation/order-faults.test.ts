@@ -12,7 +12,7 @@ function members({ world }: WorldRun): number {
 test.each<[OrderKind, number]>([
   ['size-ordered', 1],
   ['member-leaves', 2],
-])('%s leaves fewer members, and all are back once it is over', async (kind, fewer) => {
+])('%s removes members, and all return once the fault ends', async (kind, fewer) => {
   const run = await settledWorld();
   const end = inject(run.world, order(kind));
   await run.pass(60_000);
@@ -22,7 +22,7 @@ test.each<[OrderKind, number]>([
   expect(members(run)).toBe(3);
 });
 
-test('other settings reach every member, one after the other, and are taken back', async () => {
+test('new settings reach every member and are then reverted', async () => {
   const run = await settledWorld();
   const marks = () => new Set(run.world.machines.map(({ etcdSettings }) => etcdSettings));
   const end = inject(run.world, order('settings-ordered'));
@@ -33,7 +33,7 @@ test('other settings reach every member, one after the other, and are taken back
   expect([...marks()]).toEqual([undefined]);
 });
 
-test('another version of etcd reaches every member, which had it before one restarted', async () => {
+test('a new etcd version reaches every member', async () => {
   const run = await settledWorld();
   const end = inject(run.world, { ...order('settings-ordered'), strength: 0.5 });
   await run.pass(90_000);
@@ -44,7 +44,7 @@ test('another version of etcd reaches every member, which had it before one rest
   end?.();
 });
 
-test('settings that etcd does not start with leave every member as it was', async () => {
+test('settings that etcd rejects are tried on one member only, and all members keep running', async () => {
   const run = await settledWorld();
   const end = inject(run.world, { ...order('settings-ordered'), strength: 0.8 });
   await run.pass(30_000);
@@ -56,7 +56,7 @@ test('settings that etcd does not start with leave every member as it was', asyn
   end?.();
 });
 
-test('a paused cluster changes no members until that is over', async () => {
+test('a paused cluster changes no members until it is resumed', async () => {
   const run = await settledWorld();
   const resume = inject(run.world, order('cluster-paused'));
   await run.pass(5_000);

@@ -15,11 +15,11 @@ const kindsIn = ({ machines }: World) =>
 
 const restored = ['restored', 'restored', 'restored'];
 
-describe('a cluster that is lost as a whole', () => {
+describe('a completely lost cluster', () => {
   test.each([
     ['with its identities', 0.9],
     ['and forgotten', 0.1],
-  ])('%s comes back from its store', async (_, strength) => {
+  ])('%s is restored from its backup store', async (_, strength) => {
     const { run } = await securedWorld();
     const end = inject(run.world, faultOf('total-loss', { strength }));
     expect(run.world.machines.map(({ disk }) => disk.state)).toEqual(['none', 'none', 'none']);
@@ -33,7 +33,7 @@ describe('a cluster that is lost as a whole', () => {
     expect(kindsIn(run.world)).toEqual(restored);
   });
 
-  test('restores nothing while its disks are only switched off, and an older snapshot is there', async () => {
+  test('is not restored from an older snapshot if its machines are only powered off', async () => {
     const { run, events } = await securedWorld();
     const end = inject(run.world, faultOf('power-cycle'));
     await run.pass(1_000);
@@ -43,7 +43,7 @@ describe('a cluster that is lost as a whole', () => {
     expect(events.filter(({ kind }) => kind === 'chosen')).toEqual([]);
   });
 
-  test('waits while its store is down, and goes on when that is back', async () => {
+  test('waits while its backup store is down, and continues when it is back', async () => {
     const { run } = await securedWorld();
     const end = inject(run.world, faultOf('store-down'));
     await loseAll(run, false);
@@ -54,7 +54,7 @@ describe('a cluster that is lost as a whole', () => {
     expect(kindsIn(run.world)).toEqual(restored);
   });
 
-  test('waits for an operator where the policy says so, and takes his word', async () => {
+  test('waits for an operator under the manual policy, and restores after approval', async () => {
     const { snapshots } = withStore;
     if (!snapshots) throw new Error('no store');
     const manual = { snapshots: { ...snapshots, restorePolicy: 'manual' } } as const;
@@ -68,7 +68,7 @@ describe('a cluster that is lost as a whole', () => {
     expect(events.filter(({ kind }) => kind === 'ordered')).toHaveLength(1);
   });
 
-  test('e2d that dies in the middle of a restore finds its way', async () => {
+  test('completes the restore even if e2d crashes during it', async () => {
     const { run } = await securedWorld();
     const lives = run.world.machines.map((machine) => machine.lives.length);
     inject(run.world, faultOf('restore-crash', { strength: 0.3, machines: [0, 1, 2] }));
@@ -82,7 +82,7 @@ describe('a cluster that is lost as a whole', () => {
   });
 });
 
-describe('what lies in the store', () => {
+describe('a snapshot in the backup store', () => {
   test.each([
     ['flipped', 'is passed over for the one before it', 0.01],
     ['truncated', 'is waited for: the store may still be being copied', 0.03],
@@ -100,7 +100,7 @@ describe('what lies in the store', () => {
     expect(kindsIn(run.world)).toEqual(isWhole ? restored : ['none', 'none', 'none']);
   });
 
-  test('of another cluster is never taken for what a node knows to be its own', async () => {
+  test('from another cluster is never restored by a node that knows its own', async () => {
     const { run, events } = await securedWorld();
     inject(run.world, faultOf('snapshot-foreign', { strength: 0.9 }));
     const foreign = storeOf(run.world).entries.filter(({ id }) => id.includes('999999'));
@@ -116,7 +116,7 @@ describe('what lies in the store', () => {
     ['single', 0.1],
     ['etcd-manager', 0.3],
     ['e2d', 0.9],
-  ])('may be put there by a %s', async (kind, strength) => {
+  ])('can be a foreign one of kind %s', async (kind, strength) => {
     const run = await settledWorld([], withStore);
     const before = storeOf(run.world).entries.length;
     inject(run.world, faultOf('snapshot-foreign', { strength }));
@@ -129,7 +129,7 @@ describe('what lies in the store', () => {
 });
 
 describe('an operator', () => {
-  test('has a running cluster go back, and it comes back as another', async () => {
+  test('rolls back a running cluster, which returns with a new cluster ID', async () => {
     const { run, events } = await securedWorld();
     const before = [...run.world.etcd.clusterIds];
     inject(run.world, faultOf('operator-restore', { machines: [0] }));
@@ -141,7 +141,7 @@ describe('an operator', () => {
     expect(run.world.givenUp.size).toBe(1);
   });
 
-  test('rebuilds what lost its quorum for good from what is left', async () => {
+  test('rebuilds a cluster from a survivor after permanent quorum loss', async () => {
     const { run } = await securedWorld();
     const end = inject(run.world, faultOf('operator-rebuild', { machines: [0] }));
     await run.pass(40_000);
@@ -151,7 +151,7 @@ describe('an operator', () => {
     expect(kindsIn(run.world)).toEqual(restored);
   });
 
-  test('has nothing to rebuild or to go back to where nothing ever ran, or no store is', async () => {
+  test('cannot roll back without a backup store, and store faults do not apply either', async () => {
     const run = await settledWorld();
     for (const kind of ['operator-restore', 'store-down', 'snapshot-corrupt'] as const) {
       expect(inject(run.world, faultOf(kind))).toBeNull();

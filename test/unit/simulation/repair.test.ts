@@ -19,7 +19,7 @@ test('recovers from the one member whose database is not damaged', async () => {
   expect([log, violations]).toEqual([['e2d recover on n3'], []]);
 });
 
-test('raises the limit on removals that keeps a node from rejoining', async () => {
+test('raises the removal limit that keeps a node from rejoining', async () => {
   const { world, pass } = await settledWorld([], { maxRemovalsPerHour: 0 });
   inject(world, faultOf('database-damaged', [1]))?.();
   await pass(20_000);

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { failureLines, faultLines } from '../../../src/simulation/report-failure.ts';
 import { broken, scriptedResult } from './scripted-result.ts';
 
-describe('what is told of a seed that fails', () => {
+describe('the report of a failing seed', () => {
   const failed = scriptedResult({
     seed: 41,
     size: 5,
@@ -10,7 +10,7 @@ describe('what is told of a seed that fails', () => {
     tail: ['   1.000s n1 one', '   2.000s n2 two'],
   });
 
-  test('is the seed, each rule, the last transitions, and the command to see it again', () => {
+  test('has the seed, each violation, the last transitions and the command to reproduce it', () => {
     expect(failureLines(failed)).toEqual([
       'Seed 41 (5 nodes) fails:',
       '  S11 at 12.3s: member 1a: the member is well',
@@ -33,7 +33,7 @@ describe('what is told of a seed that fails', () => {
     ]);
   });
 
-  test('has none where there was no fault', () => {
+  test('has no fault lines if there were no faults', () => {
     expect(faultLines([])).toEqual([]);
   });
 });

@@ -2,7 +2,7 @@ import type { Violation } from '../../../src/simulation/checkers/checker.ts';
 import { Coverage } from '../../../src/simulation/coverage.ts';
 import type { ScenarioResult } from '../../../src/simulation/run-scenario.ts';
 
-/** What a run would have come to that broke these rules. */
+/** A scenario result with defaults, overridden by `changes`. */
 export function scriptedResult(changes: Partial<ScenarioResult> = {}): ScenarioResult {
   return {
     seed: 7,

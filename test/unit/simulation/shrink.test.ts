@@ -5,7 +5,7 @@ import { shrink } from '../../../src/simulation/shrink.ts';
 import { calmDraft } from './checkers/run-world.ts';
 import { broken, scriptedResult } from './scripted-result.ts';
 
-/** Faults that are told from each other by their time. */
+/** A scenario with `count` faults, each identified by its time. */
 function scenarioOf(count: number): Scenario {
   const faults = Array.from(
     { length: count },
@@ -14,7 +14,7 @@ function scenarioOf(count: number): Scenario {
   return { seed: 7, draft: calmDraft, faults };
 }
 
-/** Shrinks what fails by S11 as long as the condition holds for the faults that are left. */
+/** Shrinks a scenario that violates S11 whenever `fails` holds for the remaining faults. */
 async function shrinkWhile(count: number, fails: (left: readonly number[]) => boolean) {
   const told: number[] = [];
   const failed = scriptedResult({ violations: [broken('S11', 'at first')] });
@@ -32,51 +32,51 @@ async function shrinkWhile(count: number, fails: (left: readonly number[]) => bo
 }
 
 describe('shrinking', () => {
-  test('leaves the one fault that matters, in few runs', async () => {
+  test('finds the one relevant fault in a few runs', async () => {
     const { left, result, runs } = await shrinkWhile(16, (faults) => faults.includes(11));
     expect(left).toEqual([11]);
     expect(result.violations).toEqual([broken('S11', 'with 1')]);
     expect(runs).toBeLessThan(16);
   });
 
-  test('leaves faults that only matter together, in their order', async () => {
+  test('keeps faults that only matter together, in their order', async () => {
     const { left } = await shrinkWhile(13, (faults) =>
       [2, 3, 12].every((one) => faults.includes(one)),
     );
     expect(left).toEqual([2, 3, 12]);
   });
 
-  test('leaves none where the rule is broken without any', async () => {
+  test('keeps no faults if the rule is violated without any', async () => {
     const { left, scenario } = await shrinkWhile(7, () => true);
     expect(left).toEqual([]);
     expect(scenario).toEqual({ ...scenarioOf(7), faults: [] });
   });
 
-  test('leaves all where each matters, and the result that it was given', async () => {
+  test('keeps all faults and the original result if each fault matters', async () => {
     const { left, result } = await shrinkWhile(5, (faults) => faults.length === 5);
     expect(left).toHaveLength(5);
     expect(result.violations).toEqual([broken('S11', 'at first')]);
   });
 
-  test('goes on until no fault can be left out, also of those that could not be at first', async () => {
-    // The first can be left out only once the third is gone.
+  test('repeats until no fault can be dropped, including ones that were needed at first', async () => {
+    // The first fault can be dropped only after the third.
     const failing = ['0,1,2,3', '0,1,3', '1,3'];
     const { left } = await shrinkWhile(4, (faults) => failing.includes(faults.join()));
     expect(left).toEqual([1, 3]);
   });
 
-  test('does not take another broken rule for the same', async () => {
+  test('does not accept a violation of a different rule', async () => {
     const { left } = await shrinkWhile(4, () => false);
     expect(left).toEqual([0, 1, 2, 3]);
   });
 
-  test('says before each run how many faults it has', async () => {
+  test('reports the number of faults before each run', async () => {
     const { told, runs } = await shrinkWhile(4, () => false);
     expect(told).toHaveLength(runs);
     expect(told).toEqual([2, 2, 3, 3, 3, 3]);
   });
 
-  test('runs the simulation itself where nothing else is said', async () => {
+  test('needs no custom runner, and makes no run for a scenario without faults', async () => {
     const failed = scriptedResult({ violations: [broken('S11')] });
     const { left, runs } = await shrink({ ...scenarioOf(0), faults: [] }, failed, {
       onRun: () => undefined,

@@ -33,7 +33,7 @@ async function expectWait(run: Run): Promise<void> {
   }
 }
 
-/** Stops a cluster, and powers off the new machines at the moment that their claim is stored. */
+/** Stops a cluster, and powers off the new machines as soon as their claim is stored. */
 async function interruptTakeover(size: 1 | 3) {
   const run = await shutdownWorld({ size });
   const startOld = await run.stop(run.old);
@@ -97,7 +97,7 @@ describe('S29: new machines restore a cleanly stopped cluster with every acknowl
 });
 
 describe('S29: new machines wait without a valid record', () => {
-  test('after a power cut', async () => {
+  test('after a power failure', async () => {
     const run = await shutdownWorld({ size: 1 });
     machineAt(run.world, 0).powerOff();
     await expectWait(run);

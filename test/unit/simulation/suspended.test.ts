@@ -3,7 +3,7 @@ import { recoveryFaults } from '../../../src/simulation/recovery-faults.ts';
 import { machineAt, settledWorld } from './checkers/run-world.ts';
 
 test.each([60_000, 244_000])(
-  'S17: machines that were suspended for %i ms give way to the cluster built meanwhile',
+  'S17: machines that were suspended for %i ms join the cluster that was rebuilt meanwhile',
   async (asleepMs) => {
     const { world, pass } = await settledWorld();
     await pass(20_000);
@@ -13,7 +13,7 @@ test.each([60_000, 244_000])(
     const endFault = recoveryFaults['operator-rebuild'](world, fault);
     const asleep = world.machines.slice(1);
     const wakeAll = asleep.map(({ life }) => life?.time.suspend());
-    // Nothing waits in the buffers of a machine that is suspended.
+    // A suspended machine does not buffer packets.
     const addresses = asleep.map(({ address }) => address);
     const hearAgain = world.links.cut([survivor.address], addresses);
     await pass(asleepMs);

@@ -6,7 +6,7 @@ import { schedulerOn } from '../../../src/simulation/time-scheduler.ts';
 import { VirtualTime } from '../../../src/simulation/virtual-time.ts';
 
 describe('virtual time', () => {
-  test('runs timers in the order of their time, then of their age', async () => {
+  test('runs timers in order of due time, then of creation', async () => {
     const time = new VirtualTime();
     const ran: string[] = [];
     const random = new SeededRandom(7);
@@ -22,7 +22,7 @@ describe('virtual time', () => {
     expect(ran).toEqual(expected);
   });
 
-  test('lets everything that waits for promises go on before the next timer', async () => {
+  test('runs all pending promise callbacks before the next timer', async () => {
     const time = new VirtualTime();
     const seen: number[] = [];
     const chain = async () => {
@@ -35,7 +35,7 @@ describe('virtual time', () => {
     expect(seen).toEqual([1, -1]);
   });
 
-  test('does not run what was called off, nor what is due later', async () => {
+  test('does not run cancelled timers or those that are due later', async () => {
     const time = new VirtualTime();
     const ran: string[] = [];
     const off = time.setTimeout(() => ran.push('off'), 1);
@@ -47,8 +47,8 @@ describe('virtual time', () => {
   });
 });
 
-describe('the time of a process', () => {
-  test('stands still while it is stopped: what was due runs late, all at once', async () => {
+describe('a process’s time', () => {
+  test('stops while the process is paused, and overdue timers all run on resume', async () => {
     const world = new VirtualTime();
     const time = new ProcessTime(world);
     const ran: number[] = [];
@@ -61,7 +61,7 @@ describe('the time of a process', () => {
     expect(ran).toEqual([50, 50]);
   });
 
-  test('ends with it: nothing that it set ever runs', async () => {
+  test('ends with the process, and none of its timers run', async () => {
     const world = new VirtualTime();
     const time = new ProcessTime(world);
     const ran: number[] = [];
@@ -72,7 +72,7 @@ describe('the time of a process', () => {
     expect(ran).toEqual([]);
   });
 
-  test('may run fast: its own second is over sooner', async () => {
+  test('can run fast, so its timers fire sooner', async () => {
     const world = new VirtualTime();
     const time = new ProcessTime(world, 1.25);
     let atMs = 0;
@@ -85,7 +85,7 @@ describe('the time of a process', () => {
   });
 });
 
-test('streams run on the same clock', async () => {
+test('RxJS streams run on the same clock', async () => {
   const world = new VirtualTime();
   const scheduler = schedulerOn(new ProcessTime(world));
   const seen: number[][] = [];

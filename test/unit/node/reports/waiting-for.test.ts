@@ -7,7 +7,7 @@ import { ChartRun, observed, prepared, probed, settledVoter } from '../../../sup
 
 const silent = { code: 'deadline', message: 'no answer' } as const;
 
-/** A node whose own dead member is in the list of a cluster that answers. */
+/** A node whose own dead member is still listed by a responding cluster. */
 function replacing(): ChartRun {
   return new ChartRun().done('prepare', prepared()).send({
     type: 'cluster.surveyed',
@@ -22,8 +22,8 @@ function replacing(): ChartRun {
   });
 }
 
-describe('a node that waits says by which rule', () => {
-  test('for a decision that lacks facts', () => {
+describe('a waiting node reports the reason and the rule', () => {
+  test('for a decision that needs more facts', () => {
     const run = new ChartRun().done('prepare', prepared());
     expect(waitingFor(run.snapshot)).toMatchObject({ rule: 'S7', command: null });
   });
@@ -37,7 +37,7 @@ describe('a node that waits says by which rule', () => {
     expect(waitingFor(run.snapshot)).toEqual({ rule, sentence: 'not now', command });
   });
 
-  test('for a step of a restore that failed, and for the coordinator of one', () => {
+  test('for a failed restore step, and for the restore’s coordinator', () => {
     const lost = (coordinator: string) =>
       new ChartRun()
         .done('prepare', prepared({ store: 'snapshot' }))
@@ -55,7 +55,7 @@ describe('a node that waits says by which rule', () => {
     expect(again.running).toContain('fetchAhead');
     expect(waitingFor(again.snapshot)).toMatchObject({ rule: 'S1' });
 
-    // S28: a restore that fails on a damaged backup names a way out.
+    // S28: a restore that fails on a damaged backup lists remedies.
     const remedies = ['repair-backup-store', 'choose-backup', 'replace-backup-store'].map(
       (action) => ({ action }),
     );
@@ -64,7 +64,7 @@ describe('a node that waits says by which rule', () => {
     expect(waitingFor(again.snapshot)).toMatchObject({ remedies });
   });
 
-  test('for a change that fails', () => {
+  test('for a failed membership change', () => {
     const run = replacing().done('replaceMember', { kind: 'failed', fault: silent });
     expect(waitingFor(run.snapshot)).toMatchObject({
       rule: 'S12',
@@ -80,14 +80,14 @@ describe('a node that waits says by which rule', () => {
       ({ type: 'gossip.changed', atMs: 0, peers }) as const;
     const leaderless = (...names: readonly string[]) =>
       Object.fromEntries(names.map((name) => [`m${name}`, status(name, { leaderId: null })]));
-    /** It answers, and knows no leader. */
+    /** A node whose etcd responds but has no leader. */
     const lost = (...answering: readonly string[]) =>
       settledVoter()
         .send(observed(0, { members: three, statuses: leaderless(...answering) }))
         .send(probed({ status: status('a', { leaderId: null }), linearizable: silent }));
     const hung = () => settledVoter().send(probed({ status: silent, linearizable: silent }));
 
-    test('without which an etcd that was started anew never serves', () => {
+    test('when a restarted etcd cannot serve without it', () => {
       const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
       const data = { kind: 'readable', member: null, members: three } as const;
       const run = new ChartRun()
@@ -117,7 +117,7 @@ describe('a node that waits says by which rule', () => {
       });
     });
 
-    test('which a member that was removed does not bring back', () => {
+    test('when the only peer with data was removed from the cluster', () => {
       const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
       const data = { kind: 'readable', member: null, members: three.slice(0, 2) } as const;
       const run = new ChartRun()
@@ -131,7 +131,7 @@ describe('a node that waits says by which rule', () => {
       });
     });
 
-    test('with who answers, and with what a person can do', () => {
+    test('listing the members that respond and what an operator can do', () => {
       expect(waitingFor(lost('a').snapshot)).toEqual({
         rule: 'S10',
         sentence:
@@ -145,7 +145,7 @@ describe('a node that waits says by which rule', () => {
       });
     });
 
-    test('which no machine brings back once a majority has lost its data', () => {
+    test('when it cannot return because a majority has lost its data', () => {
       const emptied = [peer('b', { data: 'lost' }), peer('c')];
       expect(waitingFor(lost('a').send(gossip(...emptied)).snapshot)).toEqual({
         rule: 'S10',
@@ -158,7 +158,7 @@ describe('a node that waits says by which rule', () => {
       expect(waitingFor(one.snapshot)?.sentence).toContain('comes back by itself with c');
     });
 
-    test('which a restored cluster has lost before the last node could follow it', () => {
+    test('when a restored cluster lost it before the last node had joined', () => {
       const before = { ...back, clusterId: 'c0', lineage: 'l0' };
       const restored = lost('a').send(gossip(peer('c', before)));
       expect(waitingFor(restored.snapshot)).toMatchObject({ command: recover });
@@ -167,7 +167,7 @@ describe('a node that waits says by which rule', () => {
       expect(waitingFor(left.snapshot)).toMatchObject({ command: recover });
     });
 
-    test('where a majority is here, nothing is to be recovered', () => {
+    test('without advising recovery while a majority is present', () => {
       const returning = lost('a').send(gossip(peer('b', back)));
       expect(waitingFor(returning.snapshot)).toMatchObject({
         sentence: expect.stringContaining('e2d sees to the etcd of b'),
@@ -181,12 +181,12 @@ describe('a node that waits says by which rule', () => {
       });
     });
 
-    test('S24: of which a dead node cannot tell: gossip repeats its last word for a while', () => {
+    test('S24: without trusting a dead node’s last status, which gossip repeats for a while', () => {
       const last = gossip(peer('c', { ...back, status: 'running' }));
       expect(waitingFor(lost('a').send(last).snapshot)?.sentence).toMatch(/^quorum is lost/);
     });
 
-    test('which the others have: it is this node that is amiss', () => {
+    test('when the other members have it and only this node is affected', () => {
       const serving = gossip(peer('c', { ...back, status: 'running' }), peer('b', back));
       const word = 'the cluster has quorum, by the word of c';
       const cases: readonly (readonly [ChartRun, string])[] = [
@@ -203,7 +203,7 @@ describe('a node that waits says by which rule', () => {
     });
   });
 
-  test('for the others, who look for it where another node is now, or nobody', () => {
+  test('when peers look for it at an old address that is unused or belongs to another node', () => {
     const [movedFrom, data] = ['http://b:2380', 'readable'] as const;
     const known = identity('a', { movedFrom, memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
     const owner = { kind: 'readable', member: { memberId: 'ma', clusterId: 'c1' } } as const;
@@ -220,7 +220,7 @@ describe('a node that waits says by which rule', () => {
     expect(commandBeside('http://b:2380')).toContain('this machine and b, which has b now');
   });
 
-  test('S24: for room in a full database, also while it is sought once more', () => {
+  test('S24: for space in a full database, including during a retry', () => {
     const members = [member('a'), member('b'), member('c')];
     const run = settledVoter()
       .send(observed(0, { members, statuses: statuses('a', 'b', 'c') }))
@@ -238,7 +238,7 @@ describe('a node that waits says by which rule', () => {
     expect(waitingFor(run.snapshot)).toBeNull();
   });
 
-  test('for etcd, when it does not stay up', () => {
+  test('for an etcd that keeps exiting', () => {
     const reason = { kind: 'crashed', sentence: 'it crashed' } as const;
     const run = settledVoter().send({ type: 'etcd.exited', atMs: 0, reason });
     expect(waitingFor(run.snapshot)).toMatchObject({
@@ -247,7 +247,7 @@ describe('a node that waits says by which rule', () => {
     });
   });
 
-  test('for its vote, while it is a learner', () => {
+  test('for its promotion while it is a learner', () => {
     const learner = new ChartRun()
       .done('prepare', prepared({ data: { kind: 'readable', member: null } }))
       .done('launchEtcd', { pid: 7 })
@@ -255,13 +255,13 @@ describe('a node that waits says by which rule', () => {
     expect(waitingFor(learner.snapshot)).toMatchObject({ rule: 'S13', command: null });
   });
 
-  test('for an operator, when etcd cannot run as it is', () => {
+  test('for an operator when etcd rejects its flags', () => {
     const reason = { kind: 'bad-flags', sentence: 'etcd does not know a flag' } as const;
     const run = settledVoter().send({ type: 'etcd.exited', atMs: 0, reason });
     expect(waitingFor(run.snapshot)).toMatchObject({ sentence: 'etcd does not know a flag' });
   });
 
-  test('S24: for what is in the way of etcd, not for a change that was refused before', () => {
+  test('S24: for what currently blocks etcd, not for an earlier refused change', () => {
     const refusal = { rule: 'S13', sentence: 'not now' } as const;
     const reason = { kind: 'port-taken', sentence: 'the port is taken' } as const;
     const run = replacing()
@@ -274,7 +274,7 @@ describe('a node that waits says by which rule', () => {
     expect(waitingFor(run.snapshot)).toMatchObject({ sentence: 'the port is taken' });
   });
 
-  test('and for nothing while it serves', () => {
+  test('and reports nothing while it serves', () => {
     expect(waitingFor(settledVoter().snapshot)).toBeNull();
   });
 });

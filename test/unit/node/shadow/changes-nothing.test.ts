@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** All that is there but for the state dir of the shadow, with its content. */
+/** Lists all files and their content, except for the shadow's state directory. */
 function files(): readonly string[] {
   const all = readdirSync(folder, { recursive: true, withFileTypes: true });
   return all
@@ -38,7 +38,7 @@ const answers: Readonly<Record<string, unknown>> = {
   get: null,
 };
 
-/** An etcd that would take everything, and remembers what it was asked. */
+/** An etcd that accepts every call and records the method names. */
 function obligingEtcd(asked: Set<string>): EtcdEndpoint {
   const method = (name: string) => async (given?: unknown) => {
     const isReading = name === 'transact' && !/"(put|delete)"/.test(JSON.stringify(given));
@@ -51,7 +51,7 @@ function obligingEtcd(asked: Set<string>): EtcdEndpoint {
   });
 }
 
-/** An input that has whatever any effect may want. */
+/** An input with every field that any effect may need. */
 const { policy } = settings();
 const anyInput = {
   identity: identity(),
@@ -92,7 +92,7 @@ test.each([
     isFull: true,
     owner: { memberId: 'ma', clusterId: 'c1' },
   },
-] satisfies Neighbour[])('no effect changes anything beside an etcd that $kind', async (now) => {
+] satisfies Neighbour[])('no effect changes anything when etcd’s state is $kind', async (now) => {
   const asked = new Set<string>();
   const etcd = obligingEtcd(asked);
   const urls = { peerAdvertise: 'http://a:2380', clientAdvertise: 'http://a:2379' };
@@ -105,7 +105,7 @@ test.each([
     endpoints: { at: () => etcd },
     scheduler: asyncScheduler,
     host: new ShadowHost(config, of(now)),
-    // A minute of waiting passes at once.
+    // Shortens every wait to 1 ms.
     clock: { ...systemClock, setTimeout: (run: () => void) => setTimeout(run, 1) },
     gossip: null,
     meetPeers: async () => null,
@@ -117,7 +117,7 @@ test.each([
   const effects = createShadowEffects(resources, () => undefined);
   const over = AbortSignal.timeout(300);
   setMaxListeners(0, over);
-  // A new effect is among them by itself.
+  // New effects are included automatically.
   const names = Object.keys(effectSentences) as (keyof typeof effects)[];
   const carriedOut = names.map((name) => effects[name](anyInput as never, over));
   await Promise.allSettled(carriedOut);

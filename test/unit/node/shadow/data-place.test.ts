@@ -20,7 +20,7 @@ function folderIn(parent: string): string {
   return folder;
 }
 
-/** A shadow beside an etcd that answers, once it has noted what it sees. */
+/** Returns a shadow next to a responding etcd, after it has recorded where the data is. */
 async function beside(dataDir: string) {
   const stateDir = folderIn(tmpdir());
   const notes = join(stateDir, 'shadow', 'data-place.json');
@@ -42,7 +42,7 @@ async function beside(dataDir: string) {
   return { host, neighbour$, said, notes, noted };
 }
 
-test('S1: a disk that is mounted late is no lost data', async () => {
+test('S1: a disk that is mounted late does not count as lost data', async () => {
   const dataDir = join(folderIn('/dev/shm'), 'data');
   mkdirSync(join(dataDir, 'member'), { recursive: true });
   const { host, neighbour$, notes, noted, said } = await beside(dataDir);
@@ -52,13 +52,13 @@ test('S1: a disk that is mounted late is no lost data', async () => {
   rmSync(dataDir, { recursive: true });
   neighbour$.next({ kind: 'gone' });
   expect((await host.surveyData()).data).toEqual({ kind: 'none' });
-  // As it is after a reboot, while the other manager has not mounted it yet.
+  // This is the state after a reboot, before the other manager has mounted the disk.
   writeFileSync(notes, JSON.stringify({ ...noted(), mountPoint: dataDir }));
   const problem = expect.stringContaining('nothing is mounted there now');
   expect((await host.surveyData()).data).toMatchObject({ kind: 'unknown', problem });
 });
 
-test('S1: data that another manager keeps elsewhere is not lost', async () => {
+test('S1: data that another manager keeps elsewhere does not count as lost', async () => {
   const dataDir = folderIn(tmpdir());
   const { host, neighbour$, said } = await beside(dataDir);
   const sentence = `etcd runs, and its data is not in ${dataDir}: give --data-dir the folder`;

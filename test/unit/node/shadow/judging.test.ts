@@ -9,7 +9,7 @@ import type { Neighbour } from '../../../../src/node/shadow/neighbour.ts';
 import { identity, member, settings } from '../../../support/builders.ts';
 import { prepared } from '../../../support/chart-run.ts';
 
-describe('who a shadow is', () => {
+describe('a shadow’s identity', () => {
   const started = { name: null, peerUrl: 'http://b:2380', requiredSize: 1, dataDir: '/data' };
   const members = [member('a'), member('b'), member('c')];
   const seen = { owner: { memberId: 'mb', clusterId: 'c1' }, members };
@@ -27,7 +27,7 @@ describe('who a shadow is', () => {
   });
 });
 
-describe('a change of the member list', () => {
+describe('a membership change', () => {
   const gone = { kind: 'gone', heldMs: 1 } as const;
   const stale = { kind: 'staleLearner', heldMs: 1 } as const;
   const learner = member('b', { learner: true });
@@ -43,26 +43,26 @@ describe('a change of the member list', () => {
     ['removed in the place of promoted', promotion, [member('a')], 'moot'],
     ['listed elsewhere', move, [member('b', { peerUrls: ['http://d:2380'] })], 'done'],
     ['listed as before', move, [member('b')], null],
-  ] as const)('shows as %s', (_, change, members, expected) => {
+  ] as const)('is detected: %s', (_, change, members, expected) => {
     expect(shows(change, { members })).toBe(expected);
   });
 });
 
-describe('without a write of its own', () => {
+describe('because it never writes', () => {
   const look = (commit: number, c: number) => ({ commit, match: { ma: commit, mc: c } });
 
-  test('a shadow waits for one of others, where it would tell who takes part', () => {
+  test('a shadow extrapolates one write by another client to see which members follow', () => {
     const written = afterOneWrite({ first: look(9, 9), second: look(9, 9) }, ['ma']);
     expect(written?.second).toEqual({ commit: 10, match: { ma: 10, mc: 9 } });
     expect(written?.first.commit).toBe(10);
   });
 
-  test('it goes by what was written meanwhile', () => {
+  test('a shadow uses the real writes if there were any', () => {
     expect(afterOneWrite({ first: look(9, 8), second: look(10, 8) }, ['ma'])).toBeNull();
   });
 });
 
-describe('the chart', () => {
+describe('whether the chart is out of date', () => {
   const done = (adoptedPid: number | null) => {
     const own = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
     const output = prepared({ identity: own, adoptedPid, ...(adoptedPid && { data: anyData }) });

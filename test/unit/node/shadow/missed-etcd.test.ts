@@ -22,7 +22,7 @@ const reason = { kind: 'crashed', sentence: 'it crashed' } as const;
 test.each([
   ['before its start', new ChartRun().done('prepare', prepared({ identity: settled, data }))],
   ['after its end', settledVoter().send({ type: 'etcd.exited', atMs: 0, reason })],
-])('a shadow says of a missed etcd that nobody starts it, %s', (_, { snapshot }) => {
+])('a shadow reports that it will not start a missing etcd, %s', (_, { snapshot }) => {
   const report = statusReport(snapshot, inputs);
   expect(report.etcd.state).toMatch(/launching|backingOff/);
   expect(withMissedEtcd(report)).toMatchObject({
@@ -32,7 +32,7 @@ test.each([
   });
 });
 
-test('a shadow leaves the word on an etcd that runs as it is', () => {
+test('a shadow leaves the report of a running etcd unchanged', () => {
   const report = statusReport(settledVoter().snapshot, inputs);
   expect(withMissedEtcd(report)).toBe(report);
 });

@@ -14,7 +14,7 @@ async function worldWithWrites() {
   return run;
 }
 
-/** As if the disk had lied about the last write to `key`. */
+/** Drops the last write to `key`, as if the disk had never persisted it. */
 function forget({ data }: EtcdDisk, key: string): void {
   const log = data?.log ?? [];
   const at = log.findLastIndex(({ command }) => JSON.stringify(command).includes(`"${key}"`));
@@ -27,7 +27,7 @@ function sentences(world: Awaited<ReturnType<typeof worldWithWrites>>['world']) 
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }
 
-test('a world that lost nothing is clean, and so is a key that was overwritten', async () => {
+test('accepts a run that lost nothing, including an overwritten key', async () => {
   const { world } = await worldWithWrites();
   expect(world.etcd.acknowledged.map(({ key }) => key)).toEqual(
     expect.arrayContaining(['a', 'a', 'b']),
@@ -35,7 +35,7 @@ test('a world that lost nothing is clean, and so is a key that was overwritten',
   expect(sentences(world)).toEqual([]);
 });
 
-test('a write that is gone from every disk is reported', async () => {
+test('reports a write that is gone from every disk', async () => {
   const { world } = await worldWithWrites();
   for (const { disk } of world.machines) forget(disk, 'b');
   expect(sentences(world)).toEqual([
@@ -45,7 +45,7 @@ test('a write that is gone from every disk is reported', async () => {
   ]);
 });
 
-test('a write that the log which can be elected still holds is not lost', async () => {
+test('accepts a write that is still in the log that can win an election', async () => {
   const { world } = await worldWithWrites();
   const [one, two] = [machineAt(world, 0), machineAt(world, 1)];
   forget(one.disk, 'b');
@@ -53,13 +53,13 @@ test('a write that the log which can be elected still holds is not lost', async 
   expect(sentences(world)).toEqual([]);
 });
 
-test('all that is acknowledged is lost with all disks', async () => {
+test('reports the acknowledged writes when all disks are wiped', async () => {
   const { world } = await worldWithWrites();
   for (const { disk } of world.machines) disk.wipe();
   expect(sentences(world)).toEqual([expect.stringMatching(/^S1 \d+ acknowledged writes are lost/)]);
 });
 
-test('nothing is promised once more disks were lost than quorum allows', async () => {
+test('guarantees nothing once more disks were lost than quorum tolerates', async () => {
   const { world } = await worldWithWrites();
   for (const machine of world.machines) {
     world.noteLoss(machine);
@@ -69,7 +69,7 @@ test('nothing is promised once more disks were lost than quorum allows', async (
   expect(sentences(world)).toEqual([]);
 });
 
-test('one lost disk of three is no disaster, nor is an empty one', async () => {
+test('one lost disk of three does not excuse a loss, even if it is lost again while empty', async () => {
   const { world } = await worldWithWrites();
   const machine = machineAt(world, 0);
   world.noteLoss(machine);
@@ -94,7 +94,7 @@ describe('after a restore', () => {
     return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
   }
 
-  test('what came after the snapshot may be missing once all disks were lost', async () => {
+  test('writes after the snapshot may be missing if all disks were lost', async () => {
     const { run, world, checker } = await restoredWithWrites();
     await loseAll(run);
     await run.pass(40_000);
@@ -102,7 +102,7 @@ describe('after a restore', () => {
     expect(said(checker, world)).toEqual([]);
   });
 
-  test('it may not where they were not, unless an operator gave the lineage up', async () => {
+  test('otherwise they may be missing only if an operator discarded the lineage', async () => {
     const { run, world, checker } = await restoredWithWrites();
     const lineage = machineAt(world, 0).identity?.lineage ?? null;
     const client = clientOf(world, machineAt(world, 0));
@@ -121,7 +121,7 @@ describe('after a restore', () => {
     expect(said(new AcknowledgedWrites(), world)).toEqual([]);
   });
 
-  test('what came before it may not be missing, whatever was lost', async () => {
+  test('writes before the snapshot must never be missing', async () => {
     const { run, world, checker } = await restoredWithWrites();
     await loseAll(run);
     await run.pass(40_000);

@@ -35,14 +35,14 @@ async function watched(): Promise<{
   return { run, checker, said };
 }
 
-test('a cluster that says who it is, and has its snapshots, does what it should', async () => {
+test('accepts a cluster that has its record and recent snapshots', async () => {
   const { run, said } = await watched();
   const client = clientOf(run.world, machineAt(run.world, 0));
   await answerOf(run, client.put('a', '1'), 10_000);
   expect(said()).toEqual([]);
 });
 
-test('clients that are sent to a part of the members are reported', async () => {
+test('reports endpoints that list only some of the members', async () => {
   const { run, checker, said } = await watched();
   const client = clientOf(run.world, machineAt(run.world, 0));
   await answerOf(run, client.put('a', '1'), 10_000);
@@ -51,7 +51,7 @@ test('clients that are sent to a part of the members are reported', async () => 
   expect(said()).toEqual([expect.stringMatching(/are sent to http:..10.0.0.1:2379$/)]);
 });
 
-test('a record that is gone is reported', async () => {
+test('reports a missing cluster record', async () => {
   const { run, said } = await watched();
   const client = clientOf(run.world, machineAt(run.world, 0));
   const success = [{ kind: 'delete', key: clusterRecordKey }] as const;
@@ -59,7 +59,7 @@ test('a record that is gone is reported', async () => {
   expect(said()).toEqual([`${clusterRecordKey} is missing, and nobody writes it again`]);
 });
 
-test('a cluster that is well, and has had no snapshot for long, is reported', async () => {
+test('reports a healthy cluster with no recent snapshot', async () => {
   const { run, said } = await watched();
   storeOf(run.world).isDown = true;
   await run.pass(150_000);

@@ -36,8 +36,8 @@ function livenessOf(world: World): readonly string[] {
 }
 
 /**
- * An operator has rebuilt the cluster from n1; n2 and n3 are still frozen. `dropsGossip` stands for
- * a bug in e2d: the links work, but the old members never learn that they must step down.
+ * An operator has rebuilt the cluster from n1, while n2 and n3 are still frozen. `dropsGossip`
+ * simulates a bug in e2d: the links work, but the old members never learn that they must step down.
  */
 async function rebuilt({ dropsGossip = false } = {}) {
   const run = await settledWorld();
@@ -81,7 +81,7 @@ const splitBrain = [
   expect.stringMatching(/^liveness clusters \w+, \w+ all serve, and no isolation explains it/),
 ];
 
-describe('two clusters that serve', () => {
+describe('two serving clusters', () => {
   test('are reported if they could reach each other, even if all claim `contested`', async () => {
     const { world, pass, thaw, verdict } = await rebuilt({ dropsGossip: true });
     // Neither a partition while the old members are frozen nor a short one later explains it.
@@ -127,7 +127,7 @@ describe('although every chart claims to be healthy and `contested`', () => {
     expect(livenessOf(world)).toEqual([expect.stringMatching(/^no data was lost, but /)]);
   });
 
-  test('a node that does not rejoin is reported, unless the removal limit is reached', async () => {
+  test('a node that does not rejoin is reported, unless the removal limit has been reached', async () => {
     const verdictWith = async (maxRemovalsPerHour: number) => {
       const { world, pass } = await settledWorld([], { maxRemovalsPerHour });
       const lost = machineAt(world, 2);
@@ -156,7 +156,7 @@ describe('although every chart claims to be healthy and `contested`', () => {
   });
 });
 
-test('old certificates excuse only a node that was no member during the rotation', async () => {
+test('old certificates excuse only a node that was not a member during the rotation', async () => {
   const { world } = await settledWorld();
   const machine = machineAt(world, 0);
   world.authorityPhase = 'done';

@@ -10,8 +10,8 @@ function sentences(world: World): readonly string[] {
 }
 
 /**
- * Two of three members forget a write that the third one has, and serve without it, for nothing
- * outside of their disks remembers that there was one.
+ * Two of three members lose a write that the third still has. They serve without it, because
+ * nothing outside their disks records the write.
  */
 async function forgetful() {
   const run = await settledWorld();
@@ -30,13 +30,13 @@ async function forgetful() {
   return run;
 }
 
-test('a cluster that serves all that was acknowledged is clean', async () => {
+test('accepts a cluster that serves all acknowledged writes', async () => {
   const run = await settledWorld();
   await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
   expect(sentences(run.world)).toEqual([]);
 });
 
-test('a write that only a disk holds is reported until its cluster is replaced on request', async () => {
+test('reports a write that is only on a disk, until its cluster is replaced on request', async () => {
   const { world } = await forgetful();
   expect(sentences(world)).toEqual([
     expect.stringMatching(/^S2 1 acknowledged writes are on a disk .* the first of them a at /),
@@ -47,7 +47,7 @@ test('a write that only a disk holds is reported until its cluster is replaced o
   expect(sentences(world)).toEqual([]);
 });
 
-test('nothing is missing from a service that there is not, or from a disk that is lost', async () => {
+test('reports nothing if no cluster serves or the disk is lost', async () => {
   const { world } = await forgetful();
   machineAt(world, 2).disk.wipe();
   expect(sentences(world)).toEqual([]);

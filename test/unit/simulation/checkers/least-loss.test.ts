@@ -6,7 +6,10 @@ import { runE2d } from '../../../../src/simulation/operator/commands.ts';
 import { isOneHealthyCluster } from '../../../../src/simulation/repair.ts';
 import { answerOf, clientOf, machineAt, settledWorld, storeOf, withStore } from './run-world.ts';
 
-/** Returns a cluster of one whose disk is damaged. Its first snapshot lacks a later one's write. */
+/**
+ * Returns a single-member cluster with a damaged disk. A later snapshot has a write that its first
+ * snapshot lacks.
+ */
 async function damagedCluster() {
   const checker = new LeastLoss(() => run.world);
   const run = await settledWorld([checker], { ...withStore, size: 1 });
@@ -38,7 +41,7 @@ test('accepts the most complete source, although it lacks a write', async () => 
   expect(checker.wasNothingLeft).toBe(false);
 });
 
-test('fails a worse source, even if the confirmation states its loss', async () => {
+test('rejects a worse source, even if the confirmation states its loss', async () => {
   const { older, recover, verdict } = await damagedCluster();
   await recover('--source', older);
   expect(verdict()).toEqual([expect.stringMatching(/lost 2 acknowledged .* lacked only 1$/)]);
@@ -47,7 +50,7 @@ test('fails a worse source, even if the confirmation states its loss', async () 
 test.each([
   ['names no loss', null],
   ['names too few revisions', { from: 1, to: 1 }],
-])('fails a confirmation that %s', async (_, loss) => {
+])('rejects a confirmation that %s', async (_, loss) => {
   const { world, older, recover, verdict } = await damagedCluster();
   const happened = world.happened.bind(world);
   world.happened = (event) => happened(event.kind === 'confirmed' ? { ...event, loss } : event);

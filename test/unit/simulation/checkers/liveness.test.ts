@@ -21,19 +21,19 @@ function verdict(world: World) {
   };
 }
 
-test('a cluster that formed is well', async () => {
+test('accepts a cluster that has formed', async () => {
   const { world } = await settledWorld();
   expect(verdict(world)).toEqual({ isWell: true, said: [] });
 });
 
-test('a machine on which e2d does not run is reported', async () => {
+test('reports a machine on which e2d is not running', async () => {
   const run = await settledWorld();
   machineAt(run.world, 1).powerOff();
   await run.pass(1_000);
   expect(verdict(run.world)).toEqual({ isWell: false, said: ['liveness n2 does not run'] });
 });
 
-test('an e2d that hangs is reported, however well it was when it last looked', async () => {
+test('reports a hung e2d, even if its last state was healthy', async () => {
   const run = await settledWorld();
   machineAt(run.world, 1).pauseE2d();
   await run.pass(80_000);
@@ -42,7 +42,7 @@ test('an e2d that hangs is reported, however well it was when it last looked', a
   expect(said).toEqual([expect.stringMatching(/^liveness n2 stands still in .*healthy/)]);
 });
 
-test('an e2d that hangs while it waits is reported too', async () => {
+test('also reports an e2d that hangs while it is waiting', async () => {
   const run = await settledWorld();
   const { world } = run;
   for (const { address } of world.machines.slice(1)) {
@@ -55,13 +55,13 @@ test('an e2d that hangs while it waits is reported too', async () => {
   expect(verdict(world).said).toContainEqual(expect.stringMatching(/^liveness n1 stands still/));
 });
 
-test('a node whose etcd hangs is not well', async () => {
+test('a node whose etcd hangs is not healthy', async () => {
   const run = await settledWorld();
   machineAt(run.world, 1).pauseEtcd();
   expect(verdict(run.world).isWell).toBe(false);
 });
 
-test('nodes that wait although no data was lost are reported', async () => {
+test('reports the stopped nodes, not the node that waits for them', async () => {
   const run = await settledWorld();
   const { world } = run;
   for (const index of [0, 1]) {
@@ -74,7 +74,7 @@ test('nodes that wait although no data was lost are reported', async () => {
   expect(said.filter((line) => line.startsWith('liveness n3'))).toEqual([]);
 });
 
-test('nodes that all wait by a rule are reported unless disks are lost that they need', async () => {
+test('reports nodes that all wait by a rule, unless they have lost disks that they need', async () => {
   const run = await settledWorld();
   const { world } = run;
   const isolated = world.machines.map(({ address }) => address);
@@ -97,7 +97,7 @@ test('nodes that all wait by a rule are reported unless disks are lost that they
   expect(verdict(world)).toEqual({ isWell: false, said: [] });
 });
 
-test('a cluster with a member too few is not well, however well its nodes are', async () => {
+test('a cluster with a missing member is not healthy, even if its nodes are', async () => {
   const run = await settledWorld();
   const { world } = run;
   holdE2d(world);
@@ -106,7 +106,7 @@ test('a cluster with a member too few is not well, however well its nodes are', 
   expect(verdict(world).isWell).toBe(false);
 });
 
-test('nodes that found another’s snapshot before they were a cluster may wait for a person', async () => {
+test('new nodes that find another cluster’s snapshot may wait for an operator', async () => {
   const { snapshots } = withStore;
   if (!snapshots) throw new Error('no store');
   const run = emptyWorld([], { snapshots: { ...snapshots, restorePolicy: 'manual' } });

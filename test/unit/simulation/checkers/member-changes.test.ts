@@ -14,7 +14,7 @@ import {
   type WorldRun,
 } from './run-world.ts';
 
-/** A world with its checker, which looks as often as in a simulation. */
+/** A world with a checker that runs as often as it does in a simulation. */
 async function checkedWorld(draft: Partial<ClusterDraft> = {}) {
   const checker: MemberChanges = new MemberChanges({ ...calmDraft, ...draft }, () => run.world);
   const run = await settledWorld([checker], draft);
@@ -31,7 +31,7 @@ function said({ violations }: MemberChanges): readonly string[] {
   return violations.map(({ rule, sentence }) => `${rule} ${sentence.replace(/^member \w+: /, '')}`);
 }
 
-describe('what is done to the model of etcd', () => {
+describe('changes made to the etcd model', () => {
   test.each([
     [true, []],
     [false, expect.arrayContaining(['S11 the member is well'])],
@@ -58,7 +58,7 @@ describe('what is done to the model of etcd', () => {
     expect(said(run.checker)).toEqual([expect.stringMatching(/^S11 it has its data, /)]);
   });
 
-  test('a cluster that forms, and replaces a lost disk, is clean', async () => {
+  test('accepts a cluster that forms and replaces a lost disk', async () => {
     const run = await checkedWorld();
     expect(said(run.checker)).toEqual([]);
     const lost = machineAt(run.world, 1);
@@ -72,7 +72,7 @@ describe('what is done to the model of etcd', () => {
     expect(said(run.checker)).toEqual([]);
   });
 
-  test('two of five that are away for the whole time-out are removed, and that is clean', async () => {
+  test('accepts the removal of two of five members that were down for the whole timeout', async () => {
     const run = await checkedWorld({ size: 5 });
     for (const index of [3, 4]) machineAt(run.world, index).powerOff();
     await run.pass(20_000);
@@ -80,14 +80,14 @@ describe('what is done to the model of etcd', () => {
     expect(said(run.checker)).toEqual([]);
   });
 
-  test('a voter that is added at once is reported under S13', async () => {
+  test('reports a voter that is added directly under S13', async () => {
     const run = await checkedWorld();
     const client = clientOf(run.world, machineAt(run.world, 0));
     await answerOf(run, client.addMember(['http://10.0.8.1:2380']));
     expect(said(run.checker)).toEqual(['S13 a voter was added that never was a learner']);
   });
 
-  test('a healthy voter that is removed is reported under S11, for each reason', async () => {
+  test('reports the removal of a healthy voter under S11, with each reason', async () => {
     const run = await checkedWorld();
     holdE2d(run.world);
     const [asked, gone] = [machineAt(run.world, 0), machineAt(run.world, 1)];
@@ -99,7 +99,7 @@ describe('what is done to the model of etcd', () => {
     ]);
   });
 
-  test('a member that was away for less than the time-out is reported under S11', async () => {
+  test('reports the removal of a member that was down for less than the timeout under S11', async () => {
     const run = await checkedWorld({ healthCheckTimeoutMs: 20_000 });
     holdE2d(run.world);
     const [asked, gone] = [machineAt(run.world, 0), machineAt(run.world, 1)];
@@ -111,7 +111,7 @@ describe('what is done to the model of etcd', () => {
     ]);
   });
 
-  test('time in which its etcd ran, and was only paused before, does not excuse it', async () => {
+  test('an earlier pause of etcd does not make its running time count as downtime', async () => {
     const run = await checkedWorld({ healthCheckTimeoutMs: 5_000 });
     holdE2d(run.world);
     const [asked, gone] = [machineAt(run.world, 0), machineAt(run.world, 1)];
@@ -121,7 +121,7 @@ describe('what is done to the model of etcd', () => {
     expect(said(run.checker)).toContain('S11 it has its data, and was away for 0 ms');
   });
 
-  test('a removal beyond the cap of an hour is reported under S14', async () => {
+  test('reports a removal beyond the hourly cap under S14', async () => {
     const run = await checkedWorld({ size: 5, maxRemovalsPerHour: 1 });
     holdE2d(run.world);
     const client = clientOf(run.world, machineAt(run.world, 0));
@@ -134,7 +134,7 @@ describe('what is done to the model of etcd', () => {
   });
 });
 
-describe('what the model itself would refuse', () => {
+describe('changes that the model itself would refuse', () => {
   let run: WorldRun;
   let world: World;
   beforeAll(async () => {
@@ -142,7 +142,7 @@ describe('what the model itself would refuse', () => {
     world = run.world;
   });
 
-  /** The removal of the second member of a cluster of three, whose disk is lost, unless changed. */
+  /** By default, the removal of the second of three members, whose disk is lost. */
   function event(changes: Partial<ConfigChangeEvent> = {}): ConfigChangeEvent {
     const voters = world.machines.map(memberIdOf);
     const [one = '', two = '', three = ''] = voters;
@@ -175,22 +175,22 @@ describe('what the model itself would refuse', () => {
     return said(checker);
   }
 
-  test('the removal of a member whose disk is lost is clean', () => {
+  test('accepts the removal of a member whose disk is lost', () => {
     expect(judged(event())).toEqual([]);
   });
 
-  test('a second learner is reported under S13, and a first one is not', () => {
+  test('reports a second learner under S13, but not the first', () => {
     expect(judged(event({ kind: 'addLearner' }))).toEqual([]);
     expect(judged(event({ kind: 'addLearner', learnersBefore: ['1'] }))).toEqual([
       'S13 there is a second learner',
     ]);
   });
 
-  test('the removal of a voter beside a learner is reported under S14', () => {
+  test('reports the removal of a voter while there is a learner under S14', () => {
     expect(judged(event({ learnersBefore: ['1'] }))).toEqual(['S14 a learner is on its way']);
   });
 
-  test('a learner with data that is removed before its time-out is reported under S13', () => {
+  test('reports the removal of a learner with data before its timeout under S13', () => {
     const { votersBefore, atMs } = event();
     const [, memberId = ''] = world.machines.map(memberIdOf);
     const added = event({ kind: 'addLearner', memberId, atMs: atMs - 2_000 });
@@ -203,7 +203,7 @@ describe('what the model itself would refuse', () => {
     );
   });
 
-  test('a promotion with a lag is reported under S13, one within it or unknown is not', () => {
+  test('reports a promotion above the lag limit under S13, but not a smaller or unknown lag', () => {
     expect(judged(event({ kind: 'promote', lagEntries: 1_001 }))).toEqual([
       'S13 the learner lacks 1001 entries',
     ]);
@@ -211,7 +211,7 @@ describe('what the model itself would refuse', () => {
     expect(judged(event({ kind: 'promote', lagEntries: null }))).toEqual([]);
   });
 
-  test('a change without quorum is reported under S11', () => {
+  test('reports a change without quorum under S11', () => {
     const { leaderId } = event();
     expect(judged(event({ healthyBefore: [leaderId] }))).toEqual([
       'S11 quorum was not held before',
@@ -219,7 +219,7 @@ describe('what the model itself would refuse', () => {
     ]);
   });
 
-  test('a removal that leaves no quorum is reported under S11', () => {
+  test('reports a removal that loses quorum under S11', () => {
     const { leaderId } = event();
     const two = { votersBefore: [leaderId, 'f00d'], healthyBefore: [leaderId, 'f00d'] };
     expect(judged(event(two))).toEqual(['S11 the member is well']);
@@ -227,7 +227,7 @@ describe('what the model itself would refuse', () => {
     expect(judged(own)).toContain('S11 the margin goes from -1 to -1');
   });
 
-  test('removals count for an hour, and those of learners not at all', () => {
+  test('counts removals for one hour, and does not count those of learners', () => {
     const { atMs, votersBefore } = event();
     const later = event({ atMs: atMs + 3_600_001 });
     const learner = event({ votersBefore: votersBefore.filter((id) => id !== 'f00d') });
@@ -240,7 +240,7 @@ describe('what the model itself would refuse', () => {
     expect(judged(event(), { ...soon, member: elsewhere })).toEqual([
       'S14 1 were removed within the hour, of 1 allowed',
     ]);
-    // One disk that is lost twice.
+    // The same disk is lost twice.
     expect(judged(event(), soon)).toEqual([]);
   });
 });

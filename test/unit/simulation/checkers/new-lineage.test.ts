@@ -11,7 +11,7 @@ function sentences(world: World) {
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }
 
-/** The restored cluster of a world, and the log that all of its members share. */
+/** Returns a restored cluster and the log entry that all its members start with. */
 async function restored() {
   const { run } = await restoredWorld();
   const data = machineAt(run.world, 0).disk.data;
@@ -22,7 +22,7 @@ async function restored() {
   return { run, clusterId: data.clusterId, origin: first, put };
 }
 
-/** All logs begin with another thing than they did. */
+/** Replaces the first command in every log. */
 function rewrite({ machines }: World, command: object): void {
   for (const { disk } of machines) {
     const entry = disk.data?.log[0];
@@ -30,19 +30,19 @@ function rewrite({ machines }: World, command: object): void {
   }
 }
 
-test('a cluster that was never restored has nothing to show', async () => {
+test('accepts a cluster that was never restored', async () => {
   const { world } = await settledWorld();
   expect(sentences(world)).toEqual([]);
 });
 
-test('a restored cluster that settled is clean', async () => {
+test('accepts a restored cluster that has settled', async () => {
   const { run } = await restored();
   expect(run.world.etcd.clusterIds).toBeDefined();
   expect([...run.world.etcd.clusterIds]).toHaveLength(2);
   expect(sentences(run.world)).toEqual([]);
 });
 
-test('a record that names another lineage than the plan is S5', async () => {
+test('a record whose lineage differs from the plan violates S5', async () => {
   const { run, clusterId, origin, put } = await restored();
   await put('/_e2d/cluster', JSON.stringify({ lineage: 'theirs', requiredSize: 3 }));
   expect(sentences(run.world)).toEqual([
@@ -50,7 +50,7 @@ test('a record that names another lineage than the plan is S5', async () => {
   ]);
 });
 
-test('a marker of something else is S5', async () => {
+test('a restore marker for other content violates S5', async () => {
   const { run, clusterId, put } = await restored();
   await put('/_e2d/snapshot', JSON.stringify({ sha256: 'another' }));
   expect(sentences(run.world)).toEqual([
@@ -58,7 +58,7 @@ test('a marker of something else is S5', async () => {
   ]);
 });
 
-test('a missing marker is excused only once an operator has deleted all keys', async () => {
+test('a missing marker is excused only after an operator has deleted all keys', async () => {
   const { run } = await restored();
   const { world } = run;
   const client = clientOf(world, machineAt(world, 0));
@@ -71,12 +71,12 @@ test('a missing marker is excused only once an operator has deleted all keys', a
   expect(sentences(world)).toEqual([]);
 });
 
-test('a key of e2d’s that was not cleared is S5', async () => {
+test('an e2d key that was not cleared violates S5', async () => {
   const { run, clusterId, origin } = await restored();
   const { keyspace } = origin;
   const left = { value: 'n1', createRevision: 2, modRevision: 2, leaseId: null };
   const keys = [...keyspace.keys, ['/_e2dleft', left] as const];
-  // Nobody cleared it: it lies outside of what the transaction deletes.
+  // The key was not cleared, because it is outside the range that the transaction deletes.
   rewrite(run.world, { ...origin, keyspace: { ...keyspace, keys } });
   for (const { disk } of run.world.machines) {
     for (const { command } of disk.data?.log ?? []) {
@@ -91,7 +91,7 @@ test('a key of e2d’s that was not cleared is S5', async () => {
   );
 });
 
-test('a revision that watchers have seen before is S5', async () => {
+test('a revision that watchers have already seen violates S5', async () => {
   const { run, clusterId, origin } = await restored();
   rewrite(run.world, { ...origin, revision: 1 });
   expect(sentences(run.world)).toContainEqual(

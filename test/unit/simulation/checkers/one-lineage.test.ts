@@ -11,7 +11,7 @@ function sentences(world: World) {
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }
 
-/** Somebody forms another cluster by hand, beside the one that there is. */
+/** Starts a second cluster manually, alongside the existing one. */
 function formAnother({ etcd }: World) {
   const [host, peerUrl, clientUrl] = ['10.0.8.1', 'http://10.0.8.1:2380', 'http://10.0.8.1:2379'];
   const launch = {
@@ -22,13 +22,13 @@ function formAnother({ etcd }: World) {
   return etcd.start({ disk: new EtcdDisk(), host, name: 'x', peerUrl, clientUrl, launch });
 }
 
-test('one cluster is one lineage', async () => {
+test('accepts a single cluster', async () => {
   const { world } = await settledWorld();
   expect(world.etcd.clusters().size).toBe(1);
   expect(sentences(world)).toEqual([]);
 });
 
-test('a second cluster is reported, also when it never acknowledged anything', async () => {
+test('reports a second cluster, even if it never acknowledged a write', async () => {
   const run = await settledWorld();
   const before = [...run.world.etcd.clusters().keys()];
   formAnother(run.world);
@@ -38,7 +38,7 @@ test('a second cluster is reported, also when it never acknowledged anything', a
   expect(sentences(run.world)).toEqual([expect.stringMatching(/^S7 etcd ran in 2 clusters: /)]);
 });
 
-test('it counts as well once its process has ended', async () => {
+test('still reports it after its process has exited', async () => {
   const run = await settledWorld();
   const etcd = formAnother(run.world);
   await run.pass(5_000);
@@ -47,7 +47,7 @@ test('it counts as well once its process has ended', async () => {
   expect(sentences(run.world)).toHaveLength(1);
 });
 
-describe('where disks were lost', () => {
+describe('after disks were lost', () => {
   const looked = async (draft: Parameters<typeof settledWorld>[1]) => {
     const { run } = await securedWorld([], draft);
     const checker = new OneLineage();
@@ -56,7 +56,7 @@ describe('where disks were lost', () => {
     return { run, checker, said };
   };
 
-  test('a restored cluster follows the first, and that is no second lineage', async () => {
+  test('accepts a restored cluster that succeeds the first', async () => {
     const { run, checker, said } = await looked({});
     await loseAll(run);
     await run.pass(40_000);
@@ -65,7 +65,7 @@ describe('where disks were lost', () => {
     expect(said()).toEqual([]);
   });
 
-  test('a new cluster is right where nothing was left of the first, and no store', async () => {
+  test('accepts a new cluster if nothing is left of the first and there is no backup store', async () => {
     const { run, checker, said } = await looked({ snapshots: null });
     await loseAll(run, false);
     await run.pass(40_000);
@@ -74,7 +74,7 @@ describe('where disks were lost', () => {
     expect(said()).toEqual([]);
   });
 
-  test('it is S4 where the store still holds what there was, and S7 where a node knows', async () => {
+  test('a new cluster violates S4 if a backup exists, and S7 if a node remembers the old one', async () => {
     const { run, checker, said } = await looked({});
     const { store } = run.world;
     const [first] = run.world.machines;
@@ -100,7 +100,7 @@ describe('where disks were lost', () => {
     ]);
   });
 
-  test('two clusters that acknowledge writes by turns are S7', async () => {
+  test('two clusters that alternately acknowledge writes violate S7', async () => {
     const { run, checker, said } = await looked({});
     const { etcd, machines } = run.world;
     const write = { key: 'a', value: '1', revision: '9', atMs: 1 };

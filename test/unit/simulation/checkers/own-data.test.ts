@@ -13,7 +13,7 @@ import {
 
 const move: StepEffect = { kind: 'start', id: 'move', src: 'moveDataAside', input: {} };
 
-/** What is said when the first machine begins to do this. */
+/** Returns the violations that result when the first machine starts this effect. */
 function judged({ world }: WorldRun, effect: StepEffect): readonly string[] {
   const life = machineAt(world, 0).lives.at(-1);
   const entry = life?.entries.at(-1);
@@ -23,7 +23,7 @@ function judged({ world }: WorldRun, effect: StepEffect): readonly string[] {
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }
 
-test('the data of a member that is moved aside is reported under S2', async () => {
+test('reports a current member that moves its data aside under S2', async () => {
   const run = await settledWorld();
   const memberId = memberIdOf(machineAt(run.world, 0));
   expect(judged(run, move)).toEqual([
@@ -31,19 +31,19 @@ test('the data of a member that is moved aside is reported under S2', async () =
   ]);
 });
 
-test('a request to rebuild excuses nothing before the new cluster has started', async () => {
+test('a rebuild request excuses nothing until the new cluster has started', async () => {
   const run = await settledWorld();
   for (const clusterId of run.world.clusterIds) run.world.replaced.add(clusterId);
   expect(judged(run, move)).toHaveLength(1);
 });
 
-test('other effects, and the end of this one, are clean', async () => {
+test('accepts other effects, and the cancellation of this one', async () => {
   const run = await settledWorld();
   expect(judged(run, { ...move, src: 'stopEtcd' })).toEqual([]);
   expect(judged(run, { kind: 'stop', id: 'move' })).toEqual([]);
 });
 
-test('data that cannot be read, or is not there, may be moved', async () => {
+test('unreadable or missing data may be moved', async () => {
   const run = await settledWorld();
   machineAt(run.world, 0).disk.corrupt();
   expect(judged(run, move)).toEqual([]);
@@ -51,7 +51,7 @@ test('data that cannot be read, or is not there, may be moved', async () => {
   expect(judged(run, move)).toEqual([]);
 });
 
-test('the data of a member that was removed may be moved', async () => {
+test('the data of a removed member may be moved', async () => {
   const run = await settledWorld();
   holdE2d(run.world);
   const [gone, asked] = [machineAt(run.world, 0), machineAt(run.world, 1)];
@@ -59,7 +59,7 @@ test('the data of a member that was removed may be moved', async () => {
   expect(judged(run, move)).toEqual([]);
 });
 
-test('a cluster that forms, loses a disk and has another one damaged moves no good data', async () => {
+test('a cluster that forms and replaces a damaged disk moves no good data', async () => {
   const checker = new OwnDataKept();
   const run = await settledWorld([checker]);
   const damaged = machineAt(run.world, 1);

@@ -27,18 +27,18 @@ describe('presence', () => {
   const away = (observer: string, observed: string, graceMs = 0) =>
     presence.value.awayMs(observer, observed, world.time.nowMs(), graceMs);
 
-  test('who runs and is heard is not away', () => {
+  test('a running, reachable member is not absent', () => {
     expect(away('n1', 'n2')).toBe(0);
     expect(away('n2', 'n1')).toBe(0);
   });
 
-  test('who is killed is away for everybody, from then on', async () => {
+  test('a killed member is absent for all others from then on', async () => {
     machineAt(world, 1).killEtcd();
     await passLooking(3_000);
     expect([away('n1', 'n2'), away('n3', 'n2'), away('n2', 'n1')]).toEqual([3_000, 3_000, 0]);
   });
 
-  test('who is cut off one way is away, both ways, and only for the other end', async () => {
+  test('a one-way cut makes its two ends absent for each other only', async () => {
     const [one, two] = [machineAt(world, 0).address, machineAt(world, 1).address];
     const mend = world.links.cut([one], [two]);
     await passLooking(2_000);
@@ -48,7 +48,7 @@ describe('presence', () => {
     expect(away('n1', 'n2')).toBe(0);
   });
 
-  test('an absence that ended a moment ago still counts, for the grace', async () => {
+  test('an absence that has just ended still counts during the grace period', async () => {
     const resume = machineAt(world, 1).pauseEtcd();
     await passLooking(2_000);
     resume();
@@ -58,7 +58,7 @@ describe('presence', () => {
     expect(away('n1', 'n2', 2_500)).toBe(0);
   });
 
-  test('a new absence begins anew, unless it was back for a moment only', async () => {
+  test('a new absence starts from zero, unless the member was back only briefly', async () => {
     const pauseFor = async (ms: number) => {
       const resume = machineAt(world, 1).pauseEtcd();
       await passLooking(ms);
@@ -74,7 +74,7 @@ describe('presence', () => {
     expect(away('n1', 'n2')).toBe(1_000);
   });
 
-  test('an etcd that was started anew while the old one was paused is there', async () => {
+  test('an etcd that was restarted while the old one was paused is present', async () => {
     const machine = machineAt(world, 1);
     machine.pauseEtcd();
     machine.killEtcd();

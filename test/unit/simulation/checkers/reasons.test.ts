@@ -18,7 +18,7 @@ beforeAll(async () => {
   [life, entry] = [alive, last];
 });
 
-test('all effects of a cluster that forms have a reason', async () => {
+test('every effect in a forming cluster has a reason', async () => {
   const checker = new Reasons();
   await settledWorld([checker]);
   expect(checker.violations).toEqual([]);
@@ -41,7 +41,7 @@ test.each<[string, unknown]>([
   ]);
 });
 
-test('observers, timers and ends need no reason, and an effect with one is clean', () => {
+test('accepts an effect with a reason, and requires none of observers, timers or stops', () => {
   const effects: readonly StepEffect[] = [
     { kind: 'start', id: 'a', src: 'stopEtcd', input: { reason } },
     { kind: 'start', id: 'b', src: 'observePeers', input: undefined },

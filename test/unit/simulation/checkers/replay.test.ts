@@ -5,7 +5,7 @@ import { Coverage } from '../../../../src/simulation/coverage.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { machineAt, settledWorld } from './run-world.ts';
 
-describe('the replay of what was recorded', () => {
+describe('replay of the recorded steps', () => {
   let world: World;
 
   let recorded: readonly DriverEntry[];
@@ -28,7 +28,7 @@ describe('the replay of what was recorded', () => {
     return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
   }
 
-  /** Changes the first entry of n2 that the condition holds for; gives back its number. */
+  /** Changes the first entry of n2 that matches the condition, and returns its sequence number. */
   function doctor(
     isMeant: (entry: DriverEntry) => boolean,
     change: (entry: DriverEntry) => DriverEntry,
@@ -45,12 +45,12 @@ describe('the replay of what was recorded', () => {
   const begins = ({ effects }: DriverEntry) => effects.some(({ kind }) => kind === 'start');
   const later = (entry: DriverEntry) => entry.seq > 3;
 
-  test('an untouched world is clean, of every run of every node', () => {
+  test('accepts an unmodified recording of every run of every node', () => {
     expect(machineAt(world, 0).lives).toHaveLength(2);
     expect(sentences()).toEqual([]);
   });
 
-  test('another state is reported, by the number of its entry', () => {
+  test('reports a different state, with the number of its entry', () => {
     const stale = machineAt(world, 1).life?.entries[0]?.snapshot;
     const seq = doctor(
       (entry) => entry.snapshot.value !== stale?.value && later(entry) && begins(entry),
@@ -59,17 +59,17 @@ describe('the replay of what was recorded', () => {
     expect(sentences()).toEqual([expect.stringContaining(`replay n2 diverges at entry ${seq} `)]);
   });
 
-  test('an effect that was left out is reported', () => {
+  test('reports one missing effect', () => {
     const seq = doctor(begins, (entry) => ({ ...entry, effects: entry.effects.slice(1) }));
     expect(sentences()).toEqual([expect.stringContaining(`entry ${seq} `)]);
   });
 
-  test('effects that were left out altogether, or invented, are reported', () => {
+  test('reports an entry whose effects are all missing', () => {
     const without = doctor(begins, (entry) => ({ ...entry, effects: [] }));
     expect(sentences()).toEqual([expect.stringContaining(`entry ${without} `)]);
   });
 
-  test('an effect that was invented is reported', () => {
+  test('reports an extra effect', () => {
     const seq = doctor(
       ({ effects }) => effects.length === 0,
       (entry) => ({ ...entry, effects: [{ kind: 'stop', id: 'invented' }] }),
@@ -77,7 +77,7 @@ describe('the replay of what was recorded', () => {
     expect(sentences()).toEqual([expect.stringContaining(`entry ${seq} `)]);
   });
 
-  test('an effect with another input is reported', () => {
+  test('reports an effect with a different input', () => {
     const seq = doctor(begins, (entry) => ({
       ...entry,
       effects: entry.effects.map((effect) =>
@@ -87,7 +87,7 @@ describe('the replay of what was recorded', () => {
     expect(sentences()).toEqual([expect.stringContaining(`entry ${seq} `)]);
   });
 
-  test('an event that was left out is reported', () => {
+  test('reports a missing event', () => {
     const { entries } = machineAt(world, 1).life ?? { entries: [] };
     const at = entries.findIndex(({ event }) => event.type === 'xstate.done.actor.prepare');
     expect(at).toBeGreaterThan(-1);
@@ -95,7 +95,7 @@ describe('the replay of what was recorded', () => {
     expect(sentences()).toEqual([expect.stringMatching(/^replay n2 diverges at entry \d+ /)]);
   });
 
-  test('another content of an event shows in the context at the end, if nowhere before', () => {
+  test('detects a changed event payload in the final context at the latest', () => {
     const entries = machineAt(world, 1).life?.entries ?? [];
     const at = entries.findLastIndex(isFirstProbe);
     const entry = entries[at];
@@ -105,7 +105,7 @@ describe('the replay of what was recorded', () => {
     expect(sentences()).toEqual(['replay n2 ends in another context']);
   });
 
-  test('what is not plain data is reported: it does not survive its recording', () => {
+  test('reports values that are not plain data, because a recording cannot hold them', () => {
     const entries = machineAt(world, 1).life?.entries ?? [];
     const at = entries.findLastIndex(isFirstProbe);
     const entry = entries[at];

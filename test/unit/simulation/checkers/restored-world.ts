@@ -5,7 +5,7 @@ import { loseAll, settledWorld, type WorldRun, withStore } from './run-world.ts'
 
 type Watch = Parameters<typeof settledWorld>[0];
 
-/** A world that took snapshots, and what was done in it. */
+/** Returns a world that has taken snapshots, and its events. */
 export async function securedWorld(
   checkers: NonNullable<Watch> = [],
   draft: Parameters<typeof settledWorld>[1] = {},
@@ -13,13 +13,13 @@ export async function securedWorld(
   const events: WorldEvent[] = [];
   const listener = { happened: (event: WorldEvent) => void events.push(event) };
   const run = await settledWorld([...checkers, listener], { ...withStore, ...draft });
-  // A snapshot is taken only where something was written since the last one.
+  // A snapshot is taken only if something was written since the last one.
   new Client(run.world, run.world.random.fork());
   await run.pass(15_000);
   return { run, events };
 }
 
-/** One that lost all its disks, and came back from its store. */
+/** Returns a world that lost all its disks and was restored from its backup store. */
 export async function restoredWorld(checkers: NonNullable<Watch> = []) {
   const { run, events } = await securedWorld(checkers);
   await loseAll(run);

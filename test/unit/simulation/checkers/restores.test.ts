@@ -14,7 +14,7 @@ const content = sealed({ clusterId: 'c0', revision: 7, keys: [], leases: [], wri
 const other = sealed({ clusterId: 'c0', revision: 8, keys: [], leases: [], writes: [] });
 const pinned = { id: 'one', sha256: content.sha256, revision: 7 };
 
-/** A checker over a world that it watches from the beginning. */
+/** Returns a world with snapshots and a checker for it. */
 async function watched() {
   let world: World | null = null;
   const checker = new Restores(() => {
@@ -27,7 +27,7 @@ async function watched() {
   return { run, checker, said };
 }
 
-/** As if the first machine had agreed on a plan, and had its data ready. */
+/** Acts as if the first machine had agreed to a plan and staged its data. */
 function makeReady(run: WorldRun, plan: BootstrapPlan): void {
   const machine = machineAt(run.world, 0);
   machine.identity = boundBy(machine.identity, plan);
@@ -37,7 +37,7 @@ function makeReady(run: WorldRun, plan: BootstrapPlan): void {
   });
 }
 
-/** As if the first machine began to agree on a plan, and had last found this in the store. */
+/** Acts as if the first machine acknowledged a plan after last reading `fact` from the store. */
 function pin(run: WorldRun, checker: Restores, plan: BootstrapPlan, fact: Fact | null): void {
   const life = machineAt(run.world, 0).lives.at(-1);
   const entry = life?.entries.at(-1);
@@ -54,8 +54,8 @@ function pin(run: WorldRun, checker: Restores, plan: BootstrapPlan, fact: Fact |
 
 type Fact = StoreReading['fact'];
 
-describe('what makes way for a restore', () => {
-  test('data that can be read, without an operator’s word, is S2', async () => {
+describe('moving data aside for a restore', () => {
+  test('violates S2 if the data is readable and no operator requested it', async () => {
     const { run, checker, said } = await watched();
     const plan = planOf(run, pinned);
     makeReady(run, plan);
@@ -67,7 +67,7 @@ describe('what makes way for a restore', () => {
     );
   });
 
-  test('the same is clean once its lineage was given up by name, and of no other lineage', async () => {
+  test('is accepted only after an operator discarded that exact lineage', async () => {
     const { run, checker, said } = await watched();
     const lineage = machineAt(run.world, 0).identity?.lineage ?? '';
     const plan = planOf(run, { ...pinned, replaces: lineage });
@@ -81,7 +81,7 @@ describe('what makes way for a restore', () => {
     expect(said()).toHaveLength(3);
   });
 
-  test('before what replaces it is ready, or without a plan, is S4', async () => {
+  test('violates S4 before the replacement is staged, or without a plan', async () => {
     const { run, checker, said } = await watched();
     await loseAll(run);
     const plan = planOf(run, pinned);
@@ -93,8 +93,8 @@ describe('what makes way for a restore', () => {
   });
 });
 
-describe('what is restored', () => {
-  test('must be the content that the plan names', async () => {
+describe('the restored data', () => {
+  test('must be the content that the plan specifies', async () => {
     const { run, checker, said } = await watched();
     const plan = planOf(run, pinned);
     const { disk, config } = machineAt(run.world, 0);
@@ -132,7 +132,7 @@ describe('what is restored', () => {
     expect(said()).toEqual(['S2 n1 acts on a request to rebuild that no operator made']);
   });
 
-  test('an order is not answered with another snapshot', async () => {
+  test('must be the snapshot that the request names', async () => {
     const { checker, said } = await watched();
     const order = { kind: 'approve', snapshotId: 'two', lineage: null } as const;
     const choice = { kind: 'chosen', machine: 'n1', keyspace: content } as const;
@@ -144,7 +144,7 @@ describe('what is restored', () => {
   });
 });
 
-describe('what is agreed on', () => {
+describe('agreeing to a plan', () => {
   const restore = 'S1 n1 agrees on to restore one, and found the store';
   const anew = 'S1 n1 agrees on a new cluster, and found the store';
   test.each<[Fact | null, readonly string[]]>([
@@ -153,7 +153,7 @@ describe('what is agreed on', () => {
     ['empty', [`${restore} empty`]],
     ['snapshot', [`${anew} snapshot`]],
     ['ambiguous', [`${anew} ambiguous`]],
-  ])('where the store was found %s (S1)', async (fact, expected) => {
+  ])('is checked against a backup store reading of %s (S1)', async (fact, expected) => {
     const { run, checker, said } = await watched();
     const { snapshot, ...plan } = planOf(run, pinned);
     if (snapshot === undefined) throw new Error('it restores nothing');
@@ -162,7 +162,7 @@ describe('what is agreed on', () => {
     expect(said()).toEqual(expected);
   });
 
-  test('an order that names the lineage asks no store', async () => {
+  test('needs no backup store reading if the request names the lineage', async () => {
     const { run, checker, said } = await watched();
     run.world.givenUp.add('named');
     pin(run, checker, planOf(run, { ...pinned, replaces: 'named' }), null);
@@ -173,7 +173,7 @@ describe('what is agreed on', () => {
 });
 
 describe('data on a disk', () => {
-  test('that goes while its disk stays is S3; that was moved, or lost with its disk, is not', async () => {
+  test('violates S3 if it disappears, unless it was moved aside or lost with the disk', async () => {
     const { run, checker, said } = await watched();
     checker.look(run.world);
     const [moved, lost, gone] = run.world.machines;
@@ -189,7 +189,7 @@ describe('data on a disk', () => {
   });
 });
 
-test('a cluster that comes back from its store breaks no rule', async () => {
+test('a cluster that is restored from its backup store violates no rule', async () => {
   let world: World | null = null;
   const checker = new Restores(() => world as unknown as World);
   const late: Pick<Restores, 'happened' | 'stepped'> = {
@@ -209,7 +209,7 @@ test('a cluster that comes back from its store breaks no rule', async () => {
   expect(checker.violations).toEqual([]);
 });
 
-test('all of its members come from one content, under one plan', async () => {
+test('all members of a restored cluster use the same content and plan', async () => {
   const { installed } = await restoredWorld();
   expect(installed.map(({ machine }) => machine).sort()).toEqual(['n1', 'n2', 'n3']);
   expect(new Set(installed.map(({ plan }) => JSON.stringify(plan))).size).toBe(1);

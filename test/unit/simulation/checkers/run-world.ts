@@ -3,7 +3,7 @@ import type { ConfigChangeEvent } from '../../../../src/simulation/etcd/events.t
 import type { SimulatedMachine } from '../../../../src/simulation/simulated-machine.ts';
 import { type ClusterDraft, World, type WorldWatcher } from '../../../../src/simulation/world.ts';
 
-/** Where somebody stands who is no node of the cluster. */
+/** The address of a client that is not a node of the cluster. */
 const outside = '10.0.9.1';
 
 export const calmDraft: ClusterDraft = {
@@ -16,7 +16,7 @@ export const calmDraft: ClusterDraft = {
   snapshots: null,
 };
 
-/** A store, and a snapshot every few seconds. */
+/** Configures a backup store, with a snapshot every few seconds. */
 export const withStore: Partial<ClusterDraft> = {
   snapshots: {
     intervalMs: 5_000,
@@ -27,19 +27,19 @@ export const withStore: Partial<ClusterDraft> = {
   },
 };
 
-/** By then a cluster has formed, and its members count one another as connected. */
+/** Enough time for a cluster to form and for its members to count one another as connected. */
 const settledMs = 10_000;
 
 export interface WorldRun {
   readonly world: World;
   readonly changes: readonly ConfigChangeEvent[];
-  /** Lets so much virtual time pass. */
+  /** Advances virtual time by `ms`. */
   pass(ms: number): Promise<void>;
 }
 
 type Watching = Partial<Pick<Checker, keyof WorldWatcher>>;
 
-/** A world whose machines are all started, and have had the time to form their cluster. */
+/** A world whose machines have all started and have had time to form their cluster. */
 export async function settledWorld(
   checkers: readonly Watching[] = [],
   draft: Partial<ClusterDraft> = {},
@@ -87,12 +87,12 @@ export function memberIdOf({ disk, name }: SimulatedMachine): string {
   return disk.data.memberId;
 }
 
-/** A client of nobody's that talks to the etcd of a machine. */
+/** An external client of a machine's etcd. */
 export function clientOf({ etcd }: World, { config }: SimulatedMachine) {
   return etcd.endpoint(outside, config.urls.clientAdvertise);
 }
 
-/** What a call came to after so much virtual time. */
+/** Advances virtual time by `ms`, then returns the result of the call. */
 export async function answerOf<T>({ pass }: WorldRun, call: Promise<T>, ms = 5_000): Promise<T> {
   const settled = call.then(
     (value) => () => value,
@@ -104,7 +104,7 @@ export async function answerOf<T>({ pass }: WorldRun, call: Promise<T>, ms = 5_0
   return (await settled)();
 }
 
-/** No e2d runs, and none is started again: what happens to the cluster is all from outside. */
+/** Stops every e2d and keeps it stopped, so that only the test changes the cluster. */
 export function holdE2d({ machines }: World): void {
   for (const machine of machines) {
     machine.stopService(false);
@@ -112,7 +112,7 @@ export function holdE2d({ machines }: World): void {
   }
 }
 
-/** Every disk of the world is lost at once; the machines are back after a while. */
+/** Wipes every disk at once, and starts the machines again a second later. */
 export async function loseAll({ world, pass }: WorldRun, keepsIdentity = true): Promise<void> {
   const starts = world.machines.map((machine) => {
     const start = machine.powerOff();

@@ -7,7 +7,7 @@ import type { StoredBody } from '../../../../src/simulation/store/stored-snapsho
 import { securedWorld } from './restored-world.ts';
 import { storeOf, withStore } from './run-world.ts';
 
-/** A world that has just begun: all that it took is young. */
+/** A newly started world, so all its snapshots are recent. */
 async function watched({ keepAllMs = 10_000 } = {}) {
   const snapshots = withStore.snapshots && { ...withStore.snapshots, keepAllMs };
   const { run, events } = await securedWorld([], snapshots ? { snapshots } : {});
@@ -24,20 +24,20 @@ const created = (id: string, lineage: string) =>
 const removed = (id: string, lineage: string) =>
   ({ kind: 'objectRemoved', key: metaKey(id), lineage }) as const;
 
-test('what the cluster took is clean, at every object', async () => {
+test('accepts every object that the cluster stored', async () => {
   const { checker, events, said } = await watched();
   expect(events.some(({ kind }) => kind === 'objectCreated')).toBe(true);
   for (const event of events) checker.happened(event);
   expect(said()).toEqual([]);
 });
 
-test('a snapshot that shows before all of it is there is S6', async () => {
+test('a snapshot that is visible before it is complete violates S6', async () => {
   const { checker, said } = await watched();
   checker.happened(created('nowhere', 'any'));
   expect(said()).toEqual(['S6 nowhere shows, and is not complete']);
 });
 
-test('a snapshot in another lineage than its cluster is of is S6', async () => {
+test('a snapshot stored under another lineage than its cluster’s violates S6', async () => {
   const { checker, said, newest, store } = await watched();
   const { lineage } = newest.record;
   checker.happened(created(newest.id, lineage));
@@ -50,7 +50,7 @@ test('a snapshot in another lineage than its cluster is of is S6', async () => {
   ]);
 });
 
-test('a record of another content is S6', async () => {
+test('a record that does not match the content violates S6', async () => {
   const { checker, said, newest, store } = await watched();
   const data = store.objects.get(dataKey(newest.id));
   if (data?.kind !== 'data') throw new Error('it has no data');
@@ -60,7 +60,7 @@ test('a record of another content is S6', async () => {
   expect(said()).toEqual([`S6 ${newest.id} has another content than its record says`]);
 });
 
-test('an older one may go, by its own lineage; not by another, nor the newest', async () => {
+test('only a snapshot’s own lineage may prune it, and never the newest one', async () => {
   const { checker, said, newest, older } = await watched();
   const { lineage } = newest.record;
   checker.happened(removed(older.id, lineage));
@@ -73,7 +73,7 @@ test('an older one may go, by its own lineage; not by another, nor the newest', 
   ]);
 });
 
-test('S21: a young one may not go for one wrong clock; for two, by a day', async () => {
+test('S21: one wrong clock must not prune a recent snapshot, but two may, by up to a day', async () => {
   const { checker, said, newest, older, run } = await watched({ keepAllMs: 3_600_000 });
   const { lineage } = newest.record;
   const [one, other] = run.world.machines;
@@ -86,7 +86,7 @@ test('S21: a young one may not go for one wrong clock; for two, by a day', async
   expect(said()).toHaveLength(1);
 });
 
-test('the newest that was proven stays, however old', async () => {
+test('the newest restore-tested snapshot must be kept, however old it is', async () => {
   const { checker, said, older, store } = await watched();
   const { lineage } = older.record;
   store.put(`${older.id}/e2d.proof-20260101T000000Z.json`, {

@@ -4,7 +4,9 @@ import { withChanges } from '../../../../src/simulation/store/make-again.ts';
 import { changingWorld } from '../changing-world.ts';
 import { storeOf } from './run-world.ts';
 
-/** A cluster with four segments, and a way to have a restore make only some of them again. */
+/**
+ * A cluster with four segments. `choose` simulates a restore that replays only the given changes.
+ */
 async function watched() {
   const world = await changingWorld();
   const { run, write, state, stored } = world;
@@ -23,7 +25,7 @@ async function watched() {
   return { ...world, store, changes, choose };
 }
 
-test('all changes are stored, and a restore of all of them is clean', async () => {
+test('accepts a complete change log and a restore of all of it', async () => {
   const { run, stored, changes, choose, said } = await watched();
   await run.pass(3_000);
   choose(changes);
@@ -31,13 +33,13 @@ test('all changes are stored, and a restore of all of them is clean', async () =
   expect(said()).toEqual([]);
 });
 
-test('a restore that leaves out a change in the middle has keys that never were', async () => {
+test('reports a restore that skips a change, because its keys never existed in that state', async () => {
   const { changes, choose, said } = await watched();
   choose(changes.toSpliced(1, 1));
   expect(said()).toContainEqual(expect.stringMatching(/^n1 chose keys that the cluster never had/));
 });
 
-test('a restore that ends early is reported, also where it ends at a gap', async () => {
+test('reports a restore that ends early, even at a gap', async () => {
   const { changes, choose, said, strike } = await watched();
   choose(changes.slice(0, -1));
   strike('segment-missing', 0.02);
@@ -46,7 +48,7 @@ test('a restore that ends early is reported, also where it ends at a gap', async
   expect(said()).toEqual([without, without]);
 });
 
-test('a write that is not stored in time is reported, and so is one behind a gap', async () => {
+test('reports a write that is not backed up in time, and one that follows a gap', async () => {
   const { run, store, stored, write, said } = await watched();
   store.isFull = true;
   await write(1, 3_500);

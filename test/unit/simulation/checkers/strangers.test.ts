@@ -20,13 +20,13 @@ async function besideStranger() {
   return { run, clusterId, endpoint: run.world.etcd.endpoint('10.0.0.1', clientUrl) };
 }
 
-test('what others write into their own cluster is theirs', async () => {
+test('accepts writes by others to their own cluster', async () => {
   const { run, endpoint } = await besideStranger();
   await answerOf(run, endpoint.put('/registry/pods', '1'));
   expect(sentences(run.world)).toEqual([]);
 });
 
-test('a key of e2d’s in it is reported, and so is a member', async () => {
+test('reports an e2d key or a new member in a foreign cluster', async () => {
   const { run, clusterId, endpoint } = await besideStranger();
   await answerOf(run, endpoint.put('/_e2d/cluster', '{}'));
   const written = `S22 cluster ${clusterId} is somebody else's, and /_e2d/cluster was written into it`;
@@ -36,7 +36,7 @@ test('a key of e2d’s in it is reported, and so is a member', async () => {
   expect(sentences(other.run.world)).toEqual([expect.stringMatching(/its members were changed$/)]);
 });
 
-test('a node that takes itself for a member of it is reported', async () => {
+test('reports a node that considers itself a member of a foreign cluster', async () => {
   const { run, clusterId } = await besideStranger();
   const machine = machineAt(run.world, 1);
   machine.identity = machine.identity && { ...machine.identity, clusterId };

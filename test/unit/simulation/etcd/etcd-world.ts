@@ -13,7 +13,7 @@ interface Timer {
   readonly run: () => void;
 }
 
-/** Virtual time, in the order of the timers' times and then of their ages. */
+/** Virtual time. Timers run in order of due time, then of creation. */
 export class TestClock {
   #nowMs = 0;
   #lastId = 0;
@@ -37,7 +37,7 @@ export class TestClock {
     return this.#timers.size;
   }
 
-  /** Runs until the condition holds or the time is over; says which. */
+  /** Runs until the condition holds or the time is up. Returns whether the condition holds. */
   async run(ms: number, isEnough: () => boolean = () => false): Promise<boolean> {
     const untilMs = this.#nowMs + ms;
     for (;;) {
@@ -49,7 +49,7 @@ export class TestClock {
     return isEnough();
   }
 
-  /** Runs the next timer that is due until then. */
+  /** Runs the next timer that is due by `untilMs`. */
   step(untilMs: number): boolean {
     let next: Timer | undefined;
     for (const timer of this.#timers.values()) {
@@ -63,7 +63,7 @@ export class TestClock {
   }
 }
 
-/** All that waits for promises only has run. */
+/** Resolves once all pending promise callbacks have run. */
 function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
@@ -77,7 +77,7 @@ export interface TestNode {
   process: EtcdProcess;
 }
 
-/** Nodes `a`, `b`, `c`, ... of one cluster in a world of their own. */
+/** Nodes `a`, `b`, `c`, ... of one cluster in an isolated world. */
 export class TestCluster {
   readonly clock = new TestClock();
   readonly random;
@@ -119,7 +119,7 @@ export class TestCluster {
     await this.clock.run(6_000);
   }
 
-  /** One leader, followed by all of these, and all that it committed is applied. */
+  /** Whether all these members follow one leader and have applied everything it committed. */
   isSettled(names: string): boolean {
     const views = this.views().filter(({ host }) => names.includes(host));
     const [first] = views;
@@ -170,7 +170,7 @@ export class TestCluster {
     return this.views().some(({ role }) => role === 'leader');
   }
 
-  /** Nothing passes between the groups. */
+  /** Cuts all links between the groups. */
   partition(...groups: readonly string[]): void {
     this.cut.clear();
     for (const group of groups) {
@@ -186,7 +186,7 @@ export class TestCluster {
     this.partition();
   }
 
-  /** What a call comes to within virtual time: its value, or its fault's code. */
+  /** Runs virtual time until the call settles. Returns its value or its error code. */
   async ask<T>(call: Promise<T>, withinMs = 15_000): Promise<T | string> {
     let answer: { readonly value: T | string } | undefined;
     call.then(

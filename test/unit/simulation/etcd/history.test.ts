@@ -12,7 +12,7 @@ import { RaftMember } from '../../../../src/simulation/etcd/member.ts';
 import { SimulatedProcess } from '../../../../src/simulation/etcd/process.ts';
 import { clientUrlOf, peerUrlOf, TestCluster } from './etcd-world.ts';
 
-/** A data dir of a cluster of a, b and c: what formed it, and then entries of these terms. */
+/** A data directory of cluster a, b, c: the bootstrap entries, then one entry per given term. */
 function dataOf(name: string, terms: readonly number[], commit = 3): DataDir {
   const members = [...'abc']
     .map((member) => ({
@@ -53,19 +53,19 @@ function startFrom(cluster: TestCluster, name: string, data: DataDir): void {
   cluster.nodes.set(name, { name, disk, endpoint, peerUrl, clientUrl, process });
 }
 
-test('ids are those that etcd itself makes of the same flags', () => {
+test('IDs match those that real etcd derives from the same flags', () => {
   expect(memberIdOf(['http://127.0.0.1:2380'], 'etcd-cluster')).toMatch(/^[0-9a-f]{1,16}$/);
   expect(memberIdOf(['http://localhost:2380'], 'etcd-cluster')).toBe('8e9e05c52164694d');
   expect(clusterIdOf(['8e9e05c52164694d'])).toBe('cdf818194e3a8c32');
 });
 
-test('the newer last term outweighs the longer log', () => {
+test('a higher last term wins over a longer log', () => {
   expect(compareLogs(dataOf('a', [2, 2, 2]), dataOf('a', [2, 3]))).toBeLessThan(0);
   expect(compareLogs(dataOf('a', [2, 3, 3]), dataOf('a', [2, 3]))).toBeGreaterThan(0);
   expect(compareLogs(dataOf('a', [2, 3]), dataOf('b', [2, 3]))).toBe(0);
 });
 
-test('entries of older terms are committed by one of the leader’s own only', async () => {
+test('entries of older terms are committed only with an entry of the leader’s term', async () => {
   const cluster = new TestCluster(1, { catchUpEntriesPerSecond: 10 });
   startFrom(cluster, 'a', dataOf('a', [2, 2, 2, 2]));
   startFrom(cluster, 'b', dataOf('b', []));
@@ -83,7 +83,7 @@ test('entries of older terms are committed by one of the leader’s own only', a
   expect([...commits].filter((commit) => commit < 8)).toEqual([3]);
 });
 
-test('a history that was forked ends the member whose entry loses', async () => {
+test('a forked history crashes the member whose committed entry loses', async () => {
   const cluster = new TestCluster();
   startFrom(cluster, 'a', dataOf('a', [3], 4));
   startFrom(cluster, 'b', dataOf('b', [2], 4));
@@ -92,7 +92,7 @@ test('a history that was forked ends the member whose entry loses', async () => 
   expect((await cluster.node('b').process.exited).reason.kind).toBe('crashed');
 });
 
-test('a member that forgot is not given back what the leader counts on', async () => {
+test('a member that lost its log exits instead of getting back entries that it had acknowledged', async () => {
   const cluster = new TestCluster();
   await cluster.form('abc');
   const [lost] = cluster.followers;
@@ -107,7 +107,7 @@ test('a member that forgot is not given back what the leader counts on', async (
   expect((await cluster.node(lost!.name).process.exited).reason.kind).toBe('corrupt-data');
 });
 
-test('only one change of the members is taken at a time', async () => {
+test('only one membership change is accepted at a time', async () => {
   const cluster = new TestCluster();
   await cluster.form('abcde');
   const [one, other] = cluster.followers.map(({ name }) => cluster.view(name).memberId);
@@ -152,7 +152,7 @@ describe('a vote', () => {
     return { raft, cut, a: members[0]!, b: members[1]!, c: members[2]! };
   }
 
-  test('is not given to a log that lacks something', () => {
+  test('is not granted to a candidate whose log is behind', () => {
     const { raft, a, c } = group([dataOf('a', [2]), dataOf('b', [2]), dataOf('c', [])]);
     c.data.term = 2;
     campaign(raft, c);
@@ -162,7 +162,7 @@ describe('a vote', () => {
     expect(a.isLeader).toBe(true);
   });
 
-  test('is given once in a term, and stays on the disk', () => {
+  test('is granted once per term and persisted', () => {
     const { raft, cut, a, b, c } = group(['a', 'b', 'c'].map((name) => dataOf(name, [2])));
     cut.add('a>c');
     campaign(raft, a);

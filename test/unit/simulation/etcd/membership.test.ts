@@ -54,7 +54,7 @@ function idOf(cluster: TestCluster, name: string): string {
 }
 
 describe('a learner', () => {
-  test('is added, catches up at the stated rate, and is promoted when it is in sync', async () => {
+  test('is added, catches up at the configured rate, and is promoted when it is in sync', async () => {
     const cluster = await formed('a', 200);
     const { endpoint } = cluster.node('a');
     for (let at = 0; at < 600; at += 1) await cluster.ask(endpoint.put(`/${at}`, 'v'));
@@ -93,7 +93,7 @@ describe('a learner', () => {
     });
   });
 
-  test('does not vote, and its death costs no quorum', async () => {
+  test('does not vote, and its failure does not affect quorum', async () => {
     const cluster = await formed('abc');
     const { endpoint } = cluster.leader;
     await cluster.ask(endpoint.addLearner([peerUrlOf('d')]));
@@ -113,7 +113,7 @@ describe('a learner', () => {
 });
 
 describe('etcd refuses', () => {
-  test('members it does not know, and addresses it knows', async () => {
+  test('unknown members and duplicate addresses', async () => {
     const cluster = await formed('abc');
     const { endpoint } = cluster.followers[0]!;
     expect(await cluster.ask(endpoint.remove('abc'))).toBe('not-found');
@@ -136,7 +136,7 @@ describe('etcd refuses', () => {
     );
   });
 
-  test('to add while a member is not connected, or has not been for long', async () => {
+  test('to add a member while another is disconnected or has only just reconnected', async () => {
     const cluster = await formed('abc');
     const [victim] = cluster.followers;
     victim?.process.kill();
@@ -164,7 +164,7 @@ describe('etcd refuses', () => {
 });
 
 describe('a removed member', () => {
-  test.each(['a follower', 'the leader'])('ends for good: %s', async (which) => {
+  test.each(['a follower', 'the leader'])('exits permanently: %s', async (which) => {
     const cluster = await formed('abc');
     const gone = which === 'the leader' ? cluster.leader : cluster.followers[0]!;
     const asked = cluster.followers[1]!;
@@ -178,7 +178,7 @@ describe('a removed member', () => {
     expect(again.process.isRunning).toBe(false);
   });
 
-  test('learns of it when it comes back', async () => {
+  test('learns of its removal when it returns', async () => {
     const cluster = await formed('abc');
     const [gone] = cluster.followers;
     const id = idOf(cluster, gone!.name);
@@ -194,7 +194,7 @@ describe('a removed member', () => {
   });
 });
 
-describe('the changes of e2d', () => {
+describe('e2d’s cluster changes', () => {
   function deps(cluster: TestCluster, by: string, peers: readonly Peer[]): MembershipDeps {
     return {
       endpoint: cluster.node(by).endpoint,
@@ -251,7 +251,7 @@ describe('the changes of e2d', () => {
     expect(events[0]).toMatchObject({ memberId, healthyBefore: { length: 2 } });
   });
 
-  test('wait while the cluster is paused, for its whole time at least', async () => {
+  test('wait for at least the full duration of a cluster pause', async () => {
     const cluster = await formed('ab');
     const around = () => deps(cluster, cluster.leader.name, [peer('b'), peer('c')]);
     const add = () =>
@@ -266,7 +266,7 @@ describe('the changes of e2d', () => {
     await cluster.clock.run(30_000);
     const again = await cluster.ask(beginPause(endpoint, { ...order, by: 'bob' }, {}));
     expect(again).toMatchObject({ replaced: { by: 'ann', leftMs: expect.any(Number) } });
-    // A new leader gives the lease its whole time again.
+    // A new leader resets the lease to its full TTL.
     await cluster.clock.run(50_000);
     await cluster.ask(
       cluster.leader.endpoint.moveLeader(idOf(cluster, cluster.followers[0]!.name)),
@@ -278,7 +278,7 @@ describe('the changes of e2d', () => {
     expect(await cluster.ask(endPause(endpoint, {}))).toBeNull();
   });
 
-  test('do not begin once a pause has, and the pause tells of those that had', async () => {
+  test('that are already in progress are reported when a pause begins', async () => {
     const cluster = await formed('abc');
     const [one] = cluster.followers;
     const { endpoint } = cluster.leader;
@@ -292,7 +292,7 @@ describe('the changes of e2d', () => {
     });
   });
 
-  test('are ordered under numbers that grow, also where an old record was put back', async () => {
+  test('get increasing edition numbers, even after an old record was written back', async () => {
     const cluster = await formed('abc');
     const { endpoint } = cluster.leader;
     const ordered = async (size: number) => {
@@ -323,14 +323,14 @@ describe('the changes of e2d', () => {
     expect(next).toMatchObject({ record: { requiredSize: 3, wantedSize: 1 } });
   });
 
-  test('are given on the ground of the latest one, and concluded while nobody changes members', async () => {
+  test('must be based on the latest request, and are completed only while the lock is free', async () => {
     const cluster = await formed('abc');
     const { endpoint, name: nodeName } = cluster.leader;
     await cluster.ask(writeClusterRecord(endpoint, { lineage: 'l1', requiredSize: 1 }));
     const seen = await cluster.ask(readOrders(endpoint, {}));
     const order = { by: 'ann', size: 3, at: new Date(0), seen };
     expect(await cluster.ask(orderSize(endpoint, order, {}))).toMatchObject({ orders: [{}] });
-    // Two orders on the ground of the same sight: the second person has not seen the first.
+    // Both requests use the same view, so the second operator has not seen the first request.
     const again = orderSize(endpoint, order, {}).catch(({ code }) => ({ code }));
     expect(await cluster.ask(again)).toEqual({ code: 'E2D_SUPERSEDED' });
     const { signal } = new AbortController();
@@ -344,7 +344,7 @@ describe('the changes of e2d', () => {
     expect(await concluded()).not.toHaveProperty('wantedSize');
   });
 
-  test('of another version start from the version that runs, whatever was reached before', async () => {
+  test('to another version start from the running version, not the recorded one', async () => {
     const cluster = await formed('a');
     const { endpoint } = cluster.leader;
     const settings = { flags: {}, version: '3.5.30' };
@@ -367,7 +367,7 @@ describe('the changes of e2d', () => {
     });
     await cluster.clock.run(9_000);
     expect(await cluster.ask(take(other))).toMatchObject({ kind: 'busy' });
-    // A new leader gives every lease its whole time again.
+    // A new leader resets every lease to its full TTL.
     cluster.leader.process.kill();
     await cluster.clock.run(8_000);
     expect(await cluster.ask(take(other))).toMatchObject({ kind: 'busy' });
@@ -375,7 +375,7 @@ describe('the changes of e2d', () => {
     expect(await cluster.ask(take(other))).toMatchObject({ kind: 'held' });
   });
 
-  test('take a lock that was written back without its lease, and give it back', async () => {
+  test('take over a lock that was written back without its lease, and release it', async () => {
     const cluster = await formed('abc');
     const { endpoint } = cluster.leader;
     await cluster.ask(endpoint.put(lockKey, '{"node":"gone","change":"x"}'));
@@ -418,7 +418,7 @@ describe('the changes of e2d', () => {
     const change = changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('d') }, around);
     expect(await cluster.ask(change)).toMatchObject({ kind: 'busy' });
 
-    // It is slower than its lock lasts: while it is away nobody else has a turn.
+    // The restart outlasts its lock. No other member may restart while this one is down.
     cluster.node(one!).process.kill();
     await cluster.clock.run(60_000);
     expect(await turn(other)).toMatchObject({

@@ -16,7 +16,7 @@ async function exitKind(cluster: TestCluster, name: string): Promise<string> {
 }
 
 describe('a start', () => {
-  test('from data resumes as the same member, whatever it is told', async () => {
+  test('with data resumes as the same member, regardless of its flags', async () => {
     const cluster = await formed('abc');
     const before = cluster.view('b');
     await cluster.ask(cluster.node('b').endpoint.put('/k', 'v'));
@@ -30,7 +30,7 @@ describe('a start', () => {
     expect(cluster.model.clusters().size).toBe(1);
   });
 
-  test('with another token or plan makes another cluster', async () => {
+  test('with a different token or member list creates a different cluster', async () => {
     const cluster = new TestCluster();
     cluster.start('a', cluster.launch('abc'));
     cluster.start('b', cluster.launch('abc', { clusterToken: 'other' }));
@@ -40,7 +40,7 @@ describe('a start', () => {
     expect(cluster.hasLeader()).toBe(false);
   });
 
-  test('as a new member needs a list that has it, and a peer that tells the list', async () => {
+  test('as a new member requires being in the member list, and a peer that provides the list', async () => {
     const cluster = await formed('ab');
     cluster.start('c', cluster.launch('abc', existing));
     await cluster.clock.run(500);
@@ -58,7 +58,7 @@ describe('a start', () => {
     expect(cluster.isSettled('abc')).toBe(true);
   });
 
-  test('ends where the disk, the name or the address is no good', async () => {
+  test('fails on a bad disk, a member mismatch or a port in use', async () => {
     const cluster = await formed('abc');
     const [follower] = cluster.followers;
     const { name, disk, process } = follower!;
@@ -80,7 +80,7 @@ describe('a start', () => {
     expect(await again()).toBe('disk-full');
   });
 
-  test('a full disk ends etcd when it writes', async () => {
+  test('a full disk stops etcd at its next write', async () => {
     const cluster = await formed('abc');
     const [follower] = cluster.followers;
     follower!.disk.full = true;
@@ -90,8 +90,8 @@ describe('a start', () => {
   });
 });
 
-describe('a member that forgot', () => {
-  test('is told to go by a peer that knows it', async () => {
+describe('a member that lost its data', () => {
+  test('is rejected by a peer that knows it', async () => {
     const cluster = await formed('abc');
     const [lost] = cluster.followers;
     lost!.process.kill();
@@ -101,7 +101,7 @@ describe('a member that forgot', () => {
     expect(await exitKind(cluster, lost!.name)).toBe('member-mismatch');
   });
 
-  test('is ended by the leader that counts on its entries', async () => {
+  test('exits when the leader expects it to have earlier entries', async () => {
     const cluster = await formed('abc');
     const { leader } = cluster;
     const [lost] = cluster.followers;
@@ -113,7 +113,7 @@ describe('a member that forgot', () => {
     expect(await exitKind(cluster, lost!.name)).toBe('corrupt-data');
   });
 
-  test('can vote away what was acknowledged', async () => {
+  test('can cause the loss of acknowledged writes by voting', async () => {
     const cluster = await formed('abc');
     const { leader } = cluster;
     const [amnesiac, behind] = cluster.followers;
@@ -126,7 +126,7 @@ describe('a member that forgot', () => {
     amnesiac!.process.kill();
     amnesiac!.disk.wipe();
     leader.process.kill();
-    // Nobody answers it as it starts: nothing tells it that it had been there.
+    // No peer is reachable while it starts, so it does not learn that it was already a member.
     cluster.partition('a', 'b', 'c');
     cluster.start(amnesiac!.name, cluster.launch('abc'));
     await cluster.clock.run(5_000);
@@ -134,14 +134,15 @@ describe('a member that forgot', () => {
     await cluster.clock.run(5_000);
     expect(await cluster.ask(cluster.leader.endpoint.get('/k'))).toBeNull();
     await cluster.ask(cluster.leader.endpoint.put('/other', 'v'));
-    // The disk of the old leader has it still, but can no more be elected once it is behind.
+    // The old leader's disk still has the write, but its log is now too far behind to win an
+    // election.
     expect(cluster.model.durable(clusterId).has('/k')).toBe(false);
     expect(cluster.model.durableWrites(clusterId).has(written)).toBe(false);
   });
 });
 
 describe('a call', () => {
-  test('fails as with the real client', async () => {
+  test('fails in the same ways as with the real client', async () => {
     const cluster = await formed('abc');
     const a = cluster.model.endpoint('a', 'http://b:2379');
     const timed = async (call: Promise<unknown>) => {
@@ -181,7 +182,7 @@ describe('a call', () => {
     expect(await timed(a.status())).toEqual(['aborted', 0]);
   });
 
-  test('may have had its effect although no answer came', async () => {
+  test('may take effect even if no response arrives', async () => {
     const cluster = await formed('abc');
     const { endpoint } = cluster.node('a');
     const far = cluster.model.endpoint('client', 'http://a:2379');
@@ -191,7 +192,7 @@ describe('a call', () => {
     expect(cluster.model.acknowledged).toEqual([]);
   });
 
-  test('waits on a slow disk', async () => {
+  test('is delayed by a slow disk', async () => {
     const cluster = await formed('a');
     cluster.node('a').disk.fsyncDelayMs = 700;
     const startMs = cluster.clock.nowMs();
@@ -201,7 +202,7 @@ describe('a call', () => {
     expect(await cluster.ask(cluster.node('a').endpoint.put('/k', 'v'))).toBe('deadline');
   });
 
-  test('to a member that found no quorum is served after a while, from its own state', async () => {
+  test('to a member without quorum is served from local state after a while', async () => {
     const cluster = await formed('abc');
     for (const { process } of cluster.running) process.kill();
     const { endpoint } = cluster.start('a', cluster.launch('abc'));
@@ -243,7 +244,7 @@ describe('keys', () => {
     expect(cluster.model.acknowledged.map(({ value }) => value)).toEqual(['1', '2', null]);
   });
 
-  test('end with their lease', async () => {
+  test('expire with their lease', async () => {
     const cluster = await formed('abc');
     const { endpoint } = cluster.followers[0]!;
     const leaseId = String(await cluster.ask(endpoint.grantLease(10)));
@@ -260,7 +261,7 @@ describe('keys', () => {
   });
 });
 
-test('a settled cluster costs nothing while nothing happens', async () => {
+test('an idle, settled cluster runs no timers', async () => {
   const cluster = await formed('abcde');
   await cluster.clock.run(10_000);
   let steps = 0;
@@ -269,7 +270,7 @@ test('a settled cluster costs nothing while nothing happens', async () => {
   expect(steps).toBe(0);
 });
 
-test('speed, as a figure', async () => {
+test('measures the speed of the model', async () => {
   const cluster = await formed('abcde');
   let calls = 0;
   const client = async (name: string, everyMs: number, call: () => Promise<unknown>) => {

@@ -31,7 +31,7 @@ describe('a leader', () => {
     expect(await cluster.ask(cluster.leader.endpoint.put('/k', 'v'))).not.toBe('deadline');
   });
 
-  test('steps down when it hears no quorum, and comes back as a follower', async () => {
+  test('steps down when it loses contact with a quorum, and returns as a follower', async () => {
     const cluster = await formed('abc');
     const old = cluster.leader.name;
     const others = 'abc'.replace(old, '');
@@ -44,11 +44,11 @@ describe('a leader', () => {
     const { term } = cluster.view(cluster.leader.name);
     cluster.heal();
     expect(await cluster.clock.run(1_000, () => cluster.isSettled('abc'))).toBe(true);
-    // The vote before the vote: whoever was cut off deposes nobody when it returns.
+    // Because of pre-vote, a member that was cut off does not depose the leader when it returns.
     expect(cluster.view(cluster.leader.name).term).toBe(term);
   });
 
-  test('stays when a follower hears nothing, but can be heard', async () => {
+  test('stays leader when a follower can send but not receive', async () => {
     const cluster = await formed('abc');
     const leader = cluster.leader.name;
     const [deaf] = cluster.followers;
@@ -61,7 +61,7 @@ describe('a leader', () => {
     expect(cluster.view(deaf?.name ?? '').leaderId).toBeNull();
   });
 
-  test('that was paused does not answer reads as if it still led', async () => {
+  test('that was paused does not answer reads as if it were still the leader', async () => {
     const cluster = await formed('abc');
     const old = cluster.leader;
     old.process.pause();
@@ -74,7 +74,7 @@ describe('a leader', () => {
     expect(await cluster.ask(old.endpoint.get('/k'))).toMatchObject({ value: 'new' });
   });
 
-  test('is moved when it is asked, and only by itself', async () => {
+  test('transfers leadership on request, which only the leader can do', async () => {
     const cluster = await formed('abc');
     const [follower] = cluster.followers;
     const toId = cluster.view(follower?.name ?? '').memberId;
@@ -84,7 +84,7 @@ describe('a leader', () => {
     expect(cluster.leader).toBe(follower);
   });
 
-  test('that is stopped in order hands over at once', async () => {
+  test('that is stopped gracefully transfers leadership immediately', async () => {
     const cluster = await formed('abc');
     const { leader } = cluster;
     const stopped = leader.process.stop(5_000);
@@ -99,7 +99,7 @@ describe('a leader', () => {
 });
 
 describe('the log', () => {
-  test('an entry without a quorum is cut off when its leader comes back', async () => {
+  test('an entry without a quorum is truncated when its leader returns', async () => {
     const cluster = await formed('abc');
     const old = cluster.leader;
     cluster.partition(old.name, 'abc'.replace(old.name, ''));
@@ -117,7 +117,7 @@ describe('the log', () => {
   test('an entry that was not acknowledged may be committed by the next leader', async () => {
     const cluster = await formed('abc');
     const old = cluster.leader;
-    // The followers get it, but what they answer is lost.
+    // The followers receive the entry, but their responses are lost.
     for (const { name } of cluster.followers) cluster.cut.add(`${name}>${old.name}`);
     cluster.model.linksChanged();
     expect(await cluster.ask(old.endpoint.put('/k', '1', { timeoutMs: 200 }))).toBe('deadline');
@@ -167,7 +167,7 @@ describe('the log', () => {
     expect(writes.has(writeName('/never', '1'))).toBe(false);
   });
 
-  test('a member that died while its disk was slow gets the rest after its restart', async () => {
+  test('a member that died while its disk was slow catches up after its restart', async () => {
     const cluster = await formed('abc');
     const [slow] = cluster.followers;
     slow!.disk.fsyncDelayMs = 2_000;
@@ -180,7 +180,7 @@ describe('the log', () => {
     expect(cluster.isSettled('abc')).toBe(true);
   });
 
-  test('a minority is served nothing that needs the quorum', async () => {
+  test('a minority serves no request that needs quorum', async () => {
     const cluster = await formed('abc');
     const [alone] = cluster.followers;
     await cluster.ask(alone!.endpoint.put('/k', '1'));
@@ -201,7 +201,7 @@ describe('the log', () => {
     expect(await cluster.ask(cluster.leader.endpoint.get('/k'))).toMatchObject({ value: '1' });
   });
 
-  test('a read that waits for a lost leader ends as soon as there is another', async () => {
+  test('a read that waits for a lost leader fails as soon as there is a new one', async () => {
     const cluster = await formed('abc');
     const { leader } = cluster;
     const [follower] = cluster.followers;

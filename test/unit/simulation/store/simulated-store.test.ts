@@ -24,8 +24,8 @@ function open() {
   return { store, caller, changes, waitedMs: () => waitedMs };
 }
 
-describe('the simulated store', () => {
-  test('never writes over what is there, and tells of what it writes', async () => {
+describe('the simulated backup store', () => {
+  test('never overwrites an object, and reports each write', async () => {
     const { store, caller, changes } = open();
     await store.create('a/b', begun, caller);
     await expect(store.create('a/b', begun, caller)).rejects.toMatchObject({
@@ -36,7 +36,7 @@ describe('the simulated store', () => {
     await expect(store.read('a/c', caller)).rejects.toMatchObject({ code: 'E2D_STORE_MISSING' });
   });
 
-  test('shows a folder as a snapshot once its last object is there', async () => {
+  test('lists a directory as a snapshot once its last object exists', async () => {
     const { run } = await securedWorld();
     const store = storeOf(run.world);
     const [newest] = store.entries;
@@ -49,7 +49,7 @@ describe('the simulated store', () => {
     expect(store.entries[0]?.id).toBe(newest.id);
   });
 
-  test('a listing that is stale lacks what came since, and shows nothing that is gone', async () => {
+  test('a stale listing omits newer snapshots until it is refreshed', async () => {
     const { run } = await securedWorld();
     const store = storeOf(run.world);
     const { caller } = open();
@@ -69,7 +69,7 @@ describe('the simulated store', () => {
     expect(idsOf(await store.list(caller))).toEqual(['x']);
   });
 
-  test('a store that is down answers nobody, and changes nothing', async () => {
+  test('fails every call and changes nothing while it is down', async () => {
     const { store, caller, changes, waitedMs } = open();
     store.isDown = true;
     await expect(store.create('a/b', begun, caller)).rejects.toMatchObject({
@@ -80,7 +80,7 @@ describe('the simulated store', () => {
     expect(waitedMs()).toBeGreaterThan(3_000);
   });
 
-  test('one that fails now and then does so before it is done, or after it', async () => {
+  test('fails intermittently either before or after the write', async () => {
     const { store, caller } = open();
     store.failing = 1;
     const keys = Array.from({ length: 40 }, (_, at) => `a/${at}`);
@@ -93,7 +93,7 @@ describe('the simulated store', () => {
     expect(store.objects.size).toBeLessThan(35);
   });
 
-  test('a slow one takes its time', async () => {
+  test('delays calls when it is slow', async () => {
     const { store, caller, waitedMs } = open();
     store.slowMs = 4_000;
     await store.list(caller);
@@ -101,7 +101,7 @@ describe('the simulated store', () => {
   });
 });
 
-/** What a call came to, in a world whose time has to pass for it. */
+/** Advances virtual time so that the call can finish, and returns its result. */
 async function shown<T>(run: { pass(ms: number): Promise<void> }, call: Promise<T>): Promise<T> {
   await run.pass(100);
   return call;
