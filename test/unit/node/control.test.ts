@@ -12,7 +12,7 @@ import { freePort } from '../../support/free-port.ts';
 import { degraded } from '../cli/status-example.ts';
 import { load } from '../config/machine.ts';
 
-test('a node answers while it waits to start, and then keeps the same socket and port', async () => {
+test('a node answers while it waits to start, and then keeps its socket and port', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const port = await freePort();

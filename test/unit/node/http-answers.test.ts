@@ -47,7 +47,7 @@ test('S24: a load balancer check passes only if etcd confirms it at that moment'
   expect(asked.sort()).toEqual(['has quorum', 'leads']);
 });
 
-test('/member passes once this etcd process has had quorum, even if it loses it later', async () => {
+test('/member passes once this etcd process has had quorum, even if it loses it', async () => {
   const truths: Standing[] = ['answers'];
   const report = { ...degraded, etcd: { ...etcd, pid: 7 } };
   const node = { status: () => report, standsNow: async (one: Standing) => truths.includes(one) };

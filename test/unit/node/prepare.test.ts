@@ -94,7 +94,7 @@ describe('a node’s identity', () => {
     expect(await at(elsewhere), 'nobody can be asked').not.toHaveProperty('movedFrom');
   });
 
-  test('S2: a spare node gets a new ID but remembers the cluster that it stood by for', async () => {
+  test('S2: a spare gets a new ID but remembers the cluster that it stood by for', async () => {
     const standsBy = { clusterId: 'c1', names: ['x'] };
     const spare = await remembered({ nodeId: 'before', standsBy });
     const { prepared } = await prepare({ identity: spare });
@@ -126,7 +126,7 @@ describe('a node’s identity', () => {
   });
 
   test.each([true, false])(
-    'S22: a single member can change address, and is marked as a possible copy unless it stopped: %s',
+    'S22: a single member can move, and may be a copy unless its etcd had stopped: %s',
     async (hasEnded) => {
       const known = await remembered({ memberId: 'ma', peerUrl: 'http://elsewhere:2380' });
       const { prepared } = await prepare({ identity: known, survey: readable, hasEnded });
@@ -135,7 +135,7 @@ describe('a node’s identity', () => {
     },
   );
 
-  test('S22: a member of a larger cluster that changed address remembers the old one until it returns', async () => {
+  test('S22: a moved member with peers remembers its old address until it returns', async () => {
     const changes = { memberId: 'ma', clusterId: 'c1', requiredSize: 3 };
     const known = await remembered({ ...changes, peerUrl: 'http://elsewhere:2380' });
     const flags = { 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.9' };
@@ -159,7 +159,7 @@ describe('a node’s identity', () => {
     expect(written).toEqual([prepared.identity]);
   });
 
-  test('a member keeps its identity when only its peer URL scheme changes, as in a TLS migration', async () => {
+  test('a member keeps its identity when only its peer URL scheme changes', async () => {
     const known = await remembered({ memberId: 'ma', clusterId: 'c1' });
     const secure = { ...known, peerUrl: known.peerUrl.replace('http:', 'https:') };
     const { prepared, written } = await prepare({ identity: secure });
@@ -224,7 +224,7 @@ describe('a node’s identity', () => {
     }
   });
 
-  test('a coordinator drops its plan but keeps the node ID that the others are waiting for', async () => {
+  test('a coordinator drops its plan but keeps the node ID that its peers wait for', async () => {
     const { stage, plan } = pinned('acknowledged');
     const members = ['a', 'b'].map((name) => ({ nodeId: `id-${name}`, name, peerUrl: name }));
     const known = await remembered({ plan: { stage, plan: { ...plan, members } } });
@@ -304,7 +304,7 @@ describe('an interrupted restore', () => {
     expect(written).toEqual([prepared.identity]);
   });
 
-  test('S2: that was only acknowledged and replaces a lineage is cancelled, as the cluster may have served since', async () => {
+  test('S2: acknowledged for a rollback is dropped; the cluster may have served', async () => {
     const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, replaces: 'l1' };
     const plan = { id: 'p1', coordinator: 'id-b', members: [], snapshot };
     const bound = { memberId: 'ma', clusterId: 'c1', lineage: 'l1' };

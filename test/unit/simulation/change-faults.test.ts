@@ -34,7 +34,7 @@ describe('a lost cluster is restored up to its last change', () => {
     expect(chosen[0]?.keyspace.revision).toBe(last);
   });
 
-  test('even if that change deleted all keys, and the backup store still shows its ancestry', async () => {
+  test('even if that change deleted all keys, and its ancestry stays known', async () => {
     const { run, write, strike, lose } = await changingWorld();
     await write();
     strike('keys-deleted');
@@ -77,7 +77,7 @@ test('the change log does not continue from a snapshot of a rolled-back history'
   expect([await lose(), said()]).toEqual([last, []]);
 });
 
-test('a node that resumes continuous backup uploads its pending changes and then goes idle', async () => {
+test('a node that resumes continuous backup uploads what is pending, then idles', async () => {
   const storings: string[] = [];
   const stepped = ({ machine }: Life, { event }: DriverEntry) => {
     if (!event.type.endsWith('.storeChanges')) return;

@@ -51,7 +51,7 @@ describe('the scenario generated from a seed', () => {
     expect(busy.some((scenario, at) => (kindsOf[at] ?? 0) < scenario.faults.length)).toBe(true);
   });
 
-  test('is sorted by time, and each fault has a positive duration and ends by the healing time', () => {
+  test('is sorted by time, and each fault has a duration and ends by the healing time', () => {
     for (const { faults: list } of scenarios) {
       expect(list.map(({ atMs }) => atMs)).toEqual(
         list.map(({ atMs }) => atMs).sort((a, b) => a - b),

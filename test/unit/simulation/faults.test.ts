@@ -130,7 +130,7 @@ describe('instant faults', () => {
     expect(conditionsOf(run.world)).toEqual(before);
   });
 
-  test('clock-jump moves the wall clock of this and the next e2d run, but not monotonic time', async () => {
+  test('clock-jump moves only the wall clock, for this and the next e2d run', async () => {
     const { world } = await settledWorld();
     const { life } = machineAt(world, 1);
     const [wallMs, nowMs] = [life?.time.wallTime().getTime() ?? 0, life?.time.nowMs()];

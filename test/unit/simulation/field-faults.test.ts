@@ -48,7 +48,7 @@ describe('disks', () => {
     expect([disk.data === null, disk.kept]).toEqual([false, null]);
   });
 
-  test('a cluster whose disks were all rolled back accepts writes again but has lost some', async () => {
+  test('a cluster with all disks rolled back accepts writes again but has lost some', async () => {
     const run = await settledWorld();
     const end = strike(run, 'cluster-rolled-back');
     await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
@@ -178,7 +178,7 @@ describe('faults that do not heal', () => {
     expect([life, etcd?.isRunning, isE2dGone]).toEqual([null, true, true]);
   });
 
-  test('a coordinator is lost after another node has acknowledged its plan, but before it commits', async () => {
+  test('a coordinator is lost after a peer acknowledges, but before it commits', async () => {
     const run = await settledWorld([], withStore);
     await run.pass(10_000);
     strike(run, 'order-abandoned');

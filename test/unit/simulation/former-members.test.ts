@@ -13,7 +13,7 @@ const plan: PinnedPlan = {
   plan: { id: 'p1', coordinator: '00000000000b', members, snapshot },
 };
 
-test('S2: a node about to restore a lost cluster contacts former members that have returned', async () => {
+test('S2: a node about to restore contacts former members that have returned', async () => {
   const { world, pass } = await settledWorld();
   const back = machineAt(world, 0);
   const host = '10.0.0.4';

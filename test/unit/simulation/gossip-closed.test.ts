@@ -38,7 +38,7 @@ test('S7: new machines found no cluster beside one that gossip alone does not re
   });
 });
 
-test('S7: new machines still do not bootstrap after the etcds that responded have gone down', async () => {
+test('S7: new machines do not bootstrap even after those etcds have gone down', async () => {
   const { world, pass } = await settledWorld();
   const machines = newMachines(world);
   for (const machine of machines) machine.startE2d();

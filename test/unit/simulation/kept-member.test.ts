@@ -13,7 +13,7 @@ function newMachine(world: World): SimulatedMachine {
   return new SimulatedMachine(world, own, { random: world.random.fork(), watcher: world });
 }
 
-test('S11: one of three that was down for a long time can form a quorum with the last other member', async () => {
+test('S11: a long-absent member of three still forms a quorum with the survivor', async () => {
   const run = await settledWorld();
   const comeBack = machineAt(run.world, 1).powerOff();
   await run.pass(30_000);
@@ -27,7 +27,7 @@ test('S11: one of three that was down for a long time can form a quorum with the
   await expect(written).resolves.toBeDefined();
 });
 
-test('S11: a spare replaces a down member, which later fills the next vacancy despite its old data', async () => {
+test('S11: a member replaced by a spare fills the next vacancy despite old data', async () => {
   const run = await settledWorld();
   const away = machineAt(run.world, 1);
   const before = memberIdOf(away);
@@ -47,7 +47,7 @@ test('S11: a spare replaces a down member, which later fills the next vacancy de
   expect(newestVoter()).toBe(memberIdOf(away));
 });
 
-test('S11: when a third of five members dies, the two that were removed earlier rejoin', async () => {
+test('S11: when a third of five members dies, the two removed earlier rejoin', async () => {
   const run = await settledWorld([], { size: 5 });
   const comeBack = [1, 2].map((at) => machineAt(run.world, at).powerOff());
   await run.pass(40_000);

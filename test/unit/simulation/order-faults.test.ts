@@ -44,7 +44,7 @@ test('a new etcd version reaches every member', async () => {
   end?.();
 });
 
-test('settings that etcd rejects are tried on one member only, and all members keep running', async () => {
+test('rejected settings are tried on one member only, and all members keep running', async () => {
   const run = await settledWorld();
   const end = inject(run.world, { ...order('settings-ordered'), strength: 0.8 });
   await run.pass(30_000);

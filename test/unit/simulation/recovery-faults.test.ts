@@ -151,7 +151,7 @@ describe('an operator', () => {
     expect(kindsIn(run.world)).toEqual(restored);
   });
 
-  test('cannot roll back without a backup store, and store faults do not apply either', async () => {
+  test('cannot roll back without a backup store, and store faults do not apply', async () => {
     const run = await settledWorld();
     for (const kind of ['operator-restore', 'store-down', 'snapshot-corrupt'] as const) {
       expect(inject(run.world, faultOf(kind))).toBeNull();

@@ -58,7 +58,7 @@ describe('shrinking', () => {
     expect(result.violations).toEqual([broken('S11', 'at first')]);
   });
 
-  test('repeats until no fault can be dropped, including ones that were needed at first', async () => {
+  test('repeats until no fault can be dropped, even one that was needed at first', async () => {
     // The first fault can be dropped only after the third.
     const failing = ['0,1,2,3', '0,1,3', '1,3'];
     const { left } = await shrinkWhile(4, (faults) => failing.includes(faults.join()));

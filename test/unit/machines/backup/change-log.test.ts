@@ -108,7 +108,7 @@ describe('continuous backup', () => {
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
   });
 
-  test('uploads the last changes at shutdown, but a failing or slow store does not block it', () => {
+  test('uploads the last changes at shutdown, unless the backup store fails or is slow', () => {
     const id = 'storeLastChanges';
     const stopped = (run: ChartRun) =>
       run.send({ type: 'operator.stop.requested' }).done('takeSnapshot', taken, 'takeLastSnapshot');
@@ -174,7 +174,7 @@ describe('continuous backup', () => {
     );
   });
 
-  test('R6: continues during the snapshot for changed users, and backs off between such snapshots', () => {
+  test('R6: continues during a snapshot for changed users, and such snapshots back off', () => {
     const run = followed();
     const pausesMs = ['s1', 's2', 's3', 's4'].map((snapshotId, at) => {
       tell(run, { snapshotId, usersChanged: true });

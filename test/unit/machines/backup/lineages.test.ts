@@ -152,7 +152,7 @@ describe('the history discarded by restoring an older snapshot', () => {
     expect(outcome([older, newer, later, heir])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
-  test('does not hide later stored changes, which show that the old cluster is still running', () => {
+  test('does not hide later changes, which show that the old cluster is still running', () => {
     const parent = { lineage: 'oak', snapshotId: older.id, revision: 15 };
     const drill = buildEntry({ lineage: 'elm', revision: 1015, parent });
     const livesOn = { ...older, changesUpTo: 16 };

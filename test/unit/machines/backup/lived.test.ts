@@ -36,7 +36,7 @@ test('a rollback also starts a new history', () => {
   expect(lived.map(({ snapshots }) => snapshots[0]?.id)).toEqual([since.id, entry(0, 'oak').id]);
 });
 
-test('after a manual restore from an ended lineage, another lineage may cover the same time', () => {
+test('after a manual restore from an ended lineage, another may cover the same time', () => {
   const byHand = entry(8, 'ash', { lineage: 'oak', isByHand: true });
   const all = [...entries, byHand];
   const lived = livedBy(all, 'ash');

@@ -161,7 +161,7 @@ describe('snapshots', () => {
     expect(run.state).toContain('backup.idle');
   });
 
-  test('are announced as failing after the second failure, and only by the responsible node', () => {
+  test('are announced as failing after two failures, and only by the responsible node', () => {
     const run = leader().elapse('snapshotPause').fails('takeSnapshot');
     expect(announcementOf(run.snapshot)).not.toHaveProperty('snapshotsFail');
     run.elapse('snapshotRetry').fails('takeSnapshot');
@@ -194,7 +194,7 @@ describe('snapshots', () => {
     expect(run.elapse('snapshotPause').running).toContain('takeSnapshot');
   });
 
-  test('are checked in the backup store after a long idle period, in case they were deleted', () => {
+  test('are checked in the backup store after long idle periods, in case of deletion', () => {
     const run = backedUp();
     const observation = { members: [member('a')], statuses: statuses('a') };
     run.send(observed(599_000, observation)).elapse('snapshotPause');

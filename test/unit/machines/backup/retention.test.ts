@@ -53,7 +53,7 @@ test('keeps the base snapshot of the change log, even when newer snapshots exist
   expect(unchained).toEqual([]);
 });
 
-test('the tiers keep all snapshots, then the first of each hour, then the first of each day', () => {
+test('the tiers keep everything, then the first of each hour, then the first of each day', () => {
   const daily = Array.from({ length: 367 }, (_, n) => NOW_MS - n * DAY_MS)
     .map((timeMs) => `${new Date(timeMs).toISOString().slice(0, 11)}00:10:00Z`)
     .map((time) => at(time));
@@ -99,7 +99,7 @@ test('a count keeps the newest of those that the tiers keep', () => {
 
 const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: 1 };
 
-test('always keeps the newest snapshot and the newest intact, restore-tested and verified ones', () => {
+test('always keeps the newest, and the newest intact, restore-tested and verified ones', () => {
   const entries = [
     at('2026-11-21T05:00:00Z', { storedBytes: 0 }),
     at('2026-11-21T04:00:00Z'),

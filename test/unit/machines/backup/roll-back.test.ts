@@ -62,7 +62,7 @@ test('retention keeps the snapshots that date a rollback, so that the warning ca
   expect(recentRollBack(kept, { ...oak, nowMs })).toEqual({ abandoned, since: first });
 });
 
-test('skips a damaged snapshot of the abandoned history, and retention keeps the previous one', () => {
+test('skips a damaged snapshot of the abandoned history, and keeps the previous one', () => {
   const damaged = buildEntry({
     takenAtMs: NOW_MS - 90 * 60_000,
     revision: 950,
@@ -75,7 +75,7 @@ test('skips a damaged snapshot of the abandoned history, and retention keeps the
   expect(verdicts.find(({ id }) => id === abandoned.id)).toMatchObject({ keep: true });
 });
 
-test('a history renumbered after an unreadable snapshot is a rollback only if the revision fell', () => {
+test('renumbering after an unreadable snapshot is a rollback only if the revision fell', () => {
   const doubtful = buildEntry({ revision: 950, ordinal: 1_000 });
   expect(recentRollBack([abandoned, doubtful], oak)).toBeNull();
   const behind = buildEntry({ revision: 500, ordinal: 1_000 });

@@ -52,7 +52,7 @@ describe('renewal', () => {
     expect(stateOf(failed().send(read()), 'certificates')).toBe('watching');
   });
 
-  test('runs while a CA rotation is waiting for other nodes, but not during a rotation step', () => {
+  test('runs while a CA rotation waits for other nodes, but not during a rotation step', () => {
     const waiting = settledVoter().send(read({ due: ['peer'], rotation: { work: null } }));
     expect(waiting.running).toContain('renewCertificates');
     const working = settledVoter().send(read({ due: ['peer'], rotation: { work: 'trust-both' } }));
@@ -83,7 +83,7 @@ describe('an etcd whose loaded CAs differ from its files', () => {
     expect(stateOf(run.send(reading), 'certificates')).toBe('cutOff');
   });
 
-  test('is not restarted while its files would reject its peers, because it may still be voting', () => {
+  test('is not restarted while its files reject its peers, because it may still be voting', () => {
     const run = cutOff().send(read({ inFiles: 'y', refusesOthers: true }));
     expect(stateOf(run, 'certificates')).toBe('watching');
     expect(stateOf(run.send(changed), 'certificates')).toBe('cutOff');
@@ -214,7 +214,7 @@ describe('a restart to load new CAs', () => {
     expect(run.running).toContain('launchEtcd');
   });
 
-  test('stops waiting for quorum at the deadline, and lets the lock expire if its release fails', () => {
+  test('stops waiting for quorum at the deadline, and drops a lock it cannot release', () => {
     const run = startedAnew().elapse('turnDeadline');
     expect(stateOf(run, 'certificates')).toBe('pausing');
     expect(startedAnew().send(probed()).fails('yieldTurn').context.restart.turn).toBeNull();

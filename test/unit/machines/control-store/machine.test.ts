@@ -56,7 +56,7 @@ test('reports a failed step and retries it', () => {
   expect(run.elapse('controlRetry').running).toContain('observeControl');
 });
 
-test('runs a restore after removing its command from the backup store, if it is still allowed', () => {
+test('runs a restore after deleting its command file, if it is still allowed', () => {
   const command = {
     key: 'control/1/_command.json',
     backup: 's1',
@@ -114,7 +114,7 @@ describe('a cluster that lost all data', () => {
     expect(run.state).toContain('awaitingOperator');
   });
 
-  test('ignores a command older than a snapshot, even if it appears in the backup store late', () => {
+  test('ignores a command older than a snapshot, even if the command appears late', () => {
     const since = { newestTakenAt: '2026-11-21T10:00:00Z' };
     const run = lost()
       .send(reading([]))

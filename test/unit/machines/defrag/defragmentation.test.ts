@@ -56,7 +56,7 @@ describe('the databases of a cluster', () => {
   });
 });
 
-test('estimates a stall from the bytes in use, at a conservative speed until one is measured', () => {
+test('estimates a stall from the bytes in use, at a low speed until one is measured', () => {
   const inUseBytes = 400 * megabyte;
   expect(expectedStallMs({ inUseBytes }, null)).toBe(10_500);
   const pace = measuredPace({ inUseBytes, stallMs: 2_000 });

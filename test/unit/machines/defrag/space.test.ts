@@ -54,7 +54,7 @@ test.each([
   expect(run.input('freeSpace')).toMatchObject({ absentIds: ['mc'] });
 });
 
-test('waits for a member that only this node cannot reach, because its database is also full', () => {
+test('waits for a member that only this node cannot reach, whose database is also full', () => {
   const mate = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
   const peers = [peer('b', mate), peer('c', mate)];
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers });

@@ -830,7 +830,7 @@ describe('the restore decision', () => {
     },
   );
 
-  test('S4: a new node with an outdated size asks the operator, even if its peers match the snapshot', () => {
+  test('S4: a new node with an old size asks, even if its peers match the snapshot', () => {
     const peers = ['b', 'c', 'd', 'e'].map((name) => peer(name, { data: 'lost', requiredSize: 5 }));
     const origin = { requiredSize: 5, voters: [] };
     const { kind, rule } = decide(lifecycleFacts({ peers, origin, store: 'snapshot' }));
@@ -852,7 +852,7 @@ describe('the restore decision', () => {
     },
   );
 
-  test('S15: a cluster discarded before it had a record recognises its successor by the plan ID', () => {
+  test('S15: a cluster discarded before it had a record finds its successor by plan ID', () => {
     const plan = { id: 'p1', coordinator: 'a', members: [] };
     const own = identity('a', { plan: { stage: 'launched', plan } });
     const parent = { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'p1' };
@@ -901,7 +901,7 @@ describe('the restore decision', () => {
     });
   });
 
-  test('S2: a missing member is listed with its address, because its name may have been reused', () => {
+  test('S2: a missing member is listed by address, because its name may be reused', () => {
     const facts = { peers: founders, store: 'snapshot', origin: elsewhere } as const;
     expect(decide(lifecycleFacts(facts)).reason).toContain(`but ${missed} of the cluster`);
   });

@@ -745,7 +745,7 @@ test('the reason for replacing a member distinguishes damaged data from missing 
   expect(reasonOn({ kind: 'none' })).toContain('its data is not here and it does not answer');
 });
 
-test('S12: an unrelated node that inherits a member’s address does not replace it immediately', () => {
+test('S12: a new node that inherits a member’s address does not replace it immediately', () => {
   const newcomer = identity('x', { peerUrl: 'http://a:2380' });
   const at = (data: LifecycleFacts['data'], own = newcomer) =>
     outcomeOf({ data, identity: own, answer: answers() });

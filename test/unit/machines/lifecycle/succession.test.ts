@@ -146,7 +146,7 @@ describe('S15: data of a discarded cluster whose successor currently has no quor
     expect(`${decision.kind} ${told}`).toBe(expected);
   });
 
-  test('S28: lists new certificates as the only remedy if the handshake with the successor fails', () => {
+  test('S28: only advises new certificates if the handshake with the successor fails', () => {
     const waiting = { ...facts, identity: { ...known, supersededBy }, peers: [there, peer('x')] };
     const distrusting = ({ clientUrl }: { readonly clientUrl: string }) =>
       decide({ ...waiting, answer: { kind: 'silent', distrusted: [clientUrl] } });

@@ -7,7 +7,7 @@ const silence = probed({ status: unheard, linearizable: unheard, serializable: u
 const ended = { type: 'etcd.exited', atMs: 0 } as const;
 
 describe('an etcd that does not answer', () => {
-  test('is checked after the hang timeout, and is no longer watched once it has been killed', () => {
+  test('is checked after the hang timeout, and is no longer watched once it is killed', () => {
     const run = settledVoter().send(silence);
     expect(run.state).toContain('pulse.silent');
     expect(run.delayOf('hangTimeout')).toBe(60_000);

@@ -41,7 +41,7 @@ describe('S22: an old machine returns after its member has moved to another one'
     expect(newer(seen(run)).running).toContain('launchEtcd');
   });
 
-  test('a node that knows of the move does not start etcd until the old machine stands down', () => {
+  test('a node that knows of the move starts etcd only after the old machine stands down', () => {
     const run = newer(seen(old()));
     expect(run.running).not.toContain('launchEtcd');
     expect(run.send(met(seen(old(seen(run))))).running).toContain('launchEtcd');

@@ -129,7 +129,7 @@ describe('S15: a second cluster with the same origin', () => {
     expect(run.context.successor).toBeNull();
   });
 
-  test('also stops our etcd if that has no quorum yet, because another old member could provide it', () => {
+  test('also stops our etcd before it has quorum, which another old member could provide', () => {
     const run = settledVoter().send(probed({ linearizable: { code: 'deadline', message: 'x' } }));
     expect(run.state).toContain('quorum.lost');
     run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
@@ -255,7 +255,7 @@ describe('S15: a second cluster with the same origin', () => {
       expect(timers.map(({ kind }) => kind)).toEqual(['schedule']);
     });
 
-    test('is contested after an e2d restart, even if it appears before our members are known', () => {
+    test('is contested after an e2d restart, even if seen before our members are known', () => {
       const run = settledVoter(settings(), { withstood: ['l2'] }).send(meeting);
       expect(run.state).toContain('succession.recent');
       expect(run.send(seen).state).toContain('succession.contested');
@@ -319,7 +319,7 @@ describe('S15: a second cluster with the same origin', () => {
     expect(run.context.pid).toBe(7);
   });
 
-  test('on other machines stops our etcd if that has only just started, and asks an operator', () => {
+  test('on other machines stops our etcd if that just started, and asks an operator', () => {
     const { replaces: _, ...from } = parent;
     const copy = { ...rebuilt, record: { lineage: 'l2', requiredSize: 3, parent: from } };
     const elsewhere = { ...copy, via: 'http://elsewhere:2379' };

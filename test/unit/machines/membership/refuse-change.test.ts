@@ -529,7 +529,7 @@ describe('the address of a member', () => {
     expect(refusedBy(addC, { ...alone, peers: [peer('b', { status: 'running' })] })).toBeNull();
   });
 
-  test('does not block a join if there are several members, which reach each other as listed', () => {
+  test('does not block a join with several members, which reach each other as listed', () => {
     expect(refusedBy(addC, { members: twoMembers, peers: [elsewhere] })).toBeNull();
   });
 });

@@ -165,7 +165,7 @@ describe('S25: a request to change the membership', () => {
     expect(paused.running).not.toContain('handOverBeforeLeaving');
   });
 
-  test('does not make the new leader transfer leadership again because of a stale observation', () => {
+  test('does not make the new leader step down because of a stale observation', () => {
     const run = leaderOf(names, { leaving: [{ id: 'mb', name: 'b' }] });
     const before = names.map((name) => [`m${name}`, status(name, { leaderId: 'mb' })] as const);
     const members = names.map((name) => member(name));

@@ -68,7 +68,7 @@ describe('suspicions', () => {
     expect(updateSuspicions([], facts(0, changes))).toEqual([]);
   });
 
-  test('are raised even if the leader’s view is missing or inconclusive, because the removal checks again', () => {
+  test('are raised without clear evidence from the leader; the removal checks again', () => {
     for (const raft of [null, raftLooks({ mc: 1_002 })]) {
       expect(updateSuspicions([], facts(0, { raft }))).toMatchObject([{ memberId: 'mc' }]);
     }
@@ -80,7 +80,7 @@ describe('suspicions', () => {
     expect(dueRemoval(stopped, policy, evidence())).toBeNull();
   });
 
-  test('S13: are due only for the learner while there is one, however long a voter has been gone', () => {
+  test('S13: are due only for the learner while there is one, even if a voter is gone', () => {
     const members = ['a', 'b', 'c', 'd'].map((name) => member(name));
     const seats = { ...evidence(), members: [...members, member('e', { learner: true })] };
     const gone = { memberId: 'mc', ground: 'gone', sinceMs: 0, lastMs: 90_000 } as const;

@@ -118,7 +118,7 @@ describe('leadership is not transferred', () => {
       /^a leads, and does not answer here/,
       { wanted: null, answers: following('ma', 'b', 'c') },
     ],
-  ])('%s: %s', (_, obstacle, sentence, given) => {
+  ])('%s (%s)', (_, obstacle, sentence, given) => {
     expect(decided(given)).toEqual({
       kind: 'refused',
       obstacle,

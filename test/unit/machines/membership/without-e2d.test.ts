@@ -46,7 +46,7 @@ describe('S11: a member that has no e2d yet', () => {
     expect(refuseChange(gone, evidence(silent), policy)).toMatchObject({ rule: 'S11' });
   });
 
-  test('is removed on the evidence of its ports and the leader, once a replacement is waiting', () => {
+  test('is removed on evidence from its ports and the leader, once a spare is waiting', () => {
     const silent = { statuses: statuses('a', 'b'), peers: [witness, peer('d')] };
     expect(refuseChange(gone, evidence(silent), policy)).toBeNull();
     expect(refuseChange(gone, evidence({ ...silent, peers: [witness] }), policy)?.rule).toBe('S11');

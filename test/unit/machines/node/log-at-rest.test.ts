@@ -59,7 +59,7 @@ function rejected(check: NonNullable<HostSurvey['check']>): ChartRun {
 
 const fromBackup = { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1', ownRevision: 0 } as const;
 
-test('a damaged database is reported, cannot be a source, and does not block a restore from backup', () => {
+test('a damaged database is reported, is not a source, and does not block the backup', () => {
   const problem = 'the database is damaged';
   const { context } = rejected({ damaged: 'database', problem });
   expect(context.data).toMatchObject({ kind: 'unreadable', problem });
@@ -67,7 +67,7 @@ test('a damaged database is reported, cannot be a source, and does not block a r
   expect(refuseOrder(context, { ...fromBackup, snapshotId: null })).toBe(problem);
 });
 
-test('S15: the database behind a damaged WAL is announced, and is discarded only after the operator saw it', () => {
+test('S15: a database with a damaged WAL is announced, and is never discarded unseen', () => {
   const { context, snapshot } = rejected({ damaged: 'wal', problem: 'x', end: logEnd });
   const told = announcementOf(snapshot);
   expect(told).toMatchObject({ data: 'unreadable', salvage: logEnd });

@@ -69,7 +69,7 @@ describe('the disks are checked before each start of etcd', () => {
     },
   );
 
-  test('S8: a plan is not launched again if its etcd was restarted with data but never responded', () => {
+  test('S8: a plan is not launched again after a restart with data, even if unprobed', () => {
     const run = launchedAlone();
     run.host = hostSurvey({ data: readable });
     run.send(exited('killed')).elapse('restartBackoff').done('launchEtcd', { pid: 8 });
@@ -130,7 +130,7 @@ describe('the disks are checked before each start of etcd', () => {
     expect(run.context.path).toBe('restore-from-snapshot');
   });
 
-  test('a start is refused if the data has changed in the meantime, and the node decides again', () => {
+  test('a start is refused if the data has changed meanwhile, and the node decides again', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: known, data: readable }));
     expect(run.input('launchEtcd').premise).toBe('data');
     run.host = hostSurvey();
@@ -166,7 +166,7 @@ describe('missing data may appear later', () => {
     expect(run.looks(whole).input('launchEtcd').premise).toBe('data');
   });
 
-  test('etcd’s report of damaged data applies only to those files, not to their replacements', () => {
+  test('etcd’s report of damaged data applies only to those files, not to new ones', () => {
     const run = settledVoter();
     run.host = whole;
     run.send(exited('corrupt-data'));
@@ -216,7 +216,7 @@ test('S2: a spare node records the cluster that it is standing by for', () => {
   expect(off.running).not.toContain('writeIdentity');
 });
 
-test('S11: a removed member stands by while the cluster is full, and joins when there is a vacancy', () => {
+test('S11: a removed member stands by while the cluster is full, then fills a vacancy', () => {
   const answered = (...names: readonly string[]): NodeEvent => ({
     type: 'cluster.surveyed',
     atMs: 0,
@@ -267,7 +267,7 @@ describe('a restored copy of the cluster that responds while ours is running', (
   });
 });
 
-test('S4: differing backup stores are compared for a while, because writes cause brief differences', () => {
+test('S4: differing backup stores get a grace period, since writes cause brief skew', () => {
   const reads = (content: string): NodeEvent => ({
     type: 'store.read',
     atMs: 0,

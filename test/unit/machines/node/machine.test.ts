@@ -149,7 +149,7 @@ describe('the five paths', () => {
     expect(run.send(gossip(...peers)).state).toBe('active.bootstrappingNew.pinning');
   });
 
-  test('bootstrap-new: is abandoned if a node with data appears before the plan is persisted', () => {
+  test('bootstrap-new: is abandoned if a node with data appears before a plan is saved', () => {
     const run = new ChartRun(settings('b'))
       .done('prepare', prepared({ identity: identity('b') }))
       .send(gossip(peer('a'), peer('c')));
@@ -527,7 +527,7 @@ describe('etcd', () => {
     });
   });
 
-  test('quorum follows the result of a linearizable read, and is unknown while etcd is down', () => {
+  test('quorum follows the linearizable read, and is unknown while etcd is down', () => {
     const run = settledVoter();
     expect(run.state).toContain('quorum.held');
     expect(run.send(probed({ linearizable: silent })).state).toContain('quorum.lost');

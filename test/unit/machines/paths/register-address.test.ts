@@ -121,7 +121,7 @@ describe('when no cluster answers', () => {
   const run = () => new ChartRun().done('prepare', prepared({ identity: moved, data }));
   const mate = { clusterId: 'c1', lineage: 'l1', data: 'readable' } as const;
 
-  test('etcd starts once a majority of nodes is present, because their addresses may also have changed', () => {
+  test('etcd starts once most nodes are present, since they may have moved too', () => {
     const event = { type: 'gossip.changed', atMs: 0, peers: [peer('b', mate)] } as const;
     expect(run().send(event).running).toContain('launchEtcd');
   });
@@ -132,7 +132,7 @@ describe('when no cluster answers', () => {
     expect(run().send(event).running).not.toContain('launchEtcd');
   });
 
-  test('a member that started without contact updates its address once the others have quorum', () => {
+  test('a member that started unconfirmed updates its address once others have quorum', () => {
     const event = { type: 'gossip.changed', atMs: 0, peers: [peer('b', mate)] } as const;
     const started = run().send(event).done('launchEtcd', { pid: 7 });
     started.send(probed({ linearizable: { code: 'deadline', message: 'no leader' } }));

@@ -233,7 +233,7 @@ describe('the coordinator of a restore', () => {
     expect(run.context.membersPresumedLost).toBeNull();
   });
 
-  test('skips that check after an operator’s approval, and records the former members at launch', () => {
+  test('skips that check after an approval, and records the former members at launch', () => {
     const order = { kind: 'approve', snapshotId: 's1', lineage: null } as const;
     const run = missing()
       .send({ type: 'operator.restore.requested', order })
@@ -435,7 +435,7 @@ describe('a node that restarts during a restore', () => {
     expect(run.state).toBe(restoring('staging'));
   });
 
-  test('as the coordinator before committing cancels its plan, because it sees no peers yet', () => {
+  test('as an uncommitted coordinator cancels its plan, because it sees no peers yet', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: bound('acknowledged') }));
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
   });
@@ -448,7 +448,7 @@ describe('a node that restarts during a restore', () => {
     expect(pin(run).state).toBe(restoring('installing'));
   });
 
-  test('after launching, with its data in place, starts from that data and records the restore', () => {
+  test('after launching starts from the restored data and records the restore', () => {
     const own = bound('launched');
     const run = new ChartRun().done(
       'prepare',
@@ -627,7 +627,7 @@ describe('a rollback of a running cluster', () => {
     expect(run.elapse('restoreRetry').running).toContain('launchEtcd');
   });
 
-  test('takes another safety snapshot when all nodes are ready, which may be hours after the request', () => {
+  test('takes a second safety snapshot when all are ready, which may be hours later', () => {
     const run = staged(pin(confirmed(vouching())));
     const plan = planIn(run);
     const ready = gossip(...['b', 'c'].map((name) => voting(mate(name), 'acknowledged', plan)));
@@ -868,7 +868,7 @@ describe('a rollback of a running cluster', () => {
 describe('a cluster that is rebuilt from one node', () => {
   const survivor = () => settledVoter().send(probed({ linearizable: silent }));
 
-  test('uses this node’s data in a single-member cluster, and stops etcd before moving the data', () => {
+  test('uses this node’s data for a single member, and stops etcd before moving it', () => {
     const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
     expect(run.input('chooseSnapshot')).toMatchObject({ order: rebuild, reason: { rule: 'S15' } });
     pin(run.done('chooseSnapshot', { choice, passedOver: [] }));
@@ -912,7 +912,7 @@ describe('a cluster that is rebuilt from one node', () => {
     expect(run.context.pid).toBe(7);
   });
 
-  test('S2: is abandoned if the cluster has accepted writes since, and the old data is started again', () => {
+  test('S2: is abandoned if the cluster has accepted writes, and the old data runs again', () => {
     const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
     pin(run.done('chooseSnapshot', { choice, passedOver: [] }));
     run.elapse('hearsay').done('confirmLoss', null);

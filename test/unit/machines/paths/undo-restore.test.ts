@@ -59,7 +59,7 @@ describe('a restored cluster that lost all other disks before it served', () => 
     expect(run.input('writeIdentity', 'forgetPlan').identity.plan).toBeNull();
   });
 
-  test('S2: is also restored again if two of five have data, which is too few to elect a leader', () => {
+  test('S2: is also restored again if two of five have data, too few for an election', () => {
     const members = ['a', 'b', 'c', 'd', 'e'].map((name) => plannedMember(name));
     const five = {
       ...own,

@@ -147,7 +147,7 @@ describe('the best recovery source', () => {
     },
   );
 
-  test('S15: is a snapshot of the parent lineage rather than a learner that had just begun to join', () => {
+  test('S15: is a snapshot of the parent lineage, not a learner that was just joining', () => {
     const begun = [
       survivor('a', { revision: 1, isAtRest: true }),
       survivor('b', { revision: 800, isLearner: true }),

@@ -110,7 +110,7 @@ describe('a plan for a cluster that is not running yet, whose coordinator is gon
   });
 });
 
-test('S2: an approval expires one hour after the request, even while the node waits for peers', () => {
+test('S2: an approval expires after one hour, even while the node waits for peers', () => {
   const run = new ChartRun(settings('a', { restorePolicy: 'manual' }))
     .done('prepare', prepared({ store: 'snapshot' }))
     .send({ type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } });

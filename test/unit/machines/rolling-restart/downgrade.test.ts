@@ -50,13 +50,13 @@ test('S23: reports a failed storage downgrade and restarts nothing', () => {
   expect(run.elapse('certificateRetry').running).toContain('lowerStorage');
 });
 
-test('S23: an etcd that exits before its planned restart starts again with the previous version', () => {
+test('S23: an etcd that exits before its planned restart keeps the previous version', () => {
   const reason = { kind: 'killed', sentence: 'it was killed' } as const;
   const run = last().send({ type: 'etcd.exited', atMs: 0, reason }).elapse('restartBackoff');
   expect(run.input('launchEtcd').launch.settings).toMatchObject(before);
 });
 
-test('S23: starts the previous version immediately if the data is too new for the older one', () => {
+test('S23: starts the previous version immediately if the data is too new to downgrade', () => {
   const run = inItsTurn().fails('launchEtcd', 'E2D_ETCD_VERSION');
   expect(run.input('launchEtcd').launch.settings).toMatchObject(before);
 });

@@ -183,7 +183,7 @@ describe('S25: cluster-wide etcd settings', () => {
     expect(run.input('launchEtcd').launch.settings?.flags).toEqual(wanted.flags);
   });
 
-  test('that a member missed when it joined need a restart, regardless of the other members', () => {
+  test('that a member missed when it joined need a restart, regardless of its peers', () => {
     const run = leader({}, { settings: wantedSettings });
     expect(run.running).toContain('takeTurn');
   });

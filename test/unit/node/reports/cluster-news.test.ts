@@ -110,7 +110,7 @@ test('an e2d that starts after the other voters lost their data also advises rec
   expect(helps(peer('b'), peer('c'))).toEqual([expect.stringContaining('e2d recover')]);
 });
 
-test('an e2d that starts without quorum logs which nodes are present, and only its own wait time', () => {
+test('an e2d that starts without quorum logs who is present, and its own wait time', () => {
   const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const peers = [peer('b', { ...serving, status: 'starting' }), peer('c', { liveness: 'failed' })];
   const unresponsive = { code: 'deadline', message: 'no answer' } as const;
@@ -134,7 +134,7 @@ test('an e2d that starts without quorum logs which nodes are present, and only i
   ]);
 });
 
-test('logs total data loss as an error immediately, and not again when a restore is approved', () => {
+test('logs total data loss as an error immediately, and not again on approval', () => {
   const run = new ChartRun(settings('a', { requiredSize: 1, restorePolicy: 'manual' }));
   const alone = identity('a', { requiredSize: 1 });
   run.done('prepare', prepared({ identity: alone, store: 'snapshot' }));
@@ -229,7 +229,7 @@ describe('a full database', () => {
     ]);
   });
 
-  test('is logged as an error if live data uses most of the quota, because it will soon recur', () => {
+  test('is logged as an error if live data uses most of the quota, as it will recur', () => {
     const run = leading().send(full);
     const tell = teller();
     tell(run);

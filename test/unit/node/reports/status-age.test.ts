@@ -43,7 +43,7 @@ test('S24: a member that has lost quorum is not shown as healthy from an earlier
   expect(members.map(({ health }) => health)).toEqual(['leaderless', 'healthy', 'healthy']);
 });
 
-test('S24: a removed member is not waited for, even if the member list was read without quorum', () => {
+test('S24: a removed member is not waited for, even if the list was read without quorum', () => {
   const run = healthyThree().send(probed({ linearizable: fault }));
   const members = ['a', 'b'].map((name) => member(name));
   run.send({ type: 'members.unlisted', atMs: 58_000, fault, members, statuses: statuses('a') });

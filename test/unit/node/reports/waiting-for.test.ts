@@ -181,7 +181,7 @@ describe('a waiting node reports the reason and the rule', () => {
       });
     });
 
-    test('S24: without trusting a dead node’s last status, which gossip repeats for a while', () => {
+    test('S24: without trusting a dead node’s status, which gossip repeats for a while', () => {
       const last = gossip(peer('c', { ...back, status: 'running' }));
       expect(waitingFor(lost('a').send(last).snapshot)?.sentence).toMatch(/^quorum is lost/);
     });

@@ -69,7 +69,7 @@ test('guarantees nothing once more disks were lost than quorum tolerates', async
   expect(sentences(world)).toEqual([]);
 });
 
-test('one lost disk of three does not excuse a loss, even if it is lost again while empty', async () => {
+test('one lost disk of three excuses nothing, even if it is lost again while empty', async () => {
   const { world } = await worldWithWrites();
   const machine = machineAt(world, 0);
   world.noteLoss(machine);

@@ -127,7 +127,7 @@ describe('although every chart claims to be healthy and `contested`', () => {
     expect(livenessOf(world)).toEqual([expect.stringMatching(/^no data was lost, but /)]);
   });
 
-  test('a node that does not rejoin is reported, unless the removal limit has been reached', async () => {
+  test('a node that does not rejoin is reported, unless the removal limit is reached', async () => {
     const verdictWith = async (maxRemovalsPerHour: number) => {
       const { world, pass } = await settledWorld([], { maxRemovalsPerHour });
       const lost = machineAt(world, 2);

@@ -36,7 +36,7 @@ test('accepts a cluster that serves all acknowledged writes', async () => {
   expect(sentences(run.world)).toEqual([]);
 });
 
-test('reports a write that is only on a disk, until its cluster is replaced on request', async () => {
+test('reports a write that is only on a disk, until a request replaces its cluster', async () => {
   const { world } = await forgetful();
   expect(sentences(world)).toEqual([
     expect.stringMatching(/^S2 1 acknowledged writes are on a disk .* the first of them a at /),

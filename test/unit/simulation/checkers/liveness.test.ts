@@ -74,7 +74,7 @@ test('reports the stopped nodes, not the node that waits for them', async () => 
   expect(said.filter((line) => line.startsWith('liveness n3'))).toEqual([]);
 });
 
-test('reports nodes that all wait by a rule, unless they have lost disks that they need', async () => {
+test('reports nodes that all wait by a rule, unless they lost disks that they need', async () => {
   const run = await settledWorld();
   const { world } = run;
   const isolated = world.machines.map(({ address }) => address);

@@ -72,7 +72,7 @@ describe('changes made to the etcd model', () => {
     expect(said(run.checker)).toEqual([]);
   });
 
-  test('accepts the removal of two of five members that were down for the whole timeout', async () => {
+  test('accepts removing two of five members that were down for the whole timeout', async () => {
     const run = await checkedWorld({ size: 5 });
     for (const index of [3, 4]) machineAt(run.world, index).powerOff();
     await run.pass(20_000);
@@ -99,7 +99,7 @@ describe('changes made to the etcd model', () => {
     ]);
   });
 
-  test('reports the removal of a member that was down for less than the timeout under S11', async () => {
+  test('reports removing a member that was down for less than the timeout under S11', async () => {
     const run = await checkedWorld({ healthCheckTimeoutMs: 20_000 });
     holdE2d(run.world);
     const [asked, gone] = [machineAt(run.world, 0), machineAt(run.world, 1)];
@@ -203,7 +203,7 @@ describe('changes that the model itself would refuse', () => {
     );
   });
 
-  test('reports a promotion above the lag limit under S13, but not a smaller or unknown lag', () => {
+  test('reports a promotion above the lag limit under S13, but not an unknown lag', () => {
     expect(judged(event({ kind: 'promote', lagEntries: 1_001 }))).toEqual([
       'S13 the learner lacks 1001 entries',
     ]);

@@ -65,7 +65,7 @@ describe('after disks were lost', () => {
     expect(said()).toEqual([]);
   });
 
-  test('accepts a new cluster if nothing is left of the first and there is no backup store', async () => {
+  test('accepts a new cluster if no trace of the first and no backup store exist', async () => {
     const { run, checker, said } = await looked({ snapshots: null });
     await loseAll(run, false);
     await run.pass(40_000);
@@ -74,7 +74,7 @@ describe('after disks were lost', () => {
     expect(said()).toEqual([]);
   });
 
-  test('a new cluster violates S4 if a backup exists, and S7 if a node remembers the old one', async () => {
+  test('a new cluster violates S4 if a backup exists, and S7 if a node remembers', async () => {
     const { run, checker, said } = await looked({});
     const { store } = run.world;
     const [first] = run.world.machines;

@@ -173,7 +173,7 @@ describe('agreeing to a plan', () => {
 });
 
 describe('data on a disk', () => {
-  test('violates S3 if it disappears, unless it was moved aside or lost with the disk', async () => {
+  test('violates S3 if it disappears, unless moved aside or lost with the disk', async () => {
     const { run, checker, said } = await watched();
     checker.look(run.world);
     const [moved, lost, gone] = run.world.machines;

@@ -73,7 +73,7 @@ test('only a snapshot’s own lineage may prune it, and never the newest one', a
   ]);
 });
 
-test('S21: one wrong clock must not prune a recent snapshot, but two may, by up to a day', async () => {
+test('S21: one wrong clock must not prune a recent snapshot; two may, by a day', async () => {
   const { checker, said, newest, older, run } = await watched({ keepAllMs: 3_600_000 });
   const { lineage } = newest.record;
   const [one, other] = run.world.machines;

@@ -33,7 +33,7 @@ test('accepts a complete change log and a restore of all of it', async () => {
   expect(said()).toEqual([]);
 });
 
-test('reports a restore that skips a change, because its keys never existed in that state', async () => {
+test('reports a restore that skips a change, giving a state that never existed', async () => {
   const { changes, choose, said } = await watched();
   choose(changes.toSpliced(1, 1));
   expect(said()).toContainEqual(expect.stringMatching(/^n1 chose keys that the cluster never had/));

@@ -92,7 +92,7 @@ test('a forked history crashes the member whose committed entry loses', async ()
   expect((await cluster.node('b').process.exited).reason.kind).toBe('crashed');
 });
 
-test('a member that lost its log exits instead of getting back entries that it had acknowledged', async () => {
+test('a member that lost its log exits instead of getting its entries back', async () => {
   const cluster = new TestCluster();
   await cluster.form('abc');
   const [lost] = cluster.followers;

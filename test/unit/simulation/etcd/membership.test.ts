@@ -54,7 +54,7 @@ function idOf(cluster: TestCluster, name: string): string {
 }
 
 describe('a learner', () => {
-  test('is added, catches up at the configured rate, and is promoted when it is in sync', async () => {
+  test('is added, catches up at the configured rate, and is promoted once in sync', async () => {
     const cluster = await formed('a', 200);
     const { endpoint } = cluster.node('a');
     for (let at = 0; at < 600; at += 1) await cluster.ask(endpoint.put(`/${at}`, 'v'));
@@ -323,7 +323,7 @@ describe('e2d’s cluster changes', () => {
     expect(next).toMatchObject({ record: { requiredSize: 3, wantedSize: 1 } });
   });
 
-  test('must be based on the latest request, and are completed only while the lock is free', async () => {
+  test('must build on the latest request, and complete only while the lock is free', async () => {
     const cluster = await formed('abc');
     const { endpoint, name: nodeName } = cluster.leader;
     await cluster.ask(writeClusterRecord(endpoint, { lineage: 'l1', requiredSize: 1 }));

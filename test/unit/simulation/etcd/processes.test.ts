@@ -40,7 +40,7 @@ describe('a start', () => {
     expect(cluster.hasLeader()).toBe(false);
   });
 
-  test('as a new member requires being in the member list, and a peer that provides the list', async () => {
+  test('as a new member needs an entry in the member list and a reachable peer', async () => {
     const cluster = await formed('ab');
     cluster.start('c', cluster.launch('abc', existing));
     await cluster.clock.run(500);
