@@ -18,7 +18,7 @@ function commandLines(command: Command): string[] {
   const offered = argument?.choices ?? argument?.offers;
   const called = words.map((word) => `__fish_seen_subcommand_from ${word}`).join('; and ');
   return [
-    `complete -c e2d ${offerFirst} -a ${first} -d ${quote(second === undefined ? summary : `${first} binaries`)}`,
+    `complete -c e2d ${offerFirst} -a ${first} -d ${quote(second === undefined ? summary : `${first} commands`)}`,
     ...(second === undefined
       ? []
       : [`complete -c e2d ${offerSecond} -a ${second} -d ${quote(summary)}`]),

@@ -26,7 +26,7 @@ if [[ "$funcstack[1]" == _e2d ]]; then _e2d "$@"; else compdef _e2d e2d; fi
 }
 
 function familySummary(members: readonly Command[]): string {
-  return members.length === 1 ? (members[0]?.summary ?? '') : `${members[0]?.words[0]} binaries`;
+  return members.length === 1 ? (members[0]?.summary ?? '') : `${members[0]?.words[0]} commands`;
 }
 
 function familyCase([first, members]: [string, readonly Command[]]): string {

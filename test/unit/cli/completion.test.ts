@@ -127,3 +127,7 @@ describe.skipIf(!has('fish'))('fish offers', () => {
     expect(words.filter((word) => word !== '')).toEqual(expected);
   });
 });
+
+test.each(['fish', 'zsh'] as const)('%s describes a group as a group of commands', (shell) => {
+  expect(scripts[shell]).toContain('snapshot commands');
+});
